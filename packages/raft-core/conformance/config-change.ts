@@ -12,7 +12,7 @@ import { parseSteps } from './config-steps.ts'
 import type { Directive } from './data-driven.ts'
 import { formatConfiguration, formatProgress } from './format.ts'
 
-/** @returns what runs the directives of one file */
+/** @returns a function that runs the directives of one script file */
 export function configChangeScript(): (directive: Directive) => string {
   const tracker = new Tracker(EMPTY_CONFIGURATION, 0, { inflightMessagesMax: 10, inflightBytesMax: 0 })
   let lastIndex = 0

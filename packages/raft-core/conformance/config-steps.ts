@@ -1,4 +1,4 @@
-/** `v3 l4 r5 u6`: make voter, make learner, remove, update. */
+/** Step prefixes in scripts such as `v3 l4 r5 u6`: add voter, add learner, remove, update. */
 import type { ConfigChangeKind, ConfigChangeStep } from '../src/index.ts'
 
 const KINDS: Readonly<Record<string, ConfigChangeKind>> = { v: 'addVoter', l: 'addLearner', r: 'remove', u: 'update' }

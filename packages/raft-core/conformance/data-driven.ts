@@ -5,7 +5,7 @@
 
 export interface Argument {
   readonly key: string
-  /** `key`: none; `key=a`: one; `key=(a,b)`: several, perhaps none. */
+  /** The argument's values: none for `key`, one for `key=a`, any number for `key=(a,b)`. */
   readonly values: readonly string[]
 }
 

@@ -1,6 +1,4 @@
-/**
- * Prints what the core says in the format of etcd-io/raft's scripted tests. Nothing of it is needed to run the core.
- */
+/** Prints the core's output in the format of etcd-io/raft's scripted tests. Used only by the conformance runner. */
 import type {
   ConfigChange,
   ConfigChangeKind,

@@ -69,7 +69,7 @@ function runFile(file: string): FileResult {
   }
 }
 
-/** Chosen by the name of the folder or, if that is unknown, by the first command. */
+/** Selects the script runner by folder name or, for an unknown folder, by the first command. */
 function scriptFor(folder: string, directives: readonly Directive[]): (directive: Directive) => string {
   const command = directives[0]?.command ?? ''
   if (folder === 'quorum' || command === 'committed' || command === 'vote') return runQuorum

@@ -9,7 +9,7 @@ interface QuorumCase {
   readonly voters: readonly number[]
   readonly outgoing: readonly number[]
   readonly joint: boolean
-  /** In the order of the ids; undefined where nothing is known. */
+  /** Each voter's index or vote, in id order; undefined if unknown. */
   readonly input: readonly (number | undefined)[]
 }
 
@@ -73,7 +73,7 @@ function committedOfMajority(voters: readonly number[], known: Indexes): string 
   return `${describe(voters, known)}${[...lines, print(index)].join('\n')}`
 }
 
-/** An index below the committed one can be any lower without changing anything. */
+/** Cross-check: lowering a voter's index that is already below the commit index must not change the result. */
 function overlays(voters: readonly number[], known: Indexes, index: number): [string, number][] {
   return voters.flatMap((id): [string, number][] => {
     const own = known.get(id) ?? 0
@@ -94,7 +94,7 @@ function committedOf(sets: VoterSets, known: Indexes): number {
   return jointCommitted(sets, id => known.get(id))
 }
 
-/** The highest index that enough voters have reached, found by counting for each. */
+/** Computes the commit index by brute force: the highest index that a majority of voters has reached. */
 function committedByCounting(voters: readonly number[], known: Indexes): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY
   const reached = (index: number): number => voters.filter(id => (known.get(id) ?? 0) >= index).length
@@ -106,7 +106,7 @@ function print(index: number): string {
   return index === Number.POSITIVE_INFINITY ? '∞' : String(index)
 }
 
-/** A bar per voter: the further its index, the longer; none where nothing is known. */
+/** Draws one bar per voter, longer for a higher index. A voter with an unknown index gets no bar. */
 function describe(voters: readonly number[], known: Indexes): string {
   const count = voters.length
   if (count === 0) return '<empty majority quorum>'

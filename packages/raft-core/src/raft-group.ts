@@ -16,11 +16,11 @@ import type { GroupStatus } from './interface/status.ts'
 
 /**
  * One replica of one Raft group. It does no I/O, reads no clock and has no randomness of its own: the same inputs lead
- * to the same outputs. The host calls {@link step} for every event, then {@link takeOutput} once, and carries out the
- * output; see docs/internals/raft-core.md for the order.
+ * to the same outputs. The caller invokes {@link step} for every event, then {@link takeOutput} once, and carries out
+ * the output; see docs/internals/raft-core.md for the order.
  *
  * If any method throws, an invariant is broken (two leaders in one term, a committed entry about to be replaced), and
- * the host must stop this replica.
+ * the caller must stop this replica.
  *
  * Semantics: Raft (Ongaro, Ousterhout 2014; Ongaro's thesis) as etcd-io/raft does it with asynchronous storage writes.
  */
@@ -38,7 +38,7 @@ export class RaftGroup<P = unknown> {
     if (initial.electedAtCreation === true) startNewGroup(this.#state)
   }
 
-  /** Processes one input. The result is immediate; everything that the host must do is in the next output. */
+  /** Processes one input. The result is immediate; everything that the caller must do is in the next output. */
   step(input: Input<P>): StepResult {
     return stepInput(this.#state, input)
   }
@@ -56,7 +56,7 @@ export class RaftGroup<P = unknown> {
     return takeOutput(this.#state)
   }
 
-  /** The current state, for people and tests. Not for hot paths. */
+  /** Builds the current status, for diagnostics and tests. Not for hot paths. */
   status(): GroupStatus {
     return statusOf(this.#state)
   }

@@ -6,20 +6,20 @@ import type { GroupHandle } from './group/group-handle.ts'
 import { lostLeadership, proposalRefusal } from './group/proposal-refusals.ts'
 
 export interface ApplyOptions {
-  /** Default 10,000. After that time the command may still be applied. */
+  /** Timeout in milliseconds. Default 10,000. A command that times out may still be applied. */
   readonly timeoutMs?: number
 }
 
 const TIMEOUT_MS = 10_000
 
 /**
- * Has a command committed and applied, by the group's leader, which must be on this node.
+ * Proposes a command and waits until it is applied. This node must lead the Raft group.
  *
- * @param command belongs to the node from now on, at most 8 MiB
- * @returns what the state machine of this node returned for it
+ * @param command at most 8 MiB; the node takes ownership of the bytes
+ * @returns the local state machine's result
  * @throws MillraceError whose `outcome` says whether the command was not stored and never will be (`NOT_LEADER`,
- *   `NO_LEADER`, `LEADER_STARTING`, `THROTTLED`, `DISK_FULL`, `RECORD_TOO_LARGE`, `PARTITION_HALTED`) or may be stored
- *   (`APPEND_TIMEOUT`, `LEADERSHIP_LOST`)
+ * `NO_LEADER`, `LEADER_STARTING`, `THROTTLED`, `DISK_FULL`, `RECORD_TOO_LARGE`, `PARTITION_HALTED`) or may be stored
+ * (`APPEND_TIMEOUT`, `LEADERSHIP_LOST`)
  */
 export function applyCommand(group: GroupHandle, command: Uint8Array, options: ApplyOptions = {}): Promise<unknown> {
   const { timeoutMs = TIMEOUT_MS } = options

@@ -1,6 +1,6 @@
 /**
- * Any replicated state machine over commands, with snapshots: state in memory, its newest snapshot in a `SnapshotStore`, and
- * the log from there on.
+ * A general-purpose replicated state machine over commands. Its state is in memory, and is recovered from the newest
+ * snapshot in a `SnapshotStore` plus the log.
  */
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import { FrameKind, framePayload } from '@millrace/record'
@@ -8,31 +8,31 @@ import type { MachineSnapshots, StateView } from './group/machine-snapshots.ts'
 import type { AppliedPosition, StateMachine } from './group/state-machine.ts'
 import { contentOf } from './snapshots/snapshot-content.ts'
 
-/** A view of the state, made by {@link Fsm.snapshot}. */
+/** A point-in-time view of the state, created by {@link Fsm.snapshot}. */
 export interface FsmSnapshot {
-  /** The state as bytes, in pieces of any size; a piece may be reused when the next one is asked for. */
+  /** The serialized state, in chunks of any size. A chunk's buffer may be reused once the next is requested. */
   content(): AsyncIterable<Uint8Array>
-  /** The view is not needed any more: read to its end, or never. */
+  /** Called when the snapshot view is no longer needed, whether or not it was read. */
   release?(): void
 }
 
 export interface Fsm {
   /**
-   * Applies a batch of commands, in log order, and returns a result for each. Must give the same on every replica (no
-   * clock, no randomness) and must not throw: that would halt the replica. The bytes must not be changed.
+   * Applies a batch of commands in log order, and returns a result for each. Must be deterministic (no clock, no
+   * randomness), must not modify the bytes, and must not throw, which would halt the replica.
    */
   apply(commands: readonly Uint8Array[]): readonly unknown[]
-  /** A view of the state as it is now, made at once; commands are applied while it is read and must not change it. */
+  /** Synchronously captures the current state. Commands applied while the view is read must not change it. */
   snapshot(): FsmSnapshot
   /** Replaces the state by the content of a snapshot. No command is applied meanwhile. */
   restore(content: AsyncIterable<Uint8Array>): Promise<void>
 }
 
 /**
- * Makes a state machine that begins with the newest whole snapshot of `store`.
+ * Creates a state machine from the newest intact snapshot in `store`.
  *
- * @param store of this group; the state machine does not close it
- * @throws what `restore` throws
+ * @param store the Raft group's snapshots; the state machine does not close it
+ * @throws the error of `Fsm.restore`
  */
 export async function openFsm(fsm: Fsm, store: SnapshotStore): Promise<StateMachine> {
   const reader = await store.openNewest()
@@ -74,17 +74,17 @@ class FsmMachine implements StateMachine {
   }
 
   leadership(): void {
-    // Commands do not depend on who leads.
+    // Applying commands does not depend on leadership.
   }
 
-  /** The newest snapshot is the checkpoint; the host triggers snapshots. */
+  /** The newest snapshot serves as the checkpoint; the node decides when to take one. */
   async checkpoint(): Promise<AppliedPosition> {
     const newest = this.#store.list()[0]
     return newest === undefined ? { index: 0, term: 0 } : { index: newest.index, term: newest.term }
   }
 
   async close(): Promise<void> {
-    // Nothing is open.
+    // There are no resources to release.
   }
 
   #view(): StateView {

@@ -1,8 +1,8 @@
 /**
- * One replicated state machine on one node: the library for programs that replicate one thing. It is a node with one
- * group; programs with many groups use `createNode` and `GroupHandle` instead.
+ * The library entry point for applications that replicate a single state machine: a node with one Raft group.
+ * Applications with many groups use `createNode` and `GroupHandle` instead.
  *
- * Invariant: it is `shutdown`, or has no replica yet, or its replica is open.
+ * Invariant: the node is shut down, or has no replica yet, or its replica is open.
  */
 import type { LogStore, SnapshotStore } from '@millrace/log-store'
 import { MillraceError } from '@millrace/record'
@@ -17,7 +17,7 @@ import type { BootstrapOptions } from './node/group-bootstrap.ts'
 import type { NodeOptions, RaftNode } from './node/node.ts'
 import { createNode } from './node/raft-host.ts'
 
-/** `idle`: this node has no replica yet: call `bootstrap` or `join`. */
+/** The node's state. `idle` means that it has no replica yet: call `bootstrap` or `join`. */
 export type RaftState = 'idle' | 'follower' | 'candidate' | 'leader' | 'shutdown'
 
 export interface RaftOptions extends Omit<NodeOptions, 'nodeId'> {
@@ -25,11 +25,11 @@ export interface RaftOptions extends Omit<NodeOptions, 'nodeId'> {
   readonly id: number
   readonly clusterId: string
   readonly fsm: Fsm
-  /** Log, term and vote. Not closed by `shutdown`. */
+  /** Stores the log, term and vote. Not closed by `shutdown`. */
   readonly logStore: LogStore
   /** Holds the snapshots of this state machine. */
   readonly snapshotStore: SnapshotStore
-  /** Group number of the state machine. Default 1. */
+  /** The Raft group's id. Default 1. */
   readonly group?: number
 }
 
@@ -38,11 +38,14 @@ export interface RaftFounding extends BootstrapOptions {
   readonly nodes: readonly number[]
   /** Addresses of the founding nodes (`host:port`), for nodes that join later. */
   readonly addresses?: ReadonlyMap<number, string>
-  /** Allows `leaseRead`. It cannot be changed later. Default false. */
+  /** Enables `leaseRead`. Cannot be changed later. Default false. */
   readonly leaseReads?: boolean
 }
 
-/** Called with what has changed, from the turn loop: must not throw, and reads the rest from the `Raft`. */
+/**
+ * Called from the turn loop on a state or configuration change. Must not throw. Read further details from the `Raft`
+ * object.
+ */
 export type RaftObserver = (
   event:
     | { readonly type: 'state'; readonly state: RaftState; readonly leaderNode: number }
@@ -51,16 +54,16 @@ export type RaftObserver = (
 
 export interface RaftMetrics {
   readonly state: RaftState
-  /** Absent while there is no replica. */
+  /** The replica's status. Absent before `bootstrap` or `join`. */
   readonly status?: GroupStatus
   readonly store: ReturnType<LogStore['stats']>
   readonly snapshots: ReturnType<RaftNode['snapshots']>
 }
 
 /**
- * Starts the node, and its replica where the store holds one.
+ * Starts the node, and opens its replica if the store holds one.
  *
- * @throws as `createNode` and `openFsm`
+ * @throws the errors of `createNode` and `openFsm`
  */
 export async function createRaft(options: RaftOptions): Promise<Raft> {
   const node = await createNode({ ...options, nodeId: options.id })
@@ -84,7 +87,7 @@ export class Raft {
   #members: GroupMembers | undefined
   #stopped = false
 
-  /** Not to be called: {@link createRaft} opens the replica too. */
+  /** Use {@link createRaft} instead, which also opens the replica. */
   constructor(options: RaftOptions, node: RaftNode) {
     this.id = options.id
     this.group = options.group ?? 1
@@ -99,7 +102,7 @@ export class Raft {
     return role === 'preCandidate' ? 'candidate' : role
   }
 
-  /** Node of the leader; 0: none known. */
+  /** The leader's node, or 0 if unknown. */
   get leaderNode(): number {
     return this.#handle?.leaderNode ?? 0
   }
@@ -107,7 +110,7 @@ export class Raft {
   /**
    * Adds, promotes, demotes, removes and replaces replicas, on the leader; see {@link GroupMembers}.
    *
-   * @throws MillraceError as the other methods
+   * @throws MillraceError SHUTTING_DOWN, or NO_LEADER if this node has no replica yet
    */
   get members(): GroupMembers {
     const { clock = systemClock } = this.#options
@@ -116,8 +119,8 @@ export class Raft {
   }
 
   /**
-   * Founds the group with all other founding nodes, which call this too; see `RaftNode.bootstrap`. Called once in the life of a
-   * cluster: later starts find the replica in the store.
+   * Bootstraps the Raft group together with the other founding nodes, which must call this too; see
+   * `RaftNode.bootstrap`. Call it once in the life of a cluster: later starts find the replica in the store.
    */
   async bootstrap({ nodes, addresses, leaseReads = false, ...options }: RaftFounding): Promise<void> {
     const { clusterId } = this.#options
@@ -126,21 +129,24 @@ export class Raft {
     await this.openIfThere()
   }
 
-  /** Waits until the group's leader adds this node as that replica: called once, on a node that joins later or lost its disk. */
+  /**
+   * Creates an empty replica with this id, which becomes active when the leader adds it. Call it once, on a node that
+   * joins later or has lost its disk.
+   */
   async join(replica: number): Promise<void> {
     await joinGroup(this.#options.logStore, { group: this.group, replica })
     await this.openIfThere()
   }
 
-  /** Has a command committed and applied, on the leader; see {@link applyCommand} for its errors. */
+  /** Proposes a command on the leader and resolves with its result; see {@link applyCommand} for the errors. */
   async apply(command: Uint8Array, options: ApplyOptions = {}): Promise<unknown> {
     return await applyCommand(this.#opened(), command, options)
   }
 
   /**
-   * Reads linearizably, on any node: the read sees everything that was acknowledged before the call.
+   * Reads linearizably on any node: the read sees everything that was acknowledged before the call.
    *
-   * @throws as `GroupHandle.readIndex`
+   * @throws the errors of `GroupHandle.readIndex`
    */
   async read<T>(read: () => T): Promise<T> {
     const handle = this.#opened()
@@ -148,17 +154,26 @@ export class Raft {
     return read()
   }
 
-  /** @see GroupHandle.leaseRead */
+  /**
+   * Reads under the leader's lease, without a round trip.
+   * @see GroupHandle.leaseRead
+   */
   async leaseRead<T>(read: () => T): Promise<T> {
     return await this.#opened().leaseRead(read)
   }
 
-  /** @see GroupHandle.verifyLeader */
+  /**
+   * Returns the leader, as confirmed by a majority.
+   * @see GroupHandle.verifyLeader
+   */
   async verifyLeader(): Promise<ConfirmedLeader> {
     return await this.#opened().verifyLeader()
   }
 
-  /** @see GroupHandle.transferLeadership */
+  /**
+   * Starts a leadership transfer to `toNode`.
+   * @see GroupHandle.transferLeadership
+   */
   transferLeadership(toNode: number): void {
     this.#opened().transferLeadership(toNode)
   }
@@ -168,7 +183,10 @@ export class Raft {
     await this.#opened().takeSnapshot()
   }
 
-  /** @returns what ends it */
+  /**
+   * Subscribes to state and configuration changes.
+   * @returns a function that unsubscribes
+   */
   observe(observer: RaftObserver): () => void {
     return this.#observers.add(observer)
   }
@@ -183,7 +201,7 @@ export class Raft {
     }
   }
 
-  /** Hands leadership over, finishes work under way, and stops. Does not close the stores. */
+  /** Transfers leadership, finishes work in progress, and stops. Does not close the stores. */
   async shutdown(): Promise<void> {
     await this.#node.shutdown()
     if (this.#stopped) return
@@ -192,7 +210,7 @@ export class Raft {
     this.#observers.clear()
   }
 
-  /** Called by {@link createRaft}. */
+  /** Opens the replica if the log store holds one. Called by {@link createRaft}. */
   async openIfThere(): Promise<void> {
     const { logStore, fsm, snapshotStore } = this.#options
     const refused = logStore.refused().find(one => one.group === this.group)

@@ -8,10 +8,10 @@ import type { AppliedPosition, StateMachine } from './group/state-machine.ts'
 const NOTHING: AppliedPosition = { index: 0, term: 0 }
 
 /**
- * Makes a state machine from a function.
+ * Creates a state machine from a function.
  *
- * @param run applies one command, in log order, and returns its result; must give the same on every replica (no clock, no
- *   randomness) and must not throw: that would halt the replica. The bytes must not be changed.
+ * @param run applies one command, in log order, and returns its result. Must be deterministic (no clock, no
+ * randomness), must not modify the bytes, and must not throw, which would halt the replica.
  */
 export function replayedMachine(run: (command: Uint8Array) => unknown): StateMachine {
   return {

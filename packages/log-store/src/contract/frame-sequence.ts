@@ -1,6 +1,6 @@
 /**
- * Pure functions on runs of frames: where a log stands after a frame, and whether frames continue it. Both stores check
- * this before they accept a write, so a frame that does not belong fails an assertion and never reaches a disk.
+ * Pure functions on frame sequences: the log position after a frame, and whether frames continue a log. Both stores
+ * check this before they accept a write, so an out-of-sequence frame fails an assertion and never reaches the disk.
  */
 import { chainOf, decodeFrame, type Frame, nextOffsetAfter } from '@millrace/record'
 import type { Hole, LogPosition, StoredTermRun } from './log-store.ts'
@@ -23,9 +23,9 @@ export function isSamePosition(a: LogPosition, b: LogPosition): boolean {
 }
 
 /**
- * Asserts that `frames` are contiguous among themselves, and that the first joins `before` where that is known.
+ * Asserts that `frames` are contiguous and, if `before` is known, directly follow it.
  *
- * @throws RangeError naming the frame that does not join
+ * @throws RangeError naming the first frame that is out of sequence
  */
 export function assertJoined(group: number, frames: readonly Frame[], before: LogPosition | undefined): void {
   let previous = before
@@ -53,20 +53,20 @@ function assertNext(previous: LogPosition, frame: Frame): void {
   }
 }
 
-/** Why `frame` cannot follow `previous`, or null where it can. */
+/** Returns why `frame` cannot follow `previous`, or null if it can. */
 export function frameMisfit(frame: Frame, previous: LogPosition, group: number): string | null {
   const { header } = frame
   if (header.group !== group) return `of group ${header.group}`
   if (header.index !== previous.index + 1) return `of index ${header.index}, expected ${previous.index + 1}`
   if (chainOf(frame.bytes, previous.chain) !== header.chain) return 'chain'
-  // Timestamps may go back: after a clock that was ahead for a moment, the next records have the right time again.
+  // Timestamps are not checked: they may decrease after a clock was briefly ahead.
   if (header.term < previous.term) return 'term goes back'
   return header.baseOffset === previous.nextOffset ? null : 'offset'
 }
 
 /**
- * Whether `frames` are exactly the entries that a hole lacks up to `upTo`: each one valid and in its place, and the
- * last one equal to the known entry there.
+ * Whether `frames` are exactly the entries missing from a hole up to `upTo`: all valid, in sequence, and ending at that
+ * position.
  */
 export function fillsHole(group: number, hole: Hole, frames: readonly Frame[], upTo: LogPosition = hole.last): boolean {
   let at = hole.before
@@ -77,7 +77,7 @@ export function fillsHole(group: number, hole: Hole, frames: readonly Frame[], u
   return isSamePosition(at, upTo) && upTo.index <= hole.last.index
 }
 
-/** Adds a frame of `term` at `index` to runs that cover everything before it. */
+/** Extends the term runs with the next frame, of `term` at `index`. */
 export function extendTerms(runs: StoredTermRun[], index: number, term: number): void {
   if (runs.at(-1)?.term !== term) runs.push({ first: index, term })
 }

@@ -1,4 +1,4 @@
-/** Errors of the log store. Their messages say which file or group is meant, and what to do. */
+/** Errors of the log store. Their messages say which file or Raft group is meant, and what to do. */
 import type { Hole } from './log-store.ts'
 
 export type LogErrorCode =
@@ -14,7 +14,7 @@ export type LogErrorCode =
   | 'EXISTS'
   | 'CLOSED'
 
-/** Ends messages about a replica that cannot be repaired on its own node. */
+/** Advice appended to errors about a replica that cannot be repaired on its own node. */
 export const REPLACE_NODE_ADVICE =
   'replace this node with one that has an empty data folder: millrace cluster replace-node, with the number of this node, prints the steps'
 
@@ -28,7 +28,7 @@ export class LogError extends Error {
     this.code = code
   }
 
-  /** By name, so that it holds for errors of another copy of the package, too. */
+  /** Matches by error name, so that `instanceof` also works across copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && (value.name === 'LogError' || value.name === 'LogDamaged')
   }

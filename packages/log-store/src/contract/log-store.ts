@@ -1,9 +1,8 @@
 /**
- * The interface between a Raft host and its storage: one `LogStore` per node, one `GroupLog` per Raft group.
+ * The interface between a Raft node and its storage: one `LogStore` per node, one `GroupLog` per Raft group.
  *
- * All calls come from one thread. Writes to a `GroupLog` take effect in the order of the calls; reads may run at the
- * same time. Frames are shared and never changed: the store keeps references to the frames it is given and returns
- * views.
+ * All calls come from one thread. Writes to a `GroupLog` take effect in call order; reads may run concurrently. Frames
+ * are shared and immutable: the store keeps references to the frames it is given and returns views.
  *
  * Implementations: `SegmentedLogStore` (files) and `MemoryLogStore` (`@millrace/log-store/memory`).
  */
@@ -17,7 +16,7 @@ export interface LogPosition {
   readonly chain: number
   /** Timestamp of the frame at `index`, milliseconds. */
   readonly timestamp: number
-  /** The first offset that no record has yet. */
+  /** The offset that the next record will get. */
   readonly nextOffset: number
 }
 
@@ -26,7 +25,10 @@ export interface BaseRecord extends LogPosition {
   /** The configuration in force at `index`, encoded. The store does not interpret it. */
   readonly configuration: Uint8Array
   readonly configurationIndex: number
-  /** Frames above `index` do not count if their generation is lower than this. */
+  /**
+   * Frames above `index` are ignored if their write generation is below this value. Each truncation or reset starts a
+   * new generation.
+   */
   readonly voidBelow: number
 }
 
@@ -51,7 +53,7 @@ export interface StoredTermRun {
   readonly term: number
 }
 
-/** What recovery found. The log holds the entries (base.index, last.index]. */
+/** The state of a log after startup recovery. The log holds the entries (base.index, last.index]. */
 export interface RecoveredLog {
   readonly replicaId: number
   readonly base: BaseRecord
@@ -60,8 +62,8 @@ export interface RecoveredLog {
   /** The larger of base.index and the commit index in the newest valid round; never above last.index. */
   readonly commit: number
   /**
-   * Inside a hole whose ends have different terms, the true terms are unknown: there the runs continue the term of the
-   * entry before the hole.
+   * The log's term runs. Inside a hole that spans several terms the true terms are unknown, so the runs continue the
+   * term of the entry before the hole.
    */
   readonly terms: readonly StoredTermRun[]
   /**
@@ -81,7 +83,7 @@ export interface RecoveredLog {
   readonly uncertainUntil?: { readonly index: number; readonly term: number }
 }
 
-/** One write. After a crash, the log has all of it, nothing, or the frames before one of the kind `purge`. */
+/** One log write. After a crash, the log has all of its frames, none, or those that precede a `purge` frame. */
 export interface LogWrite {
   /**
    * Frames with consecutive indexes and a continuous chain. The first may be at or below the end of the log; then it
@@ -89,7 +91,7 @@ export interface LogWrite {
    * ballot.
    */
   readonly frames: readonly Frame[]
-  /** If given, made durable before the frames. */
+  /** Term and vote to make durable before the frames. */
   readonly ballot?: Ballot
   /** Commit index known when the write was made. It is stored with the frames and never causes a sync of its own. */
   readonly commit: number
@@ -101,23 +103,23 @@ export interface LogWrite {
 }
 
 /**
- * Called once, when this write and all earlier writes of the group are durable. The calls come in the order of the
+ * Called once, when this write and all earlier writes of the Raft group are durable. The calls come in the order of the
  * writes, from a later turn of the event loop. Never called after a fatal error or `close`.
  */
 export type WriteDone = () => void
 
 /** One segment of a log. A trim drops a segment as a whole. */
 export interface SegmentExtent {
-  /** The first entry in it that is above the log's base. */
+  /** The segment's first entry above the log's base. */
   readonly firstIndex: number
   readonly lastIndex: number
-  /** The first offset after its last record. */
+  /** The offset after the segment's last record. */
   readonly nextOffset: number
-  /** Timestamp of its last frame, milliseconds. */
+  /** Timestamp of the segment's last frame, in milliseconds. */
   readonly newestTimestamp: number
   /**
-   * What its readable entries take on disk, also those below the log's base. The file may be longer, and holes in it
-   * count only when they are repaired.
+   * Disk bytes of the segment's readable entries, including those below the log's base. The file may be longer; holes
+   * count only once repaired.
    */
   readonly bytes: number
 }
@@ -125,13 +127,13 @@ export interface SegmentExtent {
 export interface GroupLog {
   readonly group: number
   readonly recovered: RecoveredLog
-  /** The current base. Trims move it. */
+  /** The position just before the log's first entry. Trims advance it. */
   readonly base: BaseRecord
   /** Where the oldest segment file begins, which may be below the base. Undefined without files. */
   readonly storedBase?: LogPosition | undefined
   /** The end of the log, including writes that are not durable yet. */
   readonly end: LogPosition
-  /** The end of what is durable. While a replacement is queued, this is still the end of the old log. */
+  /** The end of the durable log. While a write that replaces a suffix is queued, this is still the old end. */
   readonly durable: LogPosition
   /** True for a replica that this process created and that has not been written to or changed since. */
   readonly newborn: boolean
@@ -157,10 +159,10 @@ export interface GroupLog {
   limitSegmentAge(ageMs: number): void
 
   /**
-   * Queues a write and returns at once. The host limits how much is pending.
+   * Queues a write and returns immediately. The caller limits the pending bytes.
    *
-   * @throws LogDamaged if `frames` begin inside a hole, other than at its first entry: the entry that they follow is
-   *   unknown
+   * @throws LogDamaged if `frames` begin inside a hole, other than at its first entry, because the preceding entry is
+   * unknown
    */
   write(write: LogWrite, done: WriteDone): void
 
@@ -184,7 +186,9 @@ export interface GroupLog {
    */
   indexOfOffset(offset: number): Promise<number>
 
-  /** The frame at {@link indexOfOffset}, which that search reads anyway; undefined if there is none yet. Throws the same. */
+  /**
+   * Like {@link indexOfOffset}, with the same errors, but returns the frame itself, or undefined if there is none yet.
+   */
   frameOfOffset(offset: number): Promise<Frame | undefined>
 
   /**
@@ -204,25 +208,26 @@ export interface GroupLog {
 
   /**
    * Discards the log and starts again at `base`, which comes from an installed snapshot. Durable when the promise
-   * resolves. `base` and `end` change at once, so the next write may follow immediately. `base.voidBelow` is ignored.
+   * resolves. `base` and `end` change immediately, so the next write may follow immediately. `base.voidBelow` is
+   * ignored.
    */
   reset(base: BaseRecord): Promise<void>
 
   /**
    * Repairs a hole with frames from any peer. The frames are accepted only if they continue the chain of the entry
-   * before the hole and end in exactly its last entry. Other operations of the group wait meanwhile.
+   * before the hole and end in exactly its last entry. Other operations of the Raft group wait meanwhile.
    *
    * @param upTo for a hole that is too long to be held in memory, and is patched from its beginning in parts: the
-   *   position of the log after the last of `frames`. The caller must have checked that the chain runs from the entry
-   *   before the hole through this position to the hole's last entry, or that both logs are committed up to it;
-   *   otherwise the frames could belong to another history. Default: the hole's last entry
+   * position of the log after the last of `frames`. The caller must have checked that the chain runs from the entry
+   * before the hole through this position to the hole's last entry, or that both logs are committed up to it; otherwise
+   * the frames could belong to another history. Default: the hole's last entry
    * @returns true: the frames are durable and will be read from now on; false: they do not fill a hole, and nothing was
-   *   changed
+   * changed
    */
   patch(frames: readonly Frame[], upTo?: LogPosition): Promise<boolean>
 }
 
-/** How a new replica starts. */
+/** The initial state of a new replica. */
 export interface NewReplica {
   readonly replicaId: number
   readonly base: BaseRecord
@@ -238,22 +243,24 @@ export interface LogStoreStats {
   /** Milliseconds since the oldest running write started; 0 if none is running. */
   readonly stuckMs: number
   readonly diskFreeBytes: number
-  /** Of the file system; 0: not known. */
+  /** Size of the file system, or 0 if unknown. */
   readonly diskSizeBytes?: number
-  /** Whether the journal takes small writes now. */
+  /** Whether the journal currently accepts small writes. */
   readonly isJournalOpen?: boolean
   /** Progress of the background check of stored data. Absent if that check is off. */
   readonly storedData?: Readonly<StoredDataProgress>
 }
 
-/** Progress of the current round of the check, or of the last one. */
+/** Progress of the current or last pass of the background data check. */
 export interface StoredDataProgress {
   bytesChecked: number
-  /** Size of all logs when the round began. */
+  /** Size of all logs when the background check began its pass. */
   bytesTotal: number
-  /** When the last complete round ended, milliseconds since 1970; 0 if none has ended since the store was opened. */
+  /**
+   * When the background check last completed a pass, in Unix milliseconds; 0 if it has not since the store was opened.
+   */
   lastRoundEndedMs: number
-  /** Damaged places found since the store was opened. */
+  /** Damaged ranges found since the store was opened. */
   damaged: number
 }
 
@@ -261,43 +268,44 @@ export interface LogStore {
   /** The logs that can be used, including those with holes. */
   groups(): readonly GroupLog[]
   /**
-   * Groups whose log is lost or damaged beyond repair, and why. They must not run. If a write finds such damage in a
-   * running group, the group moves here: its queued writes are never answered, and further calls throw the reason.
+   * Raft groups whose log is lost or damaged beyond repair, with the reason. They must not run. If a write finds such
+   * damage in a running group, the group moves here: its queued writes never complete, and further calls throw the
+   * reason.
    */
   refused(): readonly { readonly group: number; readonly reason: LogError }[]
   /** Creates a replica. When the promise resolves, its vote slot and base record are durable. */
   create(group: number, replica: NewReplica): Promise<GroupLog>
-  /** Moves the files of a group to the trash. The replica id can never be used again. */
+  /** Moves the files of a Raft group to the trash. The replica id can never be used again. */
   drop(group: number): Promise<void>
   /**
    * False while free space is below the disk reserve: the node must refuse client appends. Everything else continues.
    */
   readonly acceptsAppends: boolean
   /**
-   * Sets the function to call when the background check finds a hole that no read has met. Only the last function given
-   * is called. Absent in stores without a background check.
+   * Sets the callback for holes that the background check finds before any read does, replacing the previous callback.
+   * Absent in stores without a background check.
    */
   watchDamage?(found: (group: number) => void): void
   /**
-   * False while the reserve is nearly used up: the node must also refuse records from other leaders. The remaining
-   * space is for entries without records, which can free space, and for starting the node.
+   * False while the disk reserve is nearly used up: the node must also refuse records replicated from other leaders.
+   * The remaining space is for entries without records, which can free space, and for starting the node.
    */
   readonly acceptsRecords: boolean
   /**
-   * Lets the small writes of all groups share synced writes from now on. The caller must keep versions without a journal from
-   * opening the folder. Absent in stores without files.
+   * Lets the small writes of all Raft groups share synced writes from now on. The caller must keep versions without a
+   * journal from opening the folder. Absent in stores without files.
    */
   allowJournal?(): void
   /**
-   * Durably deletes what the trash and the journal still hold of a group's entries below `index`. The log must be trimmed up to
-   * that entry, which is of the kind `purge`. Absent in stores without files.
+   * Durably deletes a Raft group's entries below `index` from the trash and the journal. The log must already be
+   * trimmed up to that index, which is a `purge` entry. Absent in stores without files.
    *
-   * @throws LogError `IO` if a file with such entries is left
+   * @throws LogError `IO` if a file with such entries remains
    */
   purge?(group: number, index: number): Promise<void>
-  /** The groups whose dropped logs are still in the trash. Absent in stores without files. */
+  /** The Raft groups whose dropped logs are still in the trash. Absent in stores without files. */
   trashedGroups?(): Promise<readonly number[]>
   stats(): LogStoreStats
-  /** Finishes queued writes, writes the mark and closes all files. */
+  /** Finishes queued writes, records each log's durable end in the mark file, and closes all files. */
   close(): Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * The interface between a Raft host and the snapshots of one group. A snapshot holds a position of the log, the
- * configuration in force there, and the content of a state machine, which the store does not interpret.
+ * The interface between a Raft node and the snapshots of one Raft group. A snapshot holds a log position, the
+ * configuration in force there, and state machine content that the store does not interpret.
  *
  * A snapshot exists once it is complete and durable. An unfinished one is never visible, whatever interrupted it.
  *
@@ -12,9 +12,8 @@ import type { BaseRecord } from './log-store.ts'
 export type SnapshotHead = Omit<BaseRecord, 'voidBelow'>
 
 export interface SnapshotInfo extends SnapshotHead {
-  /** Bytes of the content. */
   readonly contentBytes: number
-  /** CRC-32 of the content. */
+  /** CRC-32 of the snapshot's content. */
   readonly contentChecksum: number
 }
 

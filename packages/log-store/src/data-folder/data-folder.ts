@@ -36,11 +36,11 @@ export interface DataFolder {
    * refuse each other from now on. Durable when the promise resolves.
    */
   moveToCluster(clusterId: string): Promise<void>
-  /** Unlocks the folder. Close everything in it first. */
+  /** Unlocks the data folder. Close the stores in it first. */
   close(): Promise<void>
 }
 
-/** What exists at a path. */
+/** The result of inspecting a data folder path. */
 export type FolderState =
   | { readonly kind: 'missing' }
   /** The folder contains nothing created by a node. */
@@ -65,7 +65,7 @@ export async function inspectDataFolder(path: string, disk: Disk = nodeDisk): Pr
   )
 }
 
-/** Left by an interrupted start, or created by the file system. */
+/** Files that do not count as data: left by an interrupted start, or created by the file system. */
 const IGNORED_NAMES: ReadonlySet<string> = new Set([
   OWNER_FILE_NAME,
   LOCK_FILE_NAME,

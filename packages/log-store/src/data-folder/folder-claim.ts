@@ -1,11 +1,11 @@
 /**
- * Tells every process that can see a folder who uses it, even across containers. A process claims the folder with a
- * listening Unix socket in it. All namespaces of a kernel find such a socket by its inode, and it answers until its
- * process has ended, for whatever reason.
+ * A folder lock that works across containers. A process claims the folder by listening on a Unix socket in it. All
+ * namespaces of a kernel reach such a socket by its inode, and it accepts connections until its process ends for any
+ * reason.
  *
- * Invariant: a process has the folder only after it created its claim, then searched for others, and found none that
- * answers. Of two processes, at least one sees the other. The name of a claim is never reused, so one that does not
- * answer never will, and anybody may remove it.
+ * Invariant: a process owns the folder only after it has created its claim, then searched for others, and found no live
+ * one. When two processes race, at least one sees the other. Claim names are never reused, so a dead claim stays dead
+ * and any process may remove it.
  */
 import { randomBytes } from 'node:crypto'
 import { close, open } from 'node:fs'
@@ -19,20 +19,20 @@ import { errnoOf, removeIfThere } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 
 const NAME = /^lock-[0-9a-f]{11}-[0-9a-f]{6}-(\d+)-(.+?)(\.new)?$/
-/**
- * Ends the name of a socket that does not listen yet. Otherwise it would look like the claim of a process that has
- * ended.
- */
+/** Name suffix of a lock socket that is not listening yet, which would otherwise look like that of a dead process. */
 const UNFINISHED = '.new'
-/** With the shortest path to the folder, the name must fit into the 104 bytes of a socket address on macOS. */
+/** Limits the hostname in a lock socket's name, because a socket address has at most 104 bytes on macOS. */
 const HOST_CHARS_MAX = 36
-/** How long to wait for processes that started later and must give up. One that still answers then has the folder. */
+/**
+ * How long to wait for later processes to withdraw their claims on the folder. One whose claim is still live by then
+ * owns it.
+ */
 const GIVE_WAY_MS = 1_000
 const LOOK_AGAIN_MS = 10
-/** How often another process may delete the unfinished claim, because it looks abandoned. */
+/** Retry limit for creating the lock socket, which another process may delete as abandoned before it is renamed. */
 const CREATION_ATTEMPTS_MAX = 10
 
-/** A process, as named by its claim. */
+/** The process named in a lock socket's file name. */
 export interface Claimant {
   /** The process id in its own container. */
   readonly pid: number
@@ -43,16 +43,16 @@ export interface FolderClaim {
   release(): Promise<void>
 }
 
-/** Whether a file name in a data folder is the name of a claim. */
+/** Whether a file in a data folder is a lock socket. */
 export function isClaimName(name: string): boolean {
   return NAME.test(name)
 }
 
 /**
- * Claims a folder for this process.
+ * Locks a folder for this process.
  *
- * @returns the claim, or the process that has the folder
- * @throws Error of the system if no socket can be created in the folder
+ * @returns the claim, or the process that owns the folder
+ * @throws the system error if no socket can be created in the folder
  */
 export async function claimFolder(folder: string): Promise<FolderClaim | Claimant> {
   const address = await shortAddress(folder)
@@ -74,8 +74,8 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
         for (const name of abandoned) await removeIfThere(nodeDisk, `${address.path}/${name}`)
         return { release }
       }
-      // Names start with the time. Of several processes that start at once, the first one keeps its claim and waits
-      // until the others have given up.
+      // Lock socket names start with a timestamp. When processes race, the earliest keeps its claim and waits for the
+      // others to withdraw.
       if (first < own.name || performance.now() > giveUpMs) {
         await release()
         return claimantOf(first)
@@ -127,7 +127,7 @@ function claimantOf(name: string): Claimant {
   return { pid: Number(pid), host: host ?? '' }
 }
 
-/** All claims except `own`, oldest first. */
+/** Lists the folder's lock sockets except `own`, oldest first. */
 async function findClaims(
   path: string,
   own: string,
@@ -143,7 +143,10 @@ async function findClaims(
   return { active, abandoned }
 }
 
-/** Stopped or busy processes answer too, because the kernel accepts the connection. */
+/**
+ * Whether a process listens on the socket. True even if it is stopped or busy, because the kernel accepts the
+ * connection.
+ */
 function answers(path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(path)
@@ -154,7 +157,7 @@ function answers(path: string): Promise<boolean> {
     socket.once('error', error => {
       const code = errnoOf(error)
       if (code === 'ECONNREFUSED' || code === 'ENOENT') resolve(false)
-      // The process has a full queue of connections that it has not accepted yet.
+      // The process is alive, but its listen backlog is full.
       else if (code === 'EAGAIN') resolve(true)
       // The process ended while the connection was being made.
       else if (code === 'ECONNRESET') resolve(answers(path))
@@ -177,12 +180,12 @@ export function closeServer(server: Server): Promise<void> {
 }
 
 interface ShortAddress {
-  /** Leads to the folder, even if that is moved (on Linux). */
+  /** A short path to the folder. On Linux it stays valid if the folder is moved. */
   readonly path: string
   forget(): Promise<void>
 }
 
-/** A socket address has room for only about a hundred bytes, and the path of a data folder may be longer. */
+/** Returns a short alias for the folder, because a socket address is limited to about a hundred bytes. */
 async function shortAddress(folder: string): Promise<ShortAddress> {
   if (process.platform === 'linux') {
     const descriptor = await promisify(open)(folder, 'r')

@@ -2,5 +2,5 @@
 
 /** Folder of the log store. */
 export const LOG_FOLDER = 'log'
-/** Folder of the snapshots, with a folder for each group. */
+/** Folder of the snapshots, with a folder for each Raft group. */
 export const SNAPSHOTS_FOLDER = 'snapshots'

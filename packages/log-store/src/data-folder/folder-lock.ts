@@ -1,13 +1,12 @@
 /**
- * Ensures that only one process uses a folder. The claim in the folder decides (`folder-claim.ts`); it works across
- * containers.
+ * Ensures that only one process uses a folder. The authoritative lock is a socket in the folder (`folder-claim.ts`),
+ * which works across containers.
  *
- * Older versions use another lock. It is taken as well, so that they and this version exclude each other. It consists
- * of a listening abstract Unix socket, named after the folder's device and inode and visible within one network
- * namespace, and the file `owner`, which works within one process namespace. That file also names the process that has
- * taken the socket.
+ * The lock of older versions is acquired as well, for mutual exclusion with them. It consists of a listening abstract
+ * Unix socket, named after the folder's device and inode and visible within one network namespace, and the file
+ * `owner`, which works within one process namespace. That file also names the process that holds the socket.
  *
- * Windows has neither kind of socket. There the process keeps the file `lock` open, which nobody else can open meanwhile.
+ * Windows has neither kind of socket. There the process keeps the file `lock` open exclusively.
  */
 import { readFileSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -18,14 +17,14 @@ import { isWindows, openExclusively } from '../disk/windows-files.ts'
 import { type Claimant, claimFolder, closeServer, type FolderClaim, findClaimant, listen } from './folder-claim.ts'
 
 export const OWNER_FILE_NAME = 'owner'
-/** On Windows only. It is empty. */
+/** An empty lock file, used only on Windows. */
 export const LOCK_FILE_NAME = 'lock'
-/** Always the same size, so that the file is overwritten in place and a node can start on a full disk. */
+/** The owner file has a fixed size, so that it is overwritten in place and a node can start on a full disk. */
 const OWNER_FILE_BYTES = 256
 
 interface Owner {
   readonly pid: number
-  /** Changes with each boot of the machine; empty if the system does not report it. */
+  /** Id of the machine's current boot; empty if the system does not report one. */
   readonly bootId: string
   /** Start time of the process in clock ticks since boot. Distinguishes it from a later process with the same id. */
   readonly startTicks: string
@@ -98,7 +97,7 @@ export async function lockForReading(disk: Disk, folder: string): Promise<Folder
   }
 }
 
-/** Null if no socket can be created in the folder, which some file systems do not support. */
+/** Claims the folder, or warns and returns null if its file system does not support sockets. */
 async function claimOrWarn(folder: string, onProblem: (problem: Error) => void): Promise<FolderClaim | null> {
   const claim = await claimFolder(folder).catch(async (error: Error) => {
     if (isOutOfFiles(error)) throw error
@@ -121,7 +120,7 @@ async function lockWithinContainer(
 ): Promise<FolderLock> {
   const previous = await readOwner(disk, folder)
   const file = isWindows() ? await openExclusively(`${folder}/${LOCK_FILE_NAME}`, options) : 'unavailable'
-  // The owner does not count then: Windows soon gives the id of a process that was killed to another one.
+  // On Windows, ignore the owner file, because the id of a killed process is soon reused.
   if (typeof file !== 'string') return { release: () => file.close() }
   const hasAbstract = process.platform === 'linux'
   const server = hasAbstract ? await listenAbstract(`millrace-${id}`) : null
@@ -140,7 +139,7 @@ async function folderId(folder: string): Promise<string> {
   return `${dev}-${ino}`
 }
 
-/** Null if the name is in use. */
+/** Listens on an abstract Unix socket. Returns null if the name is in use. */
 async function listenAbstract(name: string): Promise<Server | null> {
   try {
     return await listen(`\0${name}`)
@@ -173,13 +172,13 @@ function isAlive(owner: Owner): boolean {
 
 function ownerOf(pid: number): Owner {
   const bootId = readSystemFile('/proc/sys/kernel/random/boot_id').trim()
-  // Field 22 is counted from the end of the command's name, which may contain anything but ends at the last
-  // parenthesis.
+  // The start time is field 22 of /proc/PID/stat. Count from the last parenthesis, because the command name may contain
+  // anything.
   const fields = readSystemFile(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ')
   return { pid, bootId, startTicks: fields?.[19] ?? '' }
 }
 
-/** Empty if the file does not exist, because the system has none or the process has ended. */
+/** Reads a /proc file. Returns '' if the system has no such file or the process has ended. */
 function readSystemFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')
@@ -189,7 +188,7 @@ function readSystemFile(path: string): string {
   }
 }
 
-/** Null if the file is missing or not readable. Then only the socket counts. */
+/** Returns null if the owner file is missing or invalid. Then only the socket locks the folder. */
 async function readOwner(disk: Disk, folder: string): Promise<Owner | null> {
   const bytes = await readWhole(disk, `${folder}/${OWNER_FILE_NAME}`)
   if (bytes === null) return null

@@ -10,9 +10,9 @@ const FILE_BYTES = 128
 const CLUSTER_ID_BYTES_MAX = 64
 
 export interface FolderIdentity {
-  /** 1 to 64 bytes of UTF-8. */
+  /** The cluster id: 1 to 64 bytes of UTF-8. */
   readonly clusterId: string
-  /** A safe integer. */
+  /** The node id must be a safe integer. */
   readonly nodeId: number
 }
 
@@ -55,7 +55,7 @@ export async function readIdentity(disk: Disk, folder: string): Promise<FolderId
   return { clusterId, nodeId: getU64(view, 16) }
 }
 
-/** Durable when the promise resolves. */
+/** Replaces the identity file atomically and durably. */
 export function writeIdentity(disk: Disk, folder: string, identity: FolderIdentity): Promise<void> {
   return replaceWhole(disk, folder, IDENTITY_FILE_NAME, encodeIdentity(identity))
 }

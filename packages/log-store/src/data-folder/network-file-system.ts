@@ -42,7 +42,7 @@ export async function refuseNetworkFileSystem(path: string): Promise<void> {
 
 async function typeAt(path: string): Promise<number> {
   try {
-    // Some type numbers use all 32 bits, and some systems report them as negative.
+    // Some file system type numbers use all 32 bits, and some systems report them as negative.
     return (await fs.statfs(path)).type >>> 0
   } catch (error) {
     if (errnoOf(error) !== 'ENOENT' || dirname(path) === path) throw error

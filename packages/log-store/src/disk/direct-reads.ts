@@ -1,14 +1,13 @@
 /**
- * Reads that bypass the page cache (`O_DIRECT`). They show what is on the disk and not what memory remembers of it, and
- * they evict no pages that others need. Memory, position and length of such a read must be multiples of the sector
- * size.
+ * Reads that bypass the page cache (`O_DIRECT`). They return the bytes on the disk rather than a cached copy, and evict
+ * no useful pages. Buffer address, position and length must be multiples of the sector size.
  */
 import * as fs from 'node:fs'
 import { alignedMemory } from './direct-writes.ts'
 import { errnoOf } from './disk.ts'
 
 const { O_RDONLY, O_DIRECT } = fs.constants
-/** No disk has larger sectors. */
+/** `O_DIRECT` alignment: the largest sector size of any disk. */
 const ALIGNMENT = 4_096
 const AREA_BYTES = 196_608
 
@@ -28,8 +27,8 @@ export function openDirect(path: string): Promise<number | undefined> {
 }
 
 /**
- * Fills `into` from `position`. Returns the number of bytes read, fewer at the end of the file. Undefined: the file
- * cannot be read in this way.
+ * Fills `into` from `position`. Returns the number of bytes read (fewer at the end of the file), or undefined if a
+ * direct read is not possible.
  */
 export async function readDirect(fd: number, into: Uint8Array, position: number): Promise<number | undefined> {
   if (!isFree) return undefined

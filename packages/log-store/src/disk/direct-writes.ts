@@ -1,12 +1,12 @@
 /**
- * Large writes that bypass the page cache (`O_DIRECT`). Otherwise, the kernel would have to find pages for every byte,
- * copy it there, and later evict them. A log that is read at its end, from memory, never needs these pages, and they
- * cost more than everything else about a write: docs/decisions/0008-how-rounds-are-written.md.
+ * Large writes that bypass the page cache (`O_DIRECT`). Otherwise the kernel must allocate pages, copy the data there,
+ * and later evict them. Tail reads come from memory and never need those pages, which cost more than the rest of the
+ * write: docs/decisions/0008-how-rounds-are-written.md.
  *
- * Memory, position and length of such a write must be multiples of the sector size, so the bytes are first copied into
- * aligned areas. The caller writes the rest, which is everything on file systems without `O_DIRECT`. The writes are
- * durable like any other write to a descriptor with `O_DSYNC`. The kernel keeps them consistent with reads and writes
- * of the same file through the page cache.
+ * Buffer address, position and length must be multiples of the sector size, so the bytes are first copied into aligned
+ * buffers. The caller writes the remainder, which is everything on file systems without `O_DIRECT`. The writes are
+ * durable like any write with `O_DSYNC`. The kernel keeps them consistent with cached reads and writes of the same
+ * file.
  */
 import * as fs from 'node:fs'
 import { errnoOf, isOutOfFiles, SECTOR_BYTES } from './disk.ts'
@@ -14,22 +14,25 @@ import { errnoOf, isOutOfFiles, SECTOR_BYTES } from './disk.ts'
 const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants
 /** Below this size, a copy into the page cache is cheap, and the next write to the same page finds it there. */
 export const DIRECT_BYTES_MIN: number = 64 * 1024
-/** Bytes per write; longer data takes several. A batch of 1 MiB fits, with everything that a round adds. */
+/** Size of one aligned write buffer; longer data takes several writes. Fits a 1 MiB batch plus a round's overhead. */
 const AREA_BYTES = (1024 + 64) * 1024
-/** Simultaneous writes, as many as flushes by default. A write that finds no free area goes through the page cache. */
+/**
+ * Number of aligned buffers, equal to the default number of concurrent flushes. A write that finds none free uses the
+ * page cache.
+ */
 const AREAS = 2
 const WASM_PAGE_BYTES = 64 * 1024
-/** Errors of file systems that do not support these writes, or want larger sectors. Nothing was written then. */
+/** Errors of file systems that lack `O_DIRECT` or need larger sectors. Nothing has been written in these cases. */
 const UNSUPPORTED: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP'])
 
-/** TypeScript declares it only in the DOM library. */
+/** TypeScript declares `WebAssembly` only in the DOM library. */
 declare const WebAssembly: {
   readonly Memory: new (size: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer }
 }
 
 let freeAreas: Uint8Array[] | undefined
 
-/** Memory whose address is a multiple of a page. On this platform, only buffers of WebAssembly guarantee that. */
+/** Allocates page-aligned memory, which Node guarantees only for WebAssembly buffers. */
 export function alignedMemory(bytes: number): ArrayBuffer {
   const pages = Math.ceil(bytes / WASM_PAGE_BYTES)
   return new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer
@@ -48,7 +51,7 @@ export class DirectWrites {
   #directDescriptor: number | undefined
   #isSupported = O_DIRECT !== undefined
 
-  /** @param descriptor of the file, with `O_DSYNC`. The caller keeps it and closes it */
+  /** @param descriptor the file, opened with `O_DSYNC`. The caller owns and closes it */
   constructor(descriptor: number) {
     this.#cachedDescriptor = descriptor
   }
@@ -104,8 +107,8 @@ export class DirectWrites {
 }
 
 /**
- * Opens the same file again, even if it has been renamed. Returns undefined if the system does not support such writes,
- * and 'later' if only file descriptors are missing at the moment.
+ * Reopens the file with `O_DIRECT`, even if it has been renamed. Returns undefined if that is unsupported, and 'later'
+ * if the process is out of file descriptors.
  */
 function openDirect(cachedDescriptor: number): Promise<number | undefined | 'later'> {
   return new Promise(resolve => {
@@ -116,7 +119,7 @@ function openDirect(cachedDescriptor: number): Promise<number | undefined | 'lat
   })
 }
 
-/** @returns the number of bytes written; undefined: the file system does not support such writes */
+/** @returns the number of bytes written, or undefined if the file system does not support direct writes */
 function writeOnce(
   descriptor: number,
   area: Uint8Array,
@@ -142,7 +145,10 @@ class JoinedBuffers {
     this.#buffers = buffers
   }
 
-  /** Copies the next bytes to the start of `area`. @returns their number: all of `area`, or the rest of the buffers */
+  /**
+   * Copies the next bytes to the start of `area`, until it is full or the buffers end.
+   * @returns the number of bytes copied
+   */
   fill(area: Uint8Array): number {
     let filled = 0
     while (filled < area.length && this.#buffer < this.#buffers.length) {

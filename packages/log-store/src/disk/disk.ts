@@ -30,10 +30,10 @@ export interface DiskFile {
    * with `writeThrough`, any part may be durable. Keeps no reference to the buffers.
    */
   writev(buffers: readonly Uint8Array[], position: number): Promise<void>
-  /** Makes the content durable, and the size needed to read it. */
+  /** Makes the file's content and size durable (fdatasync). */
   datasync(): Promise<void>
   size(): Promise<number>
-  /** How many names (hard links) the file has. */
+  /** The file's hard link count. */
   names(): Promise<number>
   close(): Promise<void>
 }
@@ -48,15 +48,15 @@ export interface Disk {
   removeFile(path: string): Promise<void>
   /** Removes an empty folder. */
   removeFolder(path: string): Promise<void>
-  /** Makes the names in a folder durable. */
+  /** Makes a folder's directory entries durable. */
   syncFolder(path: string): Promise<void>
-  /** Bytes that this process may still write. */
+  /** Free disk space available to this process. */
   freeBytes(path: string): Promise<number>
-  /** Size of the file system. Absent: it has none. */
+  /** Size of the file system. Absent if the disk has no fixed size. */
   sizeBytes?(path: string): Promise<number>
 }
 
-/** A file that behaves as `changes` say, and otherwise like `file`. */
+/** Wraps `file`, overriding the methods given in `changes`. */
 export function changedFile(file: DiskFile, changes: Partial<DiskFile>): DiskFile {
   return {
     read: (into, position) => file.read(into, position),
@@ -72,7 +72,7 @@ export function changedFile(file: DiskFile, changes: Partial<DiskFile>): DiskFil
 /** The `code` of a failed call (`ENOENT`, …), or undefined. */
 export function errnoOf(error: unknown): string | undefined {
   if (!(error instanceof Error) || !('code' in error)) return undefined
-  // Node has no name for this error; its `code` is a text that contains the number.
+  // Node has no name for EDQUOT, so match its number instead of `code`.
   if ('errno' in error && error.errno === -constants.errno.EDQUOT) return 'EDQUOT'
   return typeof error.code === 'string' ? error.code : undefined
 }
@@ -83,18 +83,18 @@ export function lacksSpace(error: unknown): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT'
 }
 
-/** Describes an error for which {@link lacksSpace} is true. */
+/** Describes an out-of-space error: a full disk or an exhausted quota. */
 export function spaceLack(error: unknown): string {
   return errnoOf(error) === 'EDQUOT' ? 'the disk quota is used up' : 'the disk is full'
 }
 
-/** Whether a call failed because this process, or the whole system, has too many open files. This passes. */
+/** Whether a call failed because the process or the system has too many open files, which is a transient condition. */
 export function isOutOfFiles(error: unknown): boolean {
   const code = errnoOf(error)
   return code === 'EMFILE' || code === 'ENFILE'
 }
 
-/** Repeats a call that fails for lack of file descriptors, for up to `waitMs`. */
+/** Retries a call that fails for lack of file descriptors, for up to `waitMs`. */
 export async function retryOutOfFiles<T>(call: () => T | Promise<T>, waitMs = 5_000): Promise<T> {
   const startedMs = performance.now()
   for (;;) {

@@ -8,24 +8,24 @@
  */
 import type { DiskFile } from './disk.ts'
 
-/** Parts that are read ahead are larger by this factor, which makes long reads cheaper. */
+/** Read-ahead chunks are larger by this factor, which makes long reads cheaper. */
 const AHEAD_FACTOR = 2
 /**
- * The most bytes between two frames, including the header of the next frame. Reading them together with a long frame
- * means that few bytes have to be copied to the next buffer.
+ * Maximum bytes between two frames, including the next frame's header. Reading them together with a long frame leaves
+ * few bytes to copy to the next buffer.
  */
 const BETWEEN_BYTES = 4_096
 
-/** Starts a read that may outlast the caller's use of the file. Null: not possible at the moment. */
+/** Starts a read-ahead that may outlast the caller's use of the file. Returns null if none can start now. */
 export type ReadAhead = (into: Uint8Array, position: number) => Promise<number> | null
 
-/** A part that is being read: `count` bytes of the file from `start` on. */
+/** A read-ahead in flight: `count` bytes of the file from `start`. */
 interface Ahead {
   readonly start: number
   readonly buffer: Uint8Array
   /** Space at the front of the buffer for the beginning of a frame that starts in the previous part. */
   readonly headroom: number
-  /** Null if the read failed. Whoever needs the bytes then reads them again and gets the error. */
+  /** Bytes read, or null if the read-ahead failed. The regular read of those bytes then reports the error. */
   readonly count: Promise<number | null>
 }
 
@@ -55,13 +55,14 @@ export class FileWindow {
     this.#end = end
   }
 
-  /** The part that is in memory. */
+  /** The buffered part of the file. */
   get bytes(): Uint8Array {
     return this.#bytes
   }
 
   /**
-   * The place in {@link bytes} where the file's [position, position + length) begins. If it is -1, call {@link load}.
+   * The offset in {@link bytes} of the file range [position, position + length), or -1 if {@link load} must read it
+   * first.
    */
   placeOf(position: number, length: number): number {
     const at = position - this.#start
@@ -75,7 +76,7 @@ export class FileWindow {
     return this.#bytes.subarray(at, at + length)
   }
 
-  /** Size of the buffers. */
+  /** Memory held by the current buffer and the read-ahead buffer. */
   get heldBytes(): number {
     return this.#bytes.buffer.byteLength + (this.#ahead?.buffer.byteLength ?? 0)
   }
@@ -117,12 +118,16 @@ export class FileWindow {
     this.#start = position
   }
 
-  /** @param spare how many bytes are in memory after those that were asked for */
+  /**
+   * Starts the next read-ahead.
+   * @param spare bytes already buffered beyond the requested range
+   */
   #startAhead(spare: number): void {
     const start = this.#start + this.#bytes.length
     const many = this.#chunkBytes * AHEAD_FACTOR
     const isLong = this.#longestLoad >= many
-    // Either many short frames, or the missing part of a long one. Both leave little to copy to the next buffer.
+    // Read ahead either many short frames or the remainder of one long frame. Both leave little to copy to the next
+    // buffer.
     const wanted = isLong ? Math.max(this.#chunkBytes, this.#longestLoad + BETWEEN_BYTES - spare) : many
     const length = Math.min(wanted, this.#end - start)
     if (this.#readAhead === null || this.#stretches < 2 || this.#ahead !== null || length <= 0) return
@@ -145,7 +150,7 @@ function joined(held: Uint8Array, buffer: Uint8Array, headroom: number): Uint8Ar
   return bytes
 }
 
-/** Memory that will be overwritten at once. It never comes from the pool that Node's small buffers share. */
+/** Allocates memory without zeroing it, and never from the pool that Node's small buffers share. */
 function uninitialized(length: number): Uint8Array {
   const buffer = Buffer.allocUnsafeSlow(length)
   return new Uint8Array(buffer.buffer, buffer.byteOffset, length)

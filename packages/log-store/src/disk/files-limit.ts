@@ -1,12 +1,13 @@
 /** How many files this process may have open, including connections. */
 import { existsSync, readFileSync } from 'node:fs'
 
-/** Used where the system does not report a limit. Node raises its own limit as far as it may. */
+/** Open file limit to assume if the system reports none. Node raises its own soft limit as far as it may. */
 const ASSUMED_LIMIT = 2_048
 
 const LIMITS_FILE = '/proc/self/limits'
 
 /**
+ * The process's open file limit.
  * @param limits the content of /proc/self/limits
  * @returns Infinity if there is no limit
  */

@@ -71,12 +71,15 @@ export function availableBytes({ bavail, bsize, frsize }: BlockCounts): number {
 
 type BlockCounts = Pick<fs.StatsFs, 'bavail' | 'bsize'> & Partial<Pick<fs.StatsFs, 'frsize'>>
 
-/** Shared by all files: a process writes to all of them from the same memory, and nearly always to the same disk. */
+/**
+ * All files share one choice between direct and cached writes, because they are written from the same memory, nearly
+ * always to the same disk.
+ */
 const writePath = new WritePathChoice()
 
 class NodeFile implements DiskFile {
   readonly #fd: number
-  /** Tried first for large writes. */
+  /** The `O_DIRECT` path for large writes. */
   readonly #direct: DirectWrites | undefined
 
   constructor(fd: number, direct?: DirectWrites) {
@@ -136,7 +139,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** A file that is read past the page cache as long as that works. */
+/** A file whose reads bypass the page cache where possible. */
 class UncachedFile extends NodeFile {
   readonly #direct: number | undefined
 

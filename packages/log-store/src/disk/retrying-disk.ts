@@ -1,6 +1,6 @@
 /**
- * A disk that waits when the process runs out of file descriptors. That a file cannot be opened for this reason says
- * nothing about the disk, and it passes: idle files are closed first, then the call waits and is repeated.
+ * A disk that waits when the process runs out of file descriptors. That condition is transient and no disk fault, so
+ * idle files are closed first, and then the call is retried with backoff.
  *
  * Nothing is written twice: a call that gets no descriptor has not started.
  */
@@ -10,21 +10,21 @@ import { type Disk, type DiskFile, type DiskOpenMode, isOutOfFiles } from './dis
 
 const RETRY_MIN_MS = 10
 const RETRY_MAX_MS = 500
-/** Interval between two reports, however many calls wait. */
+/** Minimum interval between "too many open files" warnings, however many calls are waiting. */
 const REPORT_INTERVAL_MS = 10_000
 
 export interface RetryingDiskOptions {
   readonly disk: Disk
   readonly clock: Clock
-  /** How long a call waits before it fails with the error of the system. */
+  /** How long a call waits for a file descriptor before it fails with the system error. */
   readonly waitMs: number
-  /** Closes an idle file. Returns whether there was one. Default: there are none. */
+  /** Closes an idle file and returns whether there was one. By default nothing is closed. */
   readonly closeIdle?: () => Promise<boolean>
   readonly onProblem: (problem: Error) => void
 }
 
 export class RetryingDisk implements Disk {
-  /** How long calls wait, including those that wait already. */
+  /** How long calls wait for a file descriptor. A change also affects calls that are already waiting. */
   waitMs: number
   readonly #disk: Disk
   readonly #clock: Clock

@@ -14,13 +14,13 @@ export function isWindows(): boolean {
   return process.platform === 'win32'
 }
 
-/** What Windows answers for a file that is in use. */
+/** Error codes that Windows returns for a file in use. */
 const IN_USE: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EBUSY'])
-/** Enough for a read that is under way, and for a virus scanner that looks at a new file. */
+/** How long to retry a rename: enough for a read in flight, or a virus scan of a new file, to finish. */
 const IN_USE_WAIT_MS = 10_000
 const RETRY_MS = 20
 
-/** On Windows, repeats a rename that fails because a file is open. */
+/** On Windows, retries a rename that fails because a file is open. */
 export function retryWhileOpen(rename: () => Promise<void>): Promise<void> {
   return isWindows() ? retry(rename) : rename()
 }

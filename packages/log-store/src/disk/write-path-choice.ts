@@ -10,32 +10,34 @@
  * processes use the disk, each write mostly waits for others.
  */
 
-/** A series ends after this many writes, and not before they took this long together. */
+/** A measurement series needs at least this many writes, with at least this total duration. */
 const SERIES_WRITES = 16
 const SERIES_MS = 400
 /**
- * The most series on the chosen path between two trials of the other one. Starts at 1 and doubles while the choice is
- * confirmed.
+ * Maximum number of measurement series between trials of the other write path. The interval starts at 1 and doubles
+ * while trials confirm the choice.
  */
 const TRIAL_INTERVAL_MAX = 32
-/** Least weight of the newest comparison in the average. */
+/** Minimum weight of the newest sample in the moving average. */
 const NEWEST_WEIGHT_MIN = 0.25
-/** Limit for the result of one comparison, so that a single long wait does not decide. */
+/** Clamps each comparison of write times, so that a single stall does not decide the write path. */
 const LOG_RATIO_MAX = Math.log(2)
 
 export class WritePathChoice {
-  /** The path of the current series, and the path chosen for series between trials. */
+  /** Whether the current measurement series bypasses the page cache, and whether that is the choice outside trials. */
   #isDirect = true
   #isDirectChosen = true
   #writes = 0
   #bytes = 0
   #ms = 0
-  /** Milliseconds per byte in the last series on the chosen path, and in the trial after it. */
+  /**
+   * Milliseconds per byte in the last series on the chosen write path, and in the following trial of the other path.
+   */
   #chosenBefore = 0
   #trial: number | undefined
   #trialInterval = 1
   #seriesSinceTrial = 0
-  /** Average logarithm of the ratio of times, direct to cached, and the number of comparisons in it. */
+  /** Moving average of log(direct write time / cached write time), and its sample count. */
   #averageLogRatio = 0
   #comparisons = 0
 
@@ -46,7 +48,7 @@ export class WritePathChoice {
 
   /** Records a finished write. `isDirect`: at least its beginning bypassed the page cache. */
   record(isDirect: boolean, bytes: number, ms: number): void {
-    // The write started in the previous series, or its path was not available.
+    // Ignore a write that used the other path: it started in the previous series, or direct I/O was unavailable.
     if (isDirect !== this.#isDirect) return
     this.#writes++
     this.#bytes += bytes
@@ -73,7 +75,10 @@ export class WritePathChoice {
       wasChosen && this.#seriesSinceTrial >= this.#trialInterval ? !this.#isDirectChosen : this.#isDirectChosen
   }
 
-  /** Compares a trial with the series before and after it: other load on the disk affects both paths alike. */
+  /**
+   * Compares a trial of the other write path with the series before and after it, which cancels out other load on the
+   * disk.
+   */
   #compare(trial: number, chosen: number): void {
     const logRatio = this.#isDirectChosen ? Math.log(chosen / trial) : Math.log(trial / chosen)
     const limited = Math.min(LOG_RATIO_MAX, Math.max(-LOG_RATIO_MAX, logRatio))

@@ -1,6 +1,6 @@
 /**
- * The file with the base record of a group: where its log starts, and which replica it belongs to. Always replaced as a
- * whole.
+ * The file with the base record of a Raft group: where its log starts, and which replica it belongs to. Always replaced
+ * as a whole.
  */
 import { crc32 } from '@millrace/record'
 import type { BaseRecord } from '../contract/log-store.ts'
@@ -58,13 +58,13 @@ export function decodeBaseFile(bytes: Uint8Array): BaseFile | FormatFault {
   return { group: getU64(view, 16), replicaId: getU64(view, 24), base }
 }
 
-/** The base record in the folder of a group, null if there is none, or the reason why it is not valid. */
+/** The base record in the folder of a Raft group, null if there is none, or the reason why it is not valid. */
 export async function readBaseFile(disk: Disk, folder: string): Promise<BaseFile | FormatFault | null> {
   const bytes = await readWhole(disk, `${folder}/${BASE_FILE_NAME}`)
   return bytes === null ? null : decodeBaseFile(bytes)
 }
 
-/** Durable when the promise resolves. */
+/** Replaces the base file atomically and durably. */
 export function writeBaseFile(disk: Disk, folder: string, file: BaseFile): Promise<void> {
   return replaceWhole(disk, folder, BASE_FILE_NAME, encodeBaseFile(file))
 }

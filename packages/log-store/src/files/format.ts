@@ -1,11 +1,11 @@
 /**
- * What all stored structures have in common: little-endian fields, a magic number, a version, a checksum algorithm, and
- * a CRC of everything before it. Layouts: docs/internals/log-format.md.
+ * Encoding shared by all stored structures: little-endian fields, a magic number, a version, a checksum algorithm, and
+ * a trailing CRC. Layouts: docs/internals/log-format.md.
  */
 import { CHECKSUM_CRC32, crc32 } from '@millrace/record'
 import { SECTOR_BYTES } from '../disk/disk.ts'
 
-/** "MLR1", "MLS1", … as little-endian integers. */
+/** Magic numbers of the stored structures: "MLR1", "MLS1", … as little-endian integers. */
 export const Magic = {
   round: 0x3152_4c4d,
   segment: 0x3153_4c4d,
@@ -22,7 +22,7 @@ export type Magic = (typeof Magic)[keyof typeof Magic]
 
 export const FORMAT_VERSION = 1
 
-/** Why bytes are not the expected structure. */
+/** The reason why a stored structure failed to decode. */
 export type FormatFault = 'short' | 'magic' | 'checksum' | 'version' | 'value'
 
 /** Rounds a position up to a multiple of the sector size. */

@@ -3,9 +3,9 @@ import { crc32, type Frame } from '@millrace/record'
 import { getU64, hex16, Magic, openStructure, sealStructure, setU64, startStructure, viewOf } from './format.ts'
 
 export const JOURNAL_FOLDER = 'journal'
-/** Records start at multiples of this size, so that one bad block of a disk damages only one of them. */
+/** Journal records start at multiples of this size, so that one bad disk block damages only one record. */
 export const JOURNAL_BLOCK_BYTES = 4_096
-/** The most bytes of frames in one record. */
+/** Maximum frame bytes in one journal record. */
 export const JOURNAL_FRAMES_BYTES_MAX = 1_048_576
 const HEADER_BYTES = 48
 const CLAIM_BYTES = 56
@@ -30,7 +30,7 @@ export interface JournalWrite {
 }
 
 export interface StoredClaim extends JournalClaim {
-  /** Encoded. Empty if the claim is repeated from the previous record. */
+  /** The encoded frames. Empty if this claim only repeats one from the previous journal record. */
   readonly frames: Uint8Array
   /** The position of the frames in the file. */
   readonly position: number
@@ -39,7 +39,7 @@ export interface StoredClaim extends JournalClaim {
 export interface JournalRecord {
   readonly number: number
   readonly end: number
-  /** Null: only the header is valid, which still proves that the records before it were durable. */
+  /** Null if only the journal record's header is valid, which still proves that earlier records were durable. */
   readonly claims: readonly StoredClaim[] | null
 }
 
@@ -52,7 +52,10 @@ export function parseJournalFileName(name: string): { readonly number: number; r
   return match && { number: Number.parseInt(match[1]!, 16), salt: Buffer.from(match[2]!, 'hex') }
 }
 
-/** @param previous the claims of the previous record, which tell what was lost if that one is damaged */
+/**
+ * @param previous the log ends claimed by the previous journal record, repeated so that recovery can tell what was lost
+ * if that record is damaged
+ */
 export function encodeJournalRecord(
   { number, salt, position }: { readonly number: number; readonly salt: Uint8Array; readonly position: number },
   previous: readonly JournalClaim[],
@@ -79,7 +82,7 @@ export function encodeJournalRecord(
   return record
 }
 
-/** @returns null unless a record of this file starts at the position */
+/** @returns null unless a journal record of this file starts at `position` */
 export function decodeJournalRecord(file: Uint8Array, salt: Uint8Array, position: number): JournalRecord | null {
   const header = openStructure(file.subarray(position), HEADER_BYTES, Magic.journal)
   if (typeof header === 'string' || getU64(header, 32) !== position) return null

@@ -1,6 +1,6 @@
 /**
- * The mark records up to where each log is known to be durable. Recovery compares every log with this lower bound. Two
- * files are written alternately, so that one of them is always valid. Only a clean stop and a start wait for the mark.
+ * The mark file records how far each log is known to be durable. Recovery compares every log with this lower bound. Two
+ * copies are written alternately, so that one is always valid. Normal appends never wait for the mark file.
  *
  * Invariant: an entry is recorded only after the fdatasync that made it durable has returned.
  */
@@ -17,7 +17,7 @@ const INTERVAL_MS = 1_000
 export const MARK_FILE_NAMES = ['mark-a', 'mark-b'] as const
 
 export interface MarkEntry {
-  /** 0: the group has no segment yet. */
+  /** Generation of the newest segment, or 0 if the log has no segment yet. */
   readonly generation: number
   /** Where the next round starts in the newest segment. */
   readonly position: number
@@ -28,13 +28,15 @@ export interface MarkEntry {
 export interface Mark {
   readonly sequence: number
   readonly clean: boolean
-  /** The entries include the journal's records up to this number. */
+  /** Number of the last journal record that the recorded log ends cover. */
   readonly journalRecord: number
   readonly entries: ReadonlyMap<number, MarkEntry>
 }
 
 export class MarkFile implements FlushTask {
-  /** See {@link Mark.journalRecord}. Must change in the same step as the entries. */
+  /**
+   * Number of the last journal record that the mark file covers. Must be updated atomically with the recorded log ends.
+   */
   journalRecord: number
   readonly #files: readonly DiskFile[]
   readonly #folder: string
@@ -66,7 +68,9 @@ export class MarkFile implements FlushTask {
     this.journalRecord = found?.journalRecord ?? 0
   }
 
-  /** Opens or creates both files. `found` is the result of {@link readMark}; its sequence continues. */
+  /**
+   * Opens or creates both copies of the mark file, continuing the sequence number of `found` (from {@link readMark}).
+   */
   static async open(
     disk: Disk,
     folder: string,
@@ -93,7 +97,7 @@ export class MarkFile implements FlushTask {
     return this.#due
   }
 
-  /** Records up to where a group is durable. Written within a second. */
+  /** Records the durable end of a Raft group's log. Written to disk within a second. */
   note(group: number, entry: MarkEntry): void {
     this.#entries.set(group, entry)
     this.#timer ??= this.#clock.after(INTERVAL_MS, () => {
@@ -107,7 +111,7 @@ export class MarkFile implements FlushTask {
     this.#entries.delete(group)
   }
 
-  /** Writes the mark now. `clean`: the process stops afterwards. Durable when the promise resolves. */
+  /** Writes the mark file now, durably. `clean` records a clean shutdown. */
   write(clean: boolean): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
@@ -119,7 +123,7 @@ export class MarkFile implements FlushTask {
     })
   }
 
-  /** Leaves no older state behind, which would count if the newer copy were damaged. */
+  /** Writes both copies of the mark file, so that damage to one cannot bring back an older state. */
   async writeBothCopies(): Promise<void> {
     await this.write(false)
     await this.write(false)
@@ -149,7 +153,7 @@ export class MarkFile implements FlushTask {
   }
 }
 
-/** The newer valid mark, or null if there is none. */
+/** Reads the newer valid copy of the mark file, or returns null if there is none. */
 export async function readMark(disk: Disk, folder: string): Promise<Mark | null> {
   let newest: Mark | null = null
   for (const name of MARK_FILE_NAMES) {
@@ -184,7 +188,7 @@ export function encodeMark(mark: Mark, timeMs: number): Uint8Array {
   return bytes
 }
 
-/** Decodes a mark; null if it is not valid. Bytes after its end may remain from an older, longer mark. */
+/** Decodes a mark file, or returns null if it is invalid. Ignores trailing bytes left by an older, longer version. */
 export function decodeMark(bytes: Uint8Array): Mark | null {
   const view = openStructure(bytes.subarray(0, MARK_HEADER_BYTES), MARK_HEADER_BYTES, Magic.mark)
   if (typeof view === 'string') return null

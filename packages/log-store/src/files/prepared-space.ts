@@ -1,18 +1,17 @@
 /**
- * Decides how much space a round prepares: it is followed by zeroes, in the same write, which the next rounds
- * overwrite. Writing over existing blocks saves the file system the change of the file's size, which costs a commit of
- * its journal.
+ * Decides how much space a round preallocates: the same write appends zeroes, which later rounds overwrite. Overwriting
+ * existing blocks avoids a change of the file size, which costs a file system journal commit.
  *
- * This writes every byte twice, so large rounds prepare nothing. The limits were chosen by measurement:
+ * This writes every byte twice, so large rounds preallocate nothing. The limits were chosen by measurement:
  * docs/decisions/0008-how-rounds-are-written.md.
  */
 import { SECTOR_BYTES } from '../disk/disk.ts'
 
-/** Only rounds up to this size prepare space. */
+/** Only rounds up to this size preallocate file space. */
 const ROUND_BYTES_MAX = 20_480
 /**
- * Limit for a round with its zeroes. It is below the size from which direct-writes.ts bypasses the page cache: the next
- * small rounds would not find their pages there, and a direct write that makes the file grow delays all others.
+ * Maximum size of a round plus its preallocated zeroes. It stays below the threshold for direct writes, because the
+ * next small rounds would miss the page cache, and a direct write that extends the file delays all others.
  */
 const PREPARING_BYTES_MAX = 65_024
 
@@ -23,15 +22,15 @@ export interface RoundExtent {
   readonly start: number
   readonly end: number
   readonly segmentBytesMax: number
-  /** Up to where the file has been written. */
+  /** End of the file's written or preallocated space. */
   readonly preparedEnd: number
 }
 
-/** The zeroes to write behind a round. The caller must not change them. */
+/** The zeroes to write after a round, as preallocation. The caller must not change them. */
 export function zeroesAfter(round: RoundExtent): Uint8Array {
   const { start, end, segmentBytesMax, preparedEnd } = round
   if (end <= preparedEnd || end - start > ROUND_BYTES_MAX) return ZEROES.subarray(0, 0)
-  // No more than the segment already has: the prepared space doubles each time, and a segment that stays small wastes
+  // Preallocate no more than the segment's current size, so that the space doubles each time and a small segment wastes
   // little.
   const wanted = Math.min(PREPARING_BYTES_MAX - (end - start), start, segmentBytesMax - end)
   return ZEROES.subarray(0, Math.max(0, Math.floor(wanted / SECTOR_BYTES) * SECTOR_BYTES))

@@ -1,6 +1,7 @@
 /**
- * The record in front of the frames of one write. If it is valid, everything before it in the log was durable, and it
- * identifies exactly which frames must follow. It is local to the replica: salt and record never leave the node.
+ * The round record: the header before the frames of one write. A valid one proves that everything before it in the log
+ * was durable, and identifies exactly which frames must follow. It is local to the replica: salt and record never leave
+ * the node.
  */
 import type { LogPosition } from '../contract/log-store.ts'
 import {
@@ -22,7 +23,7 @@ export interface RoundRecord {
   readonly salt: Uint8Array
   readonly number: number
   readonly position: number
-  /** 0 for the first round of a segment. */
+  /** File position of the previous round, or 0 for the first round of a segment. */
   readonly previousPosition: number
   readonly framesLength: number
   readonly frameCount: number
@@ -31,7 +32,7 @@ export interface RoundRecord {
   readonly firstIndex: number
   readonly previousTerm: number
   readonly previousTimestamp: number
-  /** The first free offset before the first frame. */
+  /** The log's next record offset before this round. */
   readonly nextOffset: number
   /** Index of the newest configuration entry, including those in this round. */
   readonly configurationIndex: number
@@ -41,7 +42,7 @@ export interface RoundRecord {
   readonly group: number
 }
 
-/** Where the next round starts. */
+/** File position of the next round. */
 export function roundEnd(record: RoundRecord): number {
   return alignToSector(record.position + ROUND_RECORD_BYTES + record.framesLength)
 }

@@ -11,7 +11,7 @@ import { encodeRoundRecord, ROUND_RECORD_BYTES } from './round-record.ts'
 
 const ZEROES: Uint8Array = new Uint8Array(SECTOR_BYTES)
 
-/** Where a round is written. */
+/** The segment and file position at which a round is written. */
 export interface RoundPlace {
   readonly generation: number
   readonly salt: Uint8Array
@@ -21,7 +21,6 @@ export interface RoundPlace {
   readonly previousPosition: number
 }
 
-/** The content of a round. */
 export interface RoundContent {
   readonly frames: readonly Frame[]
   readonly before: LogPosition
@@ -32,7 +31,7 @@ export interface RoundContent {
 
 export interface Round {
   readonly buffers: readonly Uint8Array[]
-  /** Where the next round starts. */
+  /** File position of the next round. */
   readonly end: number
   /** The position just after the last frame. */
   readonly framesEnd: number

@@ -1,7 +1,7 @@
 /**
  * The header of a segment file, and the names of segment files. A header connects the segment to the log before it. It
- * is written only while no other write of the group is outstanding, so it proves that everything at or below its base
- * was durable.
+ * is written only while no other write of the Raft group is outstanding, so it proves that everything at or below its
+ * base was durable.
  */
 import { crc32, decodeFrame, type Frame } from '@millrace/record'
 import type { LogPosition } from '../contract/log-store.ts'
@@ -21,10 +21,10 @@ import {
 import { type RoundRecord, SALT_BYTES } from './round-record.ts'
 
 export const SEGMENT_HEADER_FIXED_BYTES = 128
-/** Limit for a header with its configuration frames. Anything longer is not a header. */
+/** Maximum size of a segment header with its configuration frames. A longer one is invalid. */
 export const SEGMENT_HEADER_BYTES_MAX = 8_388_608
 
-/** The segment that holds the entry at the base, and the position where that entry ends. */
+/** The segment that holds the entry just before this segment, and the file position where that entry ends. */
 export interface SegmentPredecessor {
   readonly base: number
   readonly generation: number
@@ -38,12 +38,12 @@ export interface SegmentHeader {
   readonly salt: Uint8Array
   readonly group: number
   readonly base: LogPosition
-  /** Null if the base is that of the log. */
+  /** The preceding segment, or null if this segment starts at the log's base. */
   readonly predecessor: SegmentPredecessor | null
   readonly createdMs: number
   /**
-   * Size of the older file that this segment was written over; 0: none. Up to there, bytes that are no valid round of
-   * this segment are old content. Only earlier versions recycled files.
+   * Size of the older file that this segment overwrote, or 0. Below this size, bytes that are not a valid round of this
+   * segment are stale content. Only earlier versions recycled files.
    */
   readonly recycledBytes: number
   /**
@@ -77,7 +77,7 @@ export function parseSegmentFileName(name: string): SegmentName | null {
   return { base: Number.parseInt(match[1]!, 16), generation: Number.parseInt(match[2]!, 16) }
 }
 
-/** Whether a valid record belongs to this segment and was written at `position`. */
+/** Whether a valid round record belongs to this segment and was written at `position`. */
 export function isRecordOf(header: SegmentHeader, record: RoundRecord, position: number): boolean {
   const { generation, group, salt } = header
   return (

@@ -2,8 +2,8 @@
  * The vote file: term and vote of every replica of the node, in two copies in separate blocks. A change is confirmed
  * after both copies were written, each with an fdatasync of its own, so that one copy is valid at any moment.
  *
- * Invariant: a callback runs only when its change, or a newer one of the same group, is in both copies. Changes that
- * arrive during a write are combined in the next one. Layout: docs/internals/log-format.md, "Vote file".
+ * Invariant: a callback runs only when its change, or a newer one of the same Raft group, is in both copies. Changes
+ * that arrive during a write are combined in the next one. Layout: docs/internals/log-format.md, "Vote file".
  */
 import { LogError } from '../contract/log-error.ts'
 import { type Disk, type DiskFile, openIfThere } from '../disk/disk.ts'
@@ -22,22 +22,22 @@ import {
 
 export const VOTE_FILE_NAME = 'votes'
 
-/** The fields of a slot that may change. */
+/** The mutable fields of a vote file slot. */
 export type VoteChange = Partial<
   Pick<VoteSlot, 'replicaId' | 'state' | 'term' | 'vote' | 'uncertainIndex' | 'uncertainTerm'>
 >
 
 export class VoteFile implements FlushTask {
-  /** Elections wait for votes. */
+  /** Vote writes are flushed first, because elections wait for them. */
   readonly urgent = true
   readonly #file: DiskFile
   readonly #path: string
   readonly #faults: StorageFaults
   readonly #scheduler: FlushScheduler
-  /** The newest value of each group, durable or being written. */
+  /** The newest vote slot of each Raft group, durable or being written. */
   readonly #slots = new Map<number, VoteSlot>()
   readonly #blocks: Uint8Array[] = []
-  /** Slots with unreadable content. They are never given to another group. */
+  /** Vote slots with unreadable content. They are never reassigned to another Raft group. */
   readonly #unreadable = new Set<number>()
   #changed = new Set<number>()
   #waiting: (() => void)[] = []
@@ -72,7 +72,7 @@ export class VoteFile implements FlushTask {
     return this.#changed.size > 0
   }
 
-  /** All groups with a readable slot. */
+  /** All readable vote slots. */
   slots(): Iterable<VoteSlot> {
     return this.#slots.values()
   }
@@ -81,7 +81,7 @@ export class VoteFile implements FlushTask {
     return this.#slots.get(group)
   }
 
-  /** Changes the slot of a group, and assigns one if it has none. `done` runs when both copies are durable. */
+  /** Updates a Raft group's vote slot, assigning one if needed. `done` runs when both copies are durable. */
   change(group: number, change: VoteChange, done: () => void): void {
     const before = this.#slots.get(group) ?? this.#newSlot(group)
     this.#slots.set(group, { ...before, ...change, sequence: before.sequence + 1 })
@@ -90,7 +90,9 @@ export class VoteFile implements FlushTask {
     this.#scheduler.request(this)
   }
 
-  /** Writes all slots to both copies. What was read may only have been in the page cache. */
+  /**
+   * Rewrites both copies of all vote slots, because the values read at startup may have been only in the page cache.
+   */
   async rewriteAll(): Promise<void> {
     if (this.#slots.size === 0) return
     for (const group of this.#slots.keys()) this.#changed.add(group)
@@ -118,8 +120,8 @@ export class VoteFile implements FlushTask {
 
   /** Writes one copy of the changed blocks and makes it durable. @returns false after a fatal error */
   async #writeCopy(blocks: ReadonlySet<number>, copy: number): Promise<boolean> {
-    // In parallel, because a thousand groups have many blocks, and waiting for each would take a turn of the event
-    // loop.
+    // Write the blocks concurrently: a thousand Raft groups span many blocks, and each await costs an event loop
+    // iteration.
     const write = async (): Promise<void> => {
       const writes = [...blocks].map(block =>
         this.#file.writev([this.#blocks[block]!], (2 * block + copy) * VOTE_BLOCK_BYTES),

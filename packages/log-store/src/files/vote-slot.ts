@@ -28,12 +28,11 @@ export interface VoteSlot {
   readonly state: ReplicaState
   readonly term: number
   readonly vote: number
-  /** The log may have lost entries up to this index. 0: the end is certain. */
+  /** The log may have lost entries up to this index; 0 if no loss is suspected. */
   readonly uncertainIndex: number
   readonly uncertainTerm: number
 }
 
-/** Writes a slot to its place in a block. */
 export function encodeVoteSlot(slot: VoteSlot, into: Uint8Array): void {
   into.fill(0)
   const view = startStructure(into, Magic.vote)

@@ -1,13 +1,14 @@
 /**
- * Checkpoints the groups of a file of the journal. Few run at a time, since acknowledgements queue behind them on the disk. But
- * each takes a turn of the event loop, so a busy node needs more at a time to finish before the next file is full.
+ * Checkpoints a journal file, that is, writes its frames to each Raft group's segments. Few checkpoints run
+ * concurrently, since acknowledgements queue behind them on the disk. But each takes an event loop iteration, so a busy
+ * node needs more concurrency to finish before the next file is full.
  */
 import type { FlushScheduler } from '../resources/flush-scheduler.ts'
 import type { JournalUser } from './journal-writer.ts'
 
 const PARALLEL = { min: 2, max: 32 }
 
-/** @param dueShare the share of the checkpoints that should be done by now, from 0 on */
+/** @param dueShare returns the fraction of the journal checkpoints that should be done by now; may exceed 1 */
 export function checkpointAll(
   users: readonly Pick<JournalUser, 'checkpoint'>[],
   scheduler: Pick<FlushScheduler, 'extraSlots'>,

@@ -33,7 +33,7 @@ export class JournalFile {
     }
   }
 
-  /** The length of its records. */
+  /** Total length of the journal file's records. */
   get bytes(): number {
     return this.#end
   }

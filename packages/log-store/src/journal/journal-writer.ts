@@ -9,13 +9,16 @@ import type { SpaceWatch } from '../resources/space-watch.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
 import type { JournalFile } from './journal-file.ts'
 
-/** The log of a group, as the journal sees it. */
+/** The log of a Raft group, as the journal sees it. */
 export interface JournalUser {
-  /** Its oldest unanswered write is durable. It must note that in the mark at once. */
+  /**
+   * Called when the log's oldest pending write is durable in the journal. The log must synchronously note that in the
+   * mark file.
+   */
   stored(): void
-  /** The journal gives up all its unanswered writes, which have to go to its segments. */
+  /** Called when the journal rejects the log's pending writes, which must then go to the log's segments. */
   returned(): void
-  /** Resolves when its segments have all writes that were stored so far, or the log is closed. */
+  /** Resolves when the log's segments have all writes journaled so far, or the log is closed. */
   checkpoint(): Promise<void>
 }
 
@@ -32,17 +35,20 @@ export interface Submission extends JournalWrite {
 }
 
 export class JournalWriter implements FlushTask {
-  /** The number of synced writes that groups have saved by sharing records. */
+  /** Number of synced writes that Raft groups have saved by sharing journal records. */
   savedWrites = 0
   readonly #parts: JournalWriterParts
   readonly #onFull: () => void
-  /** The journal has a slot of its own, so that acknowledgements do not wait behind checkpoints. */
+  /** The journal has its own flush slot, so that acknowledgements do not wait behind writes to segments. */
   readonly #scheduler: FlushScheduler
   readonly #waiting: { readonly file: JournalFile; readonly submission: Submission }[] = []
   #previous: readonly JournalClaim[] = []
   #onProgress: (() => void) | undefined
 
-  /** @param onFull called when a write has failed for lack of space. Nothing may be submitted to an existing file then */
+  /**
+   * @param onFull called when a write fails for lack of space. After that, nothing may be submitted to an existing
+   * journal file
+   */
   constructor(parts: JournalWriterParts, onFull: () => void) {
     this.#parts = parts
     this.#onFull = onFull
@@ -62,7 +68,7 @@ export class JournalWriter implements FlushTask {
     this.#scheduler.request(this)
   }
 
-  /** Resolves when all submissions to the oldest file are answered. One caller at a time. */
+  /** Resolves when all writes submitted to the oldest journal file have completed. One caller at a time. */
   async finish(file: JournalFile): Promise<void> {
     while (this.#waiting[0]?.file === file) await new Promise<void>(resolve => (this.#onProgress = resolve))
   }

@@ -1,9 +1,9 @@
 /**
- * A redo log in front of the segments, in which the small writes of all groups share one synced write. Only recovery reads it.
- * It is open while groups compete for the disk: docs/decisions/0014-one-journal-for-all-groups.md.
+ * A redo log in front of the segments, in which the small writes of all Raft groups share one synced write. Only
+ * recovery reads it. It is open while groups compete for the disk: docs/decisions/0014-one-journal-for-all-groups.md.
  *
- * One file takes writes while its predecessor is checkpointed. Invariant: a file is removed only when the segments have all its
- * frames, and both copies of the mark cover its records.
+ * One file accepts writes while its predecessor is checkpointed (copied to the segments). Invariant: a file is removed
+ * only when the segments have all its frames, and both copies of the mark file cover its records.
  */
 
 import type { RandomFill } from '../disk/clock.ts'
@@ -23,21 +23,25 @@ import {
 } from './journal-writer.ts'
 import type { StoredJournal } from './stored-journal.ts'
 
-/** A file takes at most this share of the free space. */
+/** A journal file may use at most this fraction of the free disk space. */
 const FREE_SPACE_SHARE = 1 / 64
-/** The checkpoints of a file should be done at this share of its successor's life. */
+/** A journal file should be fully checkpointed within this fraction of the next file's lifetime. */
 const CHECKPOINTS_DONE_SHARE = 0.8
-/** The ballast stays so far ahead of what checkpoints need. */
+/** Margin by which the reserved disk space (ballast) exceeds the space that journal checkpoints need. */
 const BALLAST_AHEAD_BYTES = 2 * 1_048_576
-/** The journal stays closed so long after it has lacked space, since each attempt uses up the rest of a quota. */
+/**
+ * How long the journal stays closed after running out of space, since each attempt uses up the rest of a disk quota.
+ */
 const FULL_PAUSE_MS = 600_000
 
 export interface JournalLimits {
-  /** The journal is open while it saves so many synced writes per second. Default 100; 0: always. */
+  /** The journal stays open while it saves at least this many synced writes per second; 0 means always. Default 100. */
   readonly savedWritesMin: number
-  /** How long a file takes writes. Default 10 s. */
+  /** How long one journal file accepts writes. Default 10 s. */
   readonly fileMs: number
-  /** Limits a file, and the memory of its frames. Its successor is due at half of this. Default 64 MiB. */
+  /**
+   * Limit on a journal file's size and on the memory of its frames. Rotation starts at half of this. Default 64 MiB.
+   */
   readonly fileBytesMax: number
 }
 
@@ -56,12 +60,12 @@ interface OpenFile {
   readonly due: PromiseWithResolvers<void>
   readonly removed: PromiseWithResolvers<void>
   memoryBytes: number
-  /** The space that its frames may take in segments. */
+  /** Upper bound on the segment space that this journal file's frames will need. */
   checkpointBytes: number
 }
 
 export class Journal {
-  /** Files of the previous process that stay until the next start. */
+  /** Journal files of the previous process that are kept until the next start. */
   retainedPaths: readonly string[] = []
   readonly #parts: JournalParts
   readonly #limits: JournalLimits
@@ -74,7 +78,7 @@ export class Journal {
   #lastFile = 0
   #hasFolder = false
   #pausedUntilMs = 0
-  /** The sum over all open files. */
+  /** Segment space needed to checkpoint all open journal files. */
   #checkpointBytes = 0
   #isGrowingBallast = false
   #contention = { untilMs: 0, writes: 0 }
@@ -100,9 +104,9 @@ export class Journal {
   }
 
   /**
-   * Removes the files of the previous process, once recovery has written their frames to the segments.
+   * Removes the previous process's journal files, once recovery has written their frames to the segments.
    *
-   * @param damagedGroups their files stay, since these may have the only copy of their entries
+   * @param damagedGroups Raft groups whose journal files are kept, since those may hold the only copy of their entries
    */
   async takeOver(stored: StoredJournal, damagedGroups: readonly number[]): Promise<void> {
     this.#lastFile = stored.lastFile
@@ -112,11 +116,14 @@ export class Journal {
     )
     this.retainedPaths = [...needed]
     if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
-    // After a power cut, a removed file could otherwise restore entries that this recovery has reported as lost.
+    // Sync the removals: after a power cut, a removed journal file could otherwise restore entries that this recovery
+    // reported as lost.
     if (stored.hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)
   }
 
-  /** Notes a small write that has gone to a segment. It could have shared a write with each task that competes for the disk. */
+  /**
+   * Counts a small write that went directly to a segment, and opens the journal if it would save enough synced writes.
+   */
   noteSmallWrite(): void {
     if (this.#state !== 'allowed' || this.#running !== undefined || this.#isPaused) return
     const nowMs = this.#parts.clock.monotonicMs()
@@ -129,10 +136,10 @@ export class Journal {
       .finally(() => (this.#running = undefined))
   }
 
-  /** Only while {@link hasRoom}. */
+  /** Queues a write for the journal. Allowed only while {@link hasRoom}. */
   submit(submission: Submission): void {
     const open = this.#current!
-    // Twice, since recovery copies a checkpoint that the mark does not cover.
+    // Reserve twice the bytes, because recovery rewrites a checkpointed round that the mark file does not cover yet.
     const checkpointBytes = 2 * submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
     open.checkpointBytes += checkpointBytes
     this.#checkpointBytes += checkpointBytes
@@ -143,7 +150,7 @@ export class Journal {
     this.#writer.submit(open.file, submission)
   }
 
-  /** Checkpoints and removes all files, unless the store is halted. */
+  /** Checkpoints and removes all journal files, unless the store is halted. */
   async close(): Promise<void> {
     this.#state = 'stopped'
     this.refuseWrites()
@@ -152,14 +159,14 @@ export class Journal {
     if (this.stuckMs === 0) for (const file of this.#files) await this.#closeFile(file)
   }
 
-  /** Resolves when the files that exist now are durably removed. */
+  /** Resolves when all current journal files are durably removed. */
   async drain(): Promise<void> {
     this.#current?.due.resolve()
     await this.#newestRemoved
     if (this.#hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)
   }
 
-  /** Ends the current file, which starts its checkpoints. */
+  /** Stops writes to the current journal file, which starts copying its frames to the segments. */
   refuseWrites(): void {
     this.#current?.due.resolve()
     this.#current = undefined
@@ -174,7 +181,10 @@ export class Journal {
     this.refuseWrites()
   }
 
-  /** Checks again after each step: a journal without room gets no submission that could start the next one. */
+  /**
+   * Reserves disk space for journal checkpoints until there is enough. It must loop, because a journal without capacity
+   * gets no submission that would trigger more growth.
+   */
   async #growBallast(): Promise<void> {
     const { ballast, faults } = this.#parts
     this.#isGrowingBallast = true
@@ -207,7 +217,7 @@ export class Journal {
     await ballast.releaseCheckpointSpace()
   }
 
-  /** Directs further writes to a new file, or to the segments. */
+  /** Directs further writes to a new journal file, or to the segments. */
   async #rotate(wantsFile: boolean): Promise<OpenFile | undefined> {
     const open = wantsFile && this.#parts.faults.hasReserve ? await this.#createFile() : undefined
     this.#current = open
@@ -216,7 +226,10 @@ export class Journal {
     return open
   }
 
-  /** @returns undefined on a full disk */
+  /**
+   * Creates the next journal file.
+   * @returns undefined on a full disk
+   */
   async #createFile(): Promise<OpenFile | undefined> {
     const { disk, storeFolder, random, space, ballast, clock } = this.#parts
     const folder = `${storeFolder}/${JOURNAL_FOLDER}`
@@ -247,14 +260,14 @@ export class Journal {
     await this.#writer.finish(file)
     await checkpointAll([...users], this.#parts.scheduler, () => this.#lifeShare(sinceMs) / CHECKPOINTS_DONE_SHARE)
     this.#checkpointBytes -= checkpointBytes
-    // A halted store closes its logs without a checkpoint.
+    // Keep the journal file: a halted store closes its logs without copying journaled frames to the segments.
     if (this.#parts.faults.halted) return
     await this.#closeFile(file)
     await this.#remove([file.path])
     removed.resolve()
   }
 
-  /** How much of its life the current file has behind it, by time or by size. Without one, checkpoints are due at once. */
+  /** The elapsed fraction of the current journal file's lifetime, by time or size; 1 if there is no current file. */
   #lifeShare(sinceMs: number): number {
     const open = this.#current
     if (open === undefined) return 1
@@ -268,7 +281,7 @@ export class Journal {
     if (this.#files.delete(file)) await file.close()
   }
 
-  /** Needs no sync before the next start: recovery skips the frames that the segments already have. */
+  /** Removes journal files. No folder sync is needed, because recovery skips frames that the segments already have. */
   async #remove(paths: readonly string[]): Promise<void> {
     const { disk, mark, space } = this.#parts
     await mark.writeBothCopies()

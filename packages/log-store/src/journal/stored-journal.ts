@@ -20,7 +20,7 @@ export interface JournalPlace {
   readonly position: number
 }
 
-/** A log as its segments have it. */
+/** The end of a log's segments, without the frames in the journal. */
 export interface SegmentsEnd {
   readonly group: number
   readonly replicaId: number
@@ -29,29 +29,35 @@ export interface SegmentsEnd {
 }
 
 export interface Redo {
-  /** The frames that continue the segments. */
+  /** The journaled frames that continue the segments. */
   readonly frames: readonly (JournalPlace & { readonly frame: Frame })[]
-  /** The end of the log with them. */
+  /** The end of the log including the journaled frames. */
   readonly end: LogPosition
   readonly commit: number
   readonly ballotTerm: number
-  /** Whether the journal has claims for this generation. The mark's index may then be ahead of the last round. */
+  /**
+   * Whether the journal has writes for the log's current generation. The mark file's index may then be ahead of the
+   * last round.
+   */
   readonly isJournaled: boolean
-  /** The entry of the mark, or the newest claim if that says more. */
+  /** The log end known to have been durable: from the mark file or the journal, whichever is later. */
   readonly promised: MarkEntry | undefined
 }
 
 export class StoredJournal {
   hasFolder = false
   readonly paths: string[] = []
-  /** Unreadable places that a later record proves to have been durable. */
+  /** Unreadable journal positions that a later record proves to have been durable. */
   readonly damage: JournalPlace[] = []
-  /** The highest numbers in use. */
+  /** The highest journal file number and record number in use. */
   lastFile = 0
   lastRecord: number
-  /** An upper bound of the lost entries whose groups neither the mark nor a later record names. */
+  /**
+   * Upper bound on the entries lost from the journal that cannot be attributed to a Raft group by the mark file or a
+   * later record.
+   */
   unattributedLoss = 0
-  /** The highest number of a valid header. */
+  /** The highest journal record number seen in a valid header. */
   #lastBegun = 0
   readonly #mark: Mark | null
   readonly #claims = new Map<number, { readonly path: string; readonly claim: StoredClaim }[]>()
@@ -77,7 +83,7 @@ export class StoredJournal {
     return journal
   }
 
-  /** The files with claims of the group. */
+  /** The journal files that mention a Raft group. */
   pathsOf(group: number): readonly string[] {
     return [...new Set(this.#claims.get(group)?.map(({ path }) => path))]
   }
@@ -108,14 +114,15 @@ export class StoredJournal {
     for (let position = 0; position < bytes.length; position = Math.max(validEnd, position + JOURNAL_BLOCK_BYTES)) {
       const record = decodeJournalRecord(bytes, salt, position)
       if (record === null) continue
-      // Without a mark, earlier files may have been removed in order.
+      // Without a mark file, records before the first journal file are not counted as lost: earlier files may have been
+      // removed normally.
       if (this.#mark === null && this.#lastBegun === 0)
         this.lastRecord = Math.max(0, record.number - 1 - position / JOURNAL_BLOCK_BYTES)
       this.#lastBegun = Math.max(this.#lastBegun, record.number)
       if (record.claims === null) continue
       if (position > validEnd) this.damage.push({ path, position: validEnd })
       validEnd = record.end
-      // The record repeats the claims of one predecessor.
+      // Each journal record repeats its predecessor's claims, so only older missing records are unattributed losses.
       this.#countUnattributed(record.number - 2)
       this.lastRecord = Math.max(this.lastRecord, record.number)
       for (const claim of record.claims) {
@@ -134,7 +141,8 @@ export class StoredJournal {
 function* framesOf({ frames, position }: StoredClaim): Generator<{ readonly frame: Frame; readonly position: number }> {
   for (let at = 0; at < frames.length; ) {
     const frame = decodeFrame(frames.subarray(at))
-    // The log then ends below the claim, which makes its end uncertain.
+    // After an undecodable frame, the log ends below the index that the journal claims, so recovery marks its end as
+    // uncertain.
     if (typeof frame === 'string') return
     yield { frame, position: position + at }
     at += frame.bytes.length

@@ -1,8 +1,9 @@
 /**
- * The writes of one group that the journal has taken and its segments lack. They precede everything in the group's queue.
- * Their frames wait in the tail cache, whose ring spares the garbage collector.
+ * The writes of one Raft group that are in the journal but not yet in its segments. They precede everything in the
+ * group's queue. Their frames stay in the tail cache, whose ring buffer reduces garbage collection.
  *
- * Invariant: they continue the newest segment, and no other operation changes the segments before their checkpoint.
+ * Invariant: they continue the newest segment, and no other operation changes the segments before they are written
+ * there.
  */
 import { type Frame, FrameKind } from '@millrace/record'
 import { assertJoined, positionAfter } from '../contract/frame-sequence.ts'
@@ -13,9 +14,12 @@ import type { LogWriter } from './log-writer.ts'
 import type { QueuedChange, QueuedWrite } from './queued-writes.ts'
 import type { StoreContext } from './store-context.ts'
 
-/** A larger round is worth a synced write of its own. */
+/** Maximum size of a journaled write. A larger round is worth its own synced write. */
 const SMALL_BYTES_MAX = 65_536
-/** So many stored bytes are checkpointed without waiting for the end of the journal's file. */
+/**
+ * Once a log has this many bytes in the journal, they are written to its segments without waiting for the journal to
+ * rotate.
+ */
 const CHECKPOINT_BYTES = 524_288
 
 export interface JournaledOwner {
@@ -27,7 +31,7 @@ export interface JournaledOwner {
   readonly answer: (writes: readonly QueuedWrite[]) => void
   /** Called when the log may have something to flush. */
   readonly changed: () => void
-  /** Called when the segments have more frames. */
+  /** Called after journaled frames were written to the segments. */
   readonly checkpointed: () => void
 }
 
@@ -36,12 +40,15 @@ export class JournaledWrites implements JournalUser {
   readonly #owner: JournaledOwner
   readonly #unanswered: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
   #unansweredBytes = 0
-  /** The stored frames, while the tail may have others at their indexes. */
+  /** The journaled frames, kept separately while the tail cache may hold replacements at their indexes. */
   #detached: Frame[] | undefined
   #storedBytes = 0
   /** The journal waits for the segments to reach this index. */
   #wanted: { readonly index: number; readonly reached: () => void } | undefined
-  /** Whether the last round was large. The next large one would have to wait for a checkpoint. */
+  /**
+   * Whether the last round was large. If so, the journal is bypassed, because another large round would wait for
+   * journaled frames to reach the segments.
+   */
   #isBulk = false
   #isClosed = false
 
@@ -68,7 +75,10 @@ export class JournaledWrites implements JournalUser {
     return this.#isEmpty ? Number.POSITIVE_INFINITY : this.#owner.writer.end.index + 1
   }
 
-  /** Must be called before the tail replaces frames, since their checkpoint precedes the replacement on disk. */
+  /**
+   * Must be called before the tail cache replaces frames, because journaled frames must reach the segments before their
+   * replacements.
+   */
   detachFromTail(): void {
     this.#detached = this.#storedFrames()
   }
@@ -112,7 +122,7 @@ export class JournaledWrites implements JournalUser {
     if (!this.#isBulk) this.#context.journal.noteSmallWrite()
   }
 
-  /** Writes the stored frames to the segments, as one round. Only a flush of the log may call it. */
+  /** Writes the journaled frames to the segments as one round. Only a flush of the log may call this. */
   async writeCheckpoint(ballot: Ballot, commit: number): Promise<void> {
     const { group, writer, checkpointed } = this.#owner
     const frames = this.#storedFrames()
@@ -155,7 +165,7 @@ export class JournaledWrites implements JournalUser {
     })
   }
 
-  /** Lets the journal remove the frames without a checkpoint. */
+  /** Lets the journal discard this log's frames without writing them to the segments. */
   close(): void {
     this.#isClosed = true
     this.#context.space.unqueue(this.#storedBytes)

@@ -1,6 +1,6 @@
 /**
- * Reads the log of one group: from memory if the frames are there, otherwise from the segment with them. If entries are
- * replaced during a read, it starts again, so the result never mixes two histories.
+ * Reads the log of one Raft group: from memory if the frames are there, otherwise from the segment with them. If
+ * entries are replaced during a read, it starts again, so the result never mixes two histories.
  */
 import { type Frame, nextOffsetAfter } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
@@ -14,7 +14,7 @@ import type { SegmentedGroupLog } from './segmented-group-log.ts'
 interface Search extends FrameSearch {
   readonly asked: string
   readonly isCompacted: () => boolean
-  /** Whether the frame comes after this position, as far as the position tells. */
+  /** Whether the target frame comes after this position, judging by the position alone. */
   readonly isBefore: (position: LogPosition) => boolean
 }
 
@@ -98,8 +98,8 @@ export class LogReader {
   }
 
   /**
-   * Searches from the last piece backwards, until one contains a frame for which `reached` is false. @returns null:
-   * search again
+   * Searches the log's ranges from last to first, until one contains a frame for which `reached` is false.
+   * @returns null if the caller must retry
    */
   async #searchPieces(
     pieces: readonly Piece[],
@@ -119,8 +119,7 @@ export class LogReader {
   }
 
   /**
-   * Reads a piece. Null if it was replaced, trimmed or found to be damaged in the meantime, so the caller must try
-   * again.
+   * Reads a log range. Returns null if it was replaced, trimmed or found damaged meanwhile; the caller must then retry.
    */
   async #readPiece<T>(
     piece: ReadablePiece | undefined,
@@ -145,7 +144,7 @@ export class LogReader {
   }
 }
 
-/** Whether a clock was ahead before or within this piece, and right again at its end. */
+/** Whether the range ends with an earlier timestamp than it starts with, as after a clock correction. */
 function goesBack({ before, last }: Piece): boolean {
   return last.timestamp < before.timestamp
 }

@@ -1,6 +1,6 @@
 /**
- * Knows which entries of one log cannot be read, and which patches replace them. When a read meets damage, this class
- * finds out how far it reaches. It also writes new patches.
+ * Tracks the unreadable entries of one log, and the patch files that replace them. When a read hits damage, this class
+ * determines its extent. It also writes new patches.
  *
  * Damaged files are never changed. A hole remains until its patch is durable, and only then is the patch read.
  */
@@ -21,7 +21,7 @@ import type { ScanOptions, SegmentScan } from '../segments/segment-scanner.ts'
 import { discardSegment } from './segment-trash.ts'
 import type { StoreContext } from './store-context.ts'
 
-/** Information for the round record of a patch. */
+/** Fields for the round record of a patch file. */
 export type PatchContent = Pick<RoundContent, 'ballot' | 'commit' | 'configurationIndex'> & {
   readonly generation: number
 }
@@ -43,7 +43,7 @@ export class LogRepair implements LogParts {
   readonly #log: Omit<LogParts, 'patches'>
   #patches: readonly Patch[]
   #closed = false
-  /** Scans in progress. */
+  /** Damage scans in progress, by segment. */
   readonly #scans = new Map<Segment, Promise<boolean>>()
 
   constructor(
@@ -79,18 +79,21 @@ export class LogRepair implements LogParts {
     return holesOf(this)
   }
 
-  /** All pieces from the base to the durable end. */
+  /** The log's readable ranges and holes, from the base to the durable end. */
   get pieces(): readonly Piece[] {
     return allPieces(this)
   }
 
-  /** The piece with an entry; undefined if no segment has it. @throws LogDamaged if the entry is in a hole */
+  /**
+   * The log range that contains an entry, or undefined if no segment has it.
+   * @throws LogDamaged if the entry is in a hole
+   */
   readablePieceAt(index: number): ReadablePiece | undefined {
     const piece = pieceAt(this, index)
     return piece && this.readable(piece)
   }
 
-  /** @throws LogDamaged if the piece is a hole */
+  /** @throws LogDamaged if the log range is unreadable */
   readable({ before, last, source }: Piece): ReadablePiece {
     if (source !== null) return { before, last, source }
     throw new LogDamaged(this.#group, { before: before.index < this.base.index ? this.base : before, last })
@@ -120,8 +123,8 @@ export class LogRepair implements LogParts {
   }
 
   /**
-   * Reads an entry from the segment that `choose` returns, and asks again after finding damage. Null if `choose`
-   * returns null.
+   * Reads an entry from the segment that `choose` returns, and chooses again after finding damage. Returns null if
+   * `choose` does.
    */
   async #locate(index: number, choose: () => Segment | null): Promise<Located | null> {
     for (;;) {
@@ -136,7 +139,7 @@ export class LogRepair implements LogParts {
     }
   }
 
-  /** From now on, missing files are not damage, since the log is closed. */
+  /** Marks the log as closed, so that missing files no longer count as damage. */
   close(): void {
     this.#closed = true
   }
@@ -264,13 +267,13 @@ export class LogRepair implements LogParts {
     return isDurable
   }
 
-  /** Voids entries above `index`, because a new generation starts there. */
+  /** Invalidates patched entries above `index`, because a new segment replaces the log from there. */
   async voidAbove(index: number): Promise<void> {
     for (const { source } of this.#patches) source.limit = Math.min(source.limit, index)
     await this.dropBelow(this.base.index)
   }
 
-  /** Moves patches to the trash that are void or wholly at or below the base. */
+  /** Moves patch files to the trash if they are superseded or wholly at or below the base. */
   async dropBelow(baseIndex: number): Promise<void> {
     const isLive = ({ source: { limit, header } }: Patch): boolean => limit > Math.max(baseIndex, header.base.index)
     const dead = this.#patches.filter(patch => !isLive(patch))
@@ -297,7 +300,7 @@ async function gapsIn(
     return gaps.map(gap => (gap.resumeAt === null ? { ...gap, resumeAt: size } : gap))
   } catch (error) {
     if (errnoOf(error) !== 'ENOENT') throw error
-    // Data that is written to a deleted file is lost when the process ends.
+    // Stop appending to this segment: data written to a deleted file is lost when the process ends.
     segment.isGone = true
     return [{ before: segment.header.base, last: sealedBy, resumeAt: size, position: 0, detail: FILE_MISSING }]
   }

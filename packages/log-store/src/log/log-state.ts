@@ -14,11 +14,11 @@ export interface LogState {
   readonly end: LogPosition
   /** Configuration frames above the base, in order: the newest one at or below `commit`, and all later ones. */
   readonly configurations: readonly Frame[]
-  /** Up to this index, a hole may hold a configuration that is missing above; 0: there is none. */
+  /** Up to this index, a hole may contain a configuration that is missing from `configurations`; 0 if none can. */
   readonly unreadConfiguration: number
   readonly ballot: Ballot
   readonly commit: number
-  /** The highest generation in use, including void segments. */
+  /** The highest segment generation in use, including superseded segments. */
   readonly generation: number
   readonly roundNumber: number
   /** Nothing may be written to the newest segment: the next round starts a new generation. */
@@ -31,9 +31,11 @@ export interface RecoveredGroup {
   readonly state: LogState
   /** The last round, which must be written again before the log is used. */
   readonly rewrite: Rewrite | null
-  /** An uncertain end that must be stored before anything else is written. */
+  /** A newly detected loss of the log's tail, which must be persisted before anything else is written. */
   readonly newUncertainEnd: { readonly index: number; readonly term: number } | null
-  /** The creation of the replica was interrupted at its last step: its slot must become `created`. */
+  /**
+   * Whether the replica's creation was interrupted at its last step, so that its vote slot must still become `created`.
+   */
   readonly finishCreation: boolean
   readonly recovered: RecoveredLog
   /** The replica was created just now, not recovered. */

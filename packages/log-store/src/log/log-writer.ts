@@ -1,5 +1,5 @@
 /**
- * Writes the log of one group: rounds, new segments, replacements of entries, and trims.
+ * Writes the log of one Raft group: rounds, new segments, replacements of entries, and trims.
  *
  * Only one flush calls it at a time. Methods return false if they could not make their change durable. Then the store
  * is halted or closing, and the state of this object no longer matters. Invariant: a recovery would find at least
@@ -22,9 +22,9 @@ import { placeSegment } from './new-segment.ts'
 import { discardSegment } from './segment-trash.ts'
 import type { StoreContext } from './store-context.ts'
 
-/** Number of new index entries after which they are saved: about once per MiB of log. */
+/** The segment index is saved after this many new entries: about once per MiB of log. */
 const INDEX_SAVE_ENTRIES = 64
-/** Clocks are normally set back by less than this. */
+/** How far a segment's creation time may be in the future. Normal clock corrections are smaller. */
 const CREATED_AHEAD_MS = 60_000
 const NO_ZEROES: Uint8Array = new Uint8Array(0)
 
@@ -33,7 +33,7 @@ export class LogWriter {
   readonly #task: FlushTask
   readonly #state: LogState
   readonly repair: LogRepair
-  /** A segment that is older is followed by a new one. */
+  /** The log rolls to a new segment at this age. */
   segmentAgeMaxMs: number
   #base: BaseRecord
   #segments: Segment[]
@@ -45,10 +45,7 @@ export class LogWriter {
   #generation: number
   #roundNumber: number
   #closed: boolean
-  /**
-   * Up to where the file of the newest segment has been written. Between the end of the log and this position, it is
-   * prepared space.
-   */
+  /** End of the preallocated space in the newest segment file. */
   #preparedEnd = 0
   #savingIndex: Promise<void> = Promise.resolve()
 
@@ -90,7 +87,7 @@ export class LogWriter {
     return this.#generation
   }
 
-  /** Segments that count, in order. */
+  /** Live segments, in order. */
   get segments(): readonly Segment[] {
     return this.#segments
   }
@@ -101,8 +98,8 @@ export class LogWriter {
     if (last === undefined || this.#closed || last.isGone === true) return false
     if (last.end + bytes >= this.#context.limits.segmentBytesMax) return false
     const ageMs = this.#context.clock.wallMs() - last.header.createdMs
-    // A clock was ahead when the segment was created. Without this check, it would be written to until that time has
-    // come.
+    // Also roll a segment whose creation time is in the future because a clock was ahead. It would otherwise stay
+    // active until that time.
     return ageMs < this.segmentAgeMaxMs && ageMs >= -CREATED_AHEAD_MS
   }
 
@@ -111,7 +108,10 @@ export class LogWriter {
     this.#updateMark()
   }
 
-  /** Writes one round, and a further one for each purge. Frames at or below the end replace everything from there on. */
+  /**
+   * Writes frames as one round, except that each purge frame starts a new segment. Frames at or below the log end
+   * replace everything from there on.
+   */
   async append(frames: readonly Frame[], ballot: Ballot, commit: number): Promise<boolean> {
     const purgeAt = frames.findLastIndex(({ header }) => header.kind === FrameKind.purge)
     if (purgeAt > 0)
@@ -139,7 +139,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes the frames of a hole. @returns true: durable; false: they fill no hole; null: the store is halted or closing
+   * Writes frames that repair a hole.
+   * @returns true if durable, false if they fill no hole, null if the store is halted or closing
    */
   async patch({ frames, upTo }: PatchFrames, ballot: Ballot, commit: number): Promise<boolean | null> {
     const generation = Math.max(1, this.#generation)
@@ -219,7 +220,7 @@ export class LogWriter {
           this.#preparedEnd = Math.max(preparedEnd, round.end + zeroes.length)
           return
         } catch (error) {
-          // There is no space for both. The round alone is written again at once.
+          // There is no space for preallocation, so retry immediately with the round alone.
           if (!lacksSpace(error)) throw error
           zeroes = NO_ZEROES
         }
@@ -236,7 +237,7 @@ export class LogWriter {
   /** Opens the newest segment for writes that are durable when they return. */
   async #openFile(segment: Segment): Promise<DiskFile> {
     const file = await this.#context.disk.open(segment.path, 'writeThrough')
-    // Bytes after the end of the log are prepared space.
+    // Bytes after the end of the log are preallocated space.
     this.#preparedEnd = await file.size()
     return file
   }
@@ -274,7 +275,7 @@ export class LogWriter {
     )
   }
 
-  /** Adds a new segment, and removes the segments that it makes void. */
+  /** Adds a new segment, and removes the segments that it supersedes. */
   async #addSegment(segment: Segment, round: Round, content: RoundContent): Promise<boolean> {
     const base = content.before.index
     const previous = this.#segments.at(-1)
@@ -346,8 +347,8 @@ export class LogWriter {
   }
 
   /**
-   * Moves segments to the trash, oldest first, so that the remaining ones always form a log. One that cannot be moved
-   * is ignored all the same, because it is void or below the base. The next start tries again.
+   * Moves segments to the trash, oldest first, so that the remaining ones always form a log. A segment that cannot be
+   * moved is still ignored, because it is superseded or below the base. The next start tries again.
    */
   async #discard(segments: readonly Segment[]): Promise<boolean> {
     for (const segment of segments) {

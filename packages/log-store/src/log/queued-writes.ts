@@ -1,4 +1,4 @@
-/** The queue of one group's writes, and which of them are written together. */
+/** The queue of one Raft group's writes, and which of them are written together. */
 import type { LogWrite, WriteDone } from '../contract/log-store.ts'
 
 export interface QueuedWrite {
@@ -6,7 +6,7 @@ export interface QueuedWrite {
   readonly write: LogWrite
   readonly bytes: number
   readonly done: WriteDone
-  /** False while the vote file is being written. */
+  /** False while this write's term and vote are still being written to the vote file. */
   ballotDurable: boolean
 }
 
@@ -43,7 +43,7 @@ export function changesSegments(operation: QueuedWrite | QueuedChange): boolean 
   return operation.kind === 'change' || operation.write.frames.length > 0
 }
 
-/** Removes the writes at the head of the queue that need no round. */
+/** Removes and returns the ready writes without frames at the head of the queue. */
 export function takeReadyWithoutFrames(queue: (QueuedWrite | QueuedChange)[]): QueuedWrite[] {
   const end = queue.findIndex(operation => !isReady(operation) || changesSegments(operation))
   return queue.splice(0, end === -1 ? queue.length : end) as QueuedWrite[]

@@ -2,7 +2,7 @@ import { asError } from '../contract/log-error.ts'
 import { removeIfThere } from '../disk/disk.ts'
 import type { StoreContext } from './store-context.ts'
 
-/** Moves a segment or patch that no longer counts to the trash, and deletes its index. */
+/** Moves an obsolete segment or patch file to the trash, and deletes its index. */
 export async function discardSegment(
   context: Pick<StoreContext, 'trash' | 'disk' | 'onProblem'>,
   group: number,

@@ -1,9 +1,9 @@
 /**
- * The log of one group on files: a queue of writes, the newest frames in memory, and segments on disk. When a flush
- * slot is free, everything in the queue is written as one round. While the journal is open, it takes the small appends.
+ * The file-backed log of one Raft group: a write queue, the newest frames in memory, and segments on disk. When a flush
+ * slot is free, the queue is written as one round. While the journal is open, small appends go there instead.
  *
- * Invariant: operations become durable and are answered in the order of the calls. A ballot is in both copies of the
- * vote file before the frames of the same write, or of a later one, are written.
+ * Invariant: operations become durable and complete in call order. Term and vote are in both copies of the vote file
+ * before the frames of the same write, or of a later one, are written.
  */
 import type { Frame } from '@millrace/record'
 import { assertJoined, positionAfter } from '../contract/frame-sequence.ts'
@@ -52,17 +52,17 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   #end: LogPosition
   /** Number of queued resets. */
   #resets = 0
-  /** The ballot of the newest durable write. */
+  /** Term and vote of the newest durable write. */
   #ballot: Ballot
   #commit: number
   #pendingBytes = 0
   #newborn: boolean
-  /** Incremented whenever readable entries are replaced. Reads that started before then start again. */
+  /** Incremented whenever readable entries are replaced, which makes reads in flight restart. */
   #epoch = 0
   #closed = false
   isAbandoned = false
   #flushing: Promise<void> = Promise.resolve()
-  /** Damage found by a write. Nothing more is written or answered. */
+  /** Damage found by a write. Once set, nothing more is written or acknowledged. */
   #failure: LogError | null = null
 
   constructor(context: StoreContext, group: RecoveredGroup) {
@@ -91,7 +91,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   get base(): BaseRecord {
-    // A durable trim counts at once: from then on segments disappear, and that is not damage.
+    // A trim takes effect as soon as it is durable, so that the segments it removes are not mistaken for damage.
     const { base } = this.#writer
     return base.index > this.#base.index ? base : this.#base
   }
@@ -250,7 +250,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     } catch (error) {
       const cause = asError(error)
       if (cause instanceof LogError && cause.code === 'DAMAGED') {
-        // Only this group is affected. It stops as if its disk were stuck; other groups continue.
+        // Only this Raft group is affected. It stops as if its disk were stuck; other groups continue.
         this.#failure = cause
         this.#context.refuse(this.group, cause)
         return
@@ -267,8 +267,8 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   /**
-   * Stops the log because its replica is dropped: nothing more is written or answered, and nothing waits for space.
-   * Resolves when no write is running.
+   * Stops the log of a dropped replica: nothing more is written or acknowledged, and nothing waits for disk space.
+   * Resolves when no write is in flight.
    */
   async abandon(): Promise<void> {
     this.#failure ??= new LogError('CLOSED', `the replica of group ${this.group} was dropped`)
@@ -283,7 +283,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.tail.clear()
     this.repair.close()
     await this.#writer.close()
-    // Another replica of the group may be created here, and its files will have the same names.
+    // Evict cached files: a new replica of this Raft group would reuse their names.
     const sources = [...this.repair.segments, ...this.repair.patches.map(({ source }) => source)]
     for (const source of sources) await this.#context.reader.forget(source)
   }
@@ -339,14 +339,17 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     }
   }
 
-  /** Subtracts bytes that were written or never will be. Those of a closed log have been subtracted together. */
+  /** Reduces the pending byte count. For a closed log, `close` has already subtracted everything. */
   #subtractPending(bytes: number): void {
     if (this.#closed) return
     this.#pendingBytes -= bytes
     this.#context.space.unqueue(bytes)
   }
 
-  /** Adds frames to memory and moves the end of the log at once. @returns their bytes */
+  /**
+   * Adds frames to the tail cache and immediately advances the log end.
+   * @returns their size in bytes
+   */
   #addToMemory(frames: readonly Frame[]): number {
     const [first] = frames
     if (first === undefined) return 0
@@ -375,7 +378,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return frame === undefined ? undefined : positionAfter(frame)
   }
 
-  /** Unpins the frames that the segments have. */
+  /** Lets the tail cache evict frames that are already in the segments. */
   #unpinWritten(): void {
     this.tail.pinFrom(Math.min(this.#journaled.firstIndex, firstQueuedIndex(this.#queue)))
   }
@@ -386,7 +389,8 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
         try {
           return await run()
         } catch (error) {
-          // The base does not belong to this log, or is in a hole. Nothing was changed.
+          // A trim's new base does not belong to this log, or is in a hole. Nothing was changed, so only this operation
+          // fails.
           if (!(error instanceof RangeError) && !(error instanceof LogDamaged)) throw error
           reject(error)
           return true

@@ -1,4 +1,4 @@
-/** Objects and limits that all groups of a store share. */
+/** Objects and limits that all Raft groups of a store share. */
 
 import type { LogError } from '../contract/log-error.ts'
 import type { Clock, RandomFill } from '../disk/clock.ts'
@@ -16,11 +16,11 @@ import type { SegmentReader } from '../segments/segment-reader.ts'
 import type { TailCache } from '../segments/tail-cache.ts'
 
 export interface StoreLimits {
-  /** A segment of this size is followed by a new one. Default 128 MiB. */
+  /** The log rolls to a new segment at this size. Default 128 MiB. */
   readonly segmentBytesMax: number
-  /** A segment of this age is followed by a new one. Default 7 days. */
+  /** The log rolls to a new segment at this age. Default 7 days. */
   readonly segmentAgeMaxMs: number
-  /** Bytes of frames in one round. A single larger write still becomes one round. Default 8 MiB. */
+  /** Maximum frame bytes in one round. A single larger write still becomes one round. Default 8 MiB. */
   readonly roundBytesMax: number
   /** Recovery reads at least this much of a segment, even if all of it is known to be durable. Default 1 MiB. */
   readonly recoveryScanBytesMin: number
@@ -42,7 +42,7 @@ export interface StoreContext {
   readonly trash: Trash
   readonly limits: StoreLimits
   readonly counters: { bytesWritten: number }
-  /** Stops a group whose log turned out to be damaged. */
+  /** Stops a Raft group whose log turned out to be damaged. */
   readonly refuse: (group: number, reason: LogError) => void
   /** Reports errors that affect no stored data, such as an index that could not be saved. */
   readonly onProblem: (error: Error) => void
@@ -52,7 +52,7 @@ export function groupFolder(storeFolder: string, group: number): string {
   return `${storeFolder}/groups/${group}`
 }
 
-/** Ids of the groups that have a folder, rising; none where there is no store. */
+/** Ids of the Raft groups that have a folder, in ascending order. Empty if the store does not exist. */
 export async function listGroups(disk: Disk, storeFolder: string): Promise<readonly number[]> {
   const names = (await listIfThere(disk, `${storeFolder}/groups`)) ?? []
   return names

@@ -11,7 +11,6 @@ export interface FramesAbove {
   readonly holes: readonly Hole[]
 }
 
-/** The hole that contains an entry. */
 export function holeAt(holes: readonly Hole[], index: number): Hole | undefined {
   return holes.find(({ before, last }) => before.index < index && index <= last.index)
 }
@@ -42,7 +41,7 @@ export function withHole<State extends FramesAbove>(state: State, first: number,
   return { ...state, holes: [...apart, hole].sort((a, b) => a.before.index - b.before.index) }
 }
 
-/** The holes that remain when the log is reduced to (base, end]. */
+/** The damaged ranges that remain when the log is reduced to (base, end]. */
 export function holesWithin(holes: readonly Hole[], base: number, end: number): readonly Hole[] {
   return holes.filter(({ before, last }) => last.index > base && before.index < end)
 }

@@ -67,7 +67,7 @@ export class MemoryLogStore implements LogStore {
     return store
   }
 
-  /** For tests: makes the entries [first, last] of a group unreadable, like damage on a disk. */
+  /** For tests: makes the entries [first, last] of a Raft group unreadable, like damage on a disk. */
   damage(group: number, first: number, last: number): void {
     const log = this.#groups.get(group)
     if (log === undefined) throw new RangeError(`there is no group ${group}`)
@@ -299,7 +299,7 @@ class MemoryGroupLog implements GroupLog {
     return at < count ? frames[at]!.header.baseOffset : this.end.nextOffset
   }
 
-  /** @throws LogDamaged */
+  /** @throws LogDamaged if the entry at `index` is unreadable */
   #outsideHoles(index: number): number {
     const hole = holeAt(this.holes, index)
     if (hole !== undefined) throw new LogDamaged(this.group, hole)

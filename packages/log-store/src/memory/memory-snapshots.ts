@@ -18,7 +18,7 @@ interface StoredSnapshot {
 
 export class MemorySnapshotStore implements SnapshotStore {
   readonly #retain: number
-  /** Newest first. */
+  /** Committed snapshots, newest first. */
   #snapshots: readonly StoredSnapshot[]
   readonly #writing = new Set<string>()
 
@@ -29,7 +29,7 @@ export class MemorySnapshotStore implements SnapshotStore {
     this.#snapshots = snapshots
   }
 
-  /** The store as the next process finds it. */
+  /** Simulates a restart: returns a new store with the committed snapshots. */
   reopen(): MemorySnapshotStore {
     return new MemorySnapshotStore(this.#retain, this.#snapshots)
   }
@@ -85,17 +85,19 @@ export class MemorySnapshotStore implements SnapshotStore {
   }
 }
 
-/** The snapshots of all groups of a node. */
+/** The snapshots of all Raft groups of a node. */
 export class MemorySnapshotStores implements SnapshotStores {
   readonly #retain: number
   readonly #groups = new Map<number, MemorySnapshotStore>()
 
-  /** @param retain how many snapshots to keep of each group, at least 1 */
+  /** @param retain how many snapshots to keep of each Raft group, at least 1 */
   constructor(retain = 2) {
     this.#retain = retain
   }
 
-  /** The stores as the next process finds them. These must not be used any more. */
+  /**
+   * Simulates a restart: returns new stores with the committed snapshots. This instance must not be used afterwards.
+   */
   reopen(): MemorySnapshotStores {
     const next = new MemorySnapshotStores(this.#retain)
     for (const [group, store] of this.#groups) next.#groups.set(group, store.reopen())

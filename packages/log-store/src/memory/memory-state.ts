@@ -1,19 +1,19 @@
-/** The state of one group in `MemoryLogStore`, and what a recovery would report about it. Pure functions. */
+/** The state of one Raft group in `MemoryLogStore`, and what a recovery would report about it. Pure functions. */
 import { type Frame, FrameKind } from '@millrace/record'
 import { extendTerms, positionAfter } from '../contract/frame-sequence.ts'
 import type { Ballot, BaseRecord, Hole, LogPosition, RecoveredLog, StoredTermRun } from '../contract/log-store.ts'
 import { holeAt } from './memory-holes.ts'
 
-/** The durable state of one group. */
+/** The durable state of one Raft group. */
 export interface StoredGroup {
   readonly replicaId: number
   readonly base: BaseRecord
   readonly ballot: Ballot
   readonly commit: number
-  /** Shared by consecutive states, which differ in `count`. Only extended at its end. */
+  /** An append-only frame array, shared by consecutive states that differ in `count`. */
   readonly frames: Frame[]
   readonly count: number
-  /** Set by `damage`, in order. */
+  /** Unreadable ranges injected by `damage`, in index order. */
   readonly holes: readonly Hole[]
 }
 

@@ -26,7 +26,7 @@ import { readSegmentHeader } from './segment-file.ts'
 import { isPatched } from './verify-patches.ts'
 
 export interface DumpOptions {
-  /** Default: all groups. */
+  /** The Raft group to dump. Default: all. */
   readonly group?: number
   /** First Raft index to show. Default: the first in the log. */
   readonly from?: number
@@ -36,7 +36,7 @@ export interface DumpOptions {
 export type FrameKindName = keyof typeof FrameKind | `kind ${number}`
 
 export type DumpItem =
-  /** A segment, or a patch, which has the same structure. */
+  /** A segment file, or a patch file (repaired entries), which has the same structure. */
   | { readonly type: 'segment'; readonly file: string; readonly limit: number; readonly header: SegmentHeader }
   | { readonly type: 'round'; readonly file: string; readonly record: RoundRecord }
   | DumpedFrame
@@ -63,7 +63,7 @@ export interface DumpedFrame {
  * Lists everything in the logs of a data folder. The folder is locked until the iteration ends.
  *
  * @throws LogError `FOLDER_IN_USE` with the process that uses it, `IDENTITY` if it is no data folder, `OUT_OF_RANGE` if
- *   there is no such group, `IO`
+ * there is no such Raft group, `IO`
  */
 export async function* dumpLog(path: string, options: DumpOptions = {}): AsyncGenerator<DumpItem, void, undefined> {
   const folder = await openOffline(path)
@@ -110,7 +110,7 @@ async function* dumpGroup(
   }
 }
 
-/** The patches that count. Verification reports what is wrong with the others. */
+/** Opens the live patch files, skipping damaged and obsolete ones, which verification reports. */
 async function patchesOf({ disk }: OfflineFolder, files: GroupFiles, group: number): Promise<readonly Patch[]> {
   const base = files.base === null || typeof files.base === 'string' ? { index: 0, voidBelow: 0 } : files.base.base
   const patches: Patch[] = []

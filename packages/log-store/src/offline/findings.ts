@@ -13,19 +13,19 @@ export interface Damage {
   readonly advice?: string
 }
 
-/** A fact about a file. */
+/** An informational finding about a file. */
 export interface Remark {
   readonly file: string
   readonly what: string
 }
 
-/** What was checked. */
+/** Counts of the structures that were verified. */
 export interface VerifyCounts {
   groups: number
   segments: number
   rounds: number
   frames: number
-  /** Bytes of segments, without space behind their last round. */
+  /** Total segment bytes, excluding preallocated space. */
   bytes: number
   indexFiles: number
   patches: number
@@ -33,14 +33,14 @@ export interface VerifyCounts {
   snapshots: number
 }
 
-/** The range of a group's log. */
+/** The range of a Raft group's log. */
 export interface LogExtent {
   readonly group: number
   /** Index of the entry after which the log starts. */
   readonly baseIndex: number
   /** The first offset in the log. */
   readonly baseOffset: number
-  /** Null if the end is unknown because of damage. */
+  /** The log's last index, or null if damage makes it unknown. */
   readonly lastIndex: number | null
 }
 
@@ -48,10 +48,10 @@ export class Findings {
   readonly damage: Damage[] = []
   /** Damage in segments whose entries are in a patch. */
   readonly repaired: Damage[] = []
-  /** Facts that cost no data. The next start deals with them. */
+  /** Harmless findings without data loss, which the next start resolves. */
   readonly notes: Remark[] = []
   readonly notChecked: Remark[] = []
-  /** All groups with a readable base record, in order. */
+  /** The log range of every Raft group with a readable base record, in id order. */
   readonly extents: LogExtent[] = []
   readonly counts: VerifyCounts = {
     groups: 0,

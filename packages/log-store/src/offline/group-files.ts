@@ -1,4 +1,4 @@
-/** Lists the files of one group: base record, segments, patches and everything else in its folder. */
+/** Lists the files of one Raft group: base record, segments, patches and everything else in its folder. */
 import { LogError } from '../contract/log-error.ts'
 import type { BaseRecord } from '../contract/log-store.ts'
 import type { Disk } from '../disk/disk.ts'
@@ -11,7 +11,7 @@ import { listSorted } from './offline-folder.ts'
 
 export interface GroupFiles {
   readonly folder: string
-  /** Null if the file does not exist. */
+  /** The decoded base file, its decoding error, or null if the file does not exist. */
   readonly base: BaseFile | FormatFault | null
   /** Index after which the log starts; 0 if the base record cannot be read. */
   readonly baseIndex: number
@@ -20,11 +20,10 @@ export interface GroupFiles {
   readonly missing: readonly SegmentName[]
   /** Index files without their segment. */
   readonly strayIndexes: readonly string[]
-  /** Unfinished files. */
+  /** Temporary files (`.new`) left by interrupted writes. */
   readonly unfinished: readonly string[]
-  /** Names of all segment files, including void and missing ones. */
+  /** Names of all segment files, including superseded and missing ones. */
   readonly segmentNames: readonly string[]
-  /** Names of patch files. */
   readonly patches: readonly string[]
   readonly unknown: readonly string[]
 }
@@ -52,7 +51,8 @@ export async function listGroupFiles(disk: Disk, folder: string, group: number):
 }
 
 /**
- * If the headers contradict each other, only the names are used. Verification then finds the problem in each segment.
+ * Finds the live segments. If their headers contradict each other, only the file names are used, and verification then
+ * reports each faulty segment.
  */
 async function segmentsOf(
   disk: Disk,

@@ -11,10 +11,10 @@ import { nodeDisk } from '../disk/node-disk.ts'
 import { readOnlyDisk } from './read-only-disk.ts'
 
 export interface OfflineFolder {
-  /** Without a slash at the end. */
+  /** Path of the data folder, without a trailing slash. */
   readonly path: string
   readonly logDir: string
-  /** Refuses all changes. */
+  /** A read-only disk. */
   readonly disk: Disk
   /**
    * Unlocks the folder.
@@ -26,10 +26,10 @@ export interface OfflineFolder {
 }
 
 /**
- * Locks a data folder for reading and changes nothing in it. Even the file with its owner stays the same, so a node
- * that starts meanwhile is refused without the name of this process.
+ * Locks a data folder for reading and changes nothing in it. The owner file is not updated either, so a node that
+ * starts meanwhile is refused with an error that does not name this process.
  *
- * @throws LogError `FOLDER_IN_USE` with the process that uses it, `IDENTITY` if it is no data folder, `IO`
+ * @throws LogError `FOLDER_IN_USE` naming the process that uses the folder, `IDENTITY` if it is not a data folder, `IO`
  */
 export async function openOffline(path: string, onRead?: (bytes: number) => void): Promise<OfflineFolder> {
   const root = path.replace(/(?<=.)\/+$/, '')

@@ -15,7 +15,7 @@ const CHUNK_BYTES = 1_048_576
 
 export type WalkStep =
   | { readonly kind: 'round'; readonly record: RoundRecord; readonly frames: readonly Frame[] }
-  /** `gap`: the entries that are missing before the next valid record, if there is one. */
+  /** A damaged range. `gap` holds the entries missing before the next valid round record, if there is one. */
   | { readonly kind: 'fault'; readonly fault: FileFault; readonly isTail: boolean; readonly gap: SegmentGap | null }
 
 export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncGenerator<WalkStep, void, undefined> {
@@ -28,7 +28,7 @@ export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncG
       at = { ...header, length: round.end, base: round.last }
       continue
     }
-    // This scan stops at once and reports what follows.
+    // No complete round starts here, so this scan only classifies the remaining bytes.
     const { stop, gaps } = await scanSegment(file, at, { untilGap: true })
     if (stop.kind === 'end') return
     yield { kind: 'fault', fault: faultOf(stop), isTail: stop.kind === 'incomplete', gap: gaps[0] ?? null }
@@ -45,7 +45,7 @@ async function scanOne(window: FileWindow, header: SegmentHeader): ReturnType<ty
   return scanSegment(windowFile(window, end), header, { untilGap: true })
 }
 
-/** Presents the content of a window as a file of `size` bytes. */
+/** Presents a `FileWindow` as a read-only file of `size` bytes. */
 function windowFile(window: FileWindow, size: number): DiskFile {
   const refuse = (): Promise<never> => Promise.reject(new Error('a window is for reading only'))
   return {

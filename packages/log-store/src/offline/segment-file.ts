@@ -47,7 +47,7 @@ export async function readRecord(file: DiskFile, position: number): Promise<Roun
   return record
 }
 
-/** A header for a scan that starts at `record` and trusts what that says about the log before it. */
+/** Builds a synthetic segment header, so that a scan can start at the round `record` and trust its log position. */
 export function headerFrom(header: SegmentHeader, record: RoundRecord): SegmentHeader {
   return { ...header, length: record.position, base: positionBefore(record) }
 }

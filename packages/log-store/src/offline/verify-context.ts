@@ -1,4 +1,4 @@
-/** What all parts of a verification share. */
+/** State shared by all steps of a data folder verification. */
 
 import type { Disk } from '../disk/disk.ts'
 import type { Mark } from '../files/mark-file.ts'
@@ -7,17 +7,17 @@ import type { StoredJournal } from '../journal/stored-journal.ts'
 import type { Findings } from './findings.ts'
 
 export interface VerifyContext {
-  /** Refuses all changes. */
+  /** A read-only disk. */
   readonly disk: Disk
   readonly logDir: string
   readonly findings: Findings
 }
 
-/** What the files of the node say about its groups. */
+/** The node-wide files that each Raft group's log is checked against: mark file, journal and vote file. */
 export interface NodeEvidence {
-  /** The newer valid copy; null if there is none. */
+  /** The newer valid copy of the mark file, or null. */
   readonly mark: Mark | null
   readonly journal: StoredJournal
-  /** The newer copy of each group's slot. */
+  /** The newer copy of each Raft group's vote slot. */
   readonly slots: ReadonlyMap<number, VoteSlot>
 }

@@ -1,7 +1,7 @@
 /**
- * Verifies one group: the evidence that its replica exists, its base record, each segment and how they fit together,
- * and the end of its log compared with the mark. Uses the decisions of recovery, so that a log is intact here exactly
- * if a start would lose nothing.
+ * Verifies one Raft group: the evidence that its replica exists, its base record, each segment and how they fit
+ * together, and the end of its log compared with the mark file. Uses the decisions of recovery, so that a log is intact
+ * here exactly if a start would lose nothing.
  */
 
 import type { BaseRecord } from '../contract/log-store.ts'
@@ -125,7 +125,10 @@ function judgeEvidence(
   return base === null || typeof base === 'string' ? null : base.base
 }
 
-/** Without a vote slot, the right replica id is unknown, and any is accepted. */
+/**
+ * Checks that a base file belongs to this replica. Without a vote slot the expected replica id is unknown, so any is
+ * accepted.
+ */
 function kindOf(base: BaseFile, group: number, replicaId: number | undefined): 'valid' | 'foreign' {
   return base.group === group && (replicaId === undefined || base.replicaId === replicaId) ? 'valid' : 'foreign'
 }

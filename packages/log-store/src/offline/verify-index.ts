@@ -13,7 +13,7 @@ const HEADER_BYTES = 64
 const ENTRY_BYTES = 64
 const HARMLESS = 'The log does not need it: delete the file, and it is created again'
 
-/** Entries after the first damage in the segment are not compared. */
+/** Verifies a segment's index file, up to the first damage in the segment. */
 export async function verifyIndex(
   { disk, findings }: VerifyContext,
   folder: string,

@@ -14,7 +14,7 @@ const INDEX_OF_BASE_AT = 32
 
 interface Entry {
   readonly position: LogPosition
-  /** The position after its frame. */
+  /** The file position after the entry's frame. */
   readonly end: number
 }
 

@@ -1,4 +1,6 @@
-/** Verifies the records of the journal. The verification of each group reports the entries that damage has cost. */
+/**
+ * Verifies the records of the journal. The verification of each Raft group reports the entries that damage has cost.
+ */
 import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import type { Mark } from '../files/mark-file.ts'
 import { StoredJournal } from '../journal/stored-journal.ts'

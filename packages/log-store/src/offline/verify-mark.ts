@@ -1,13 +1,13 @@
 /**
- * Verifies both copies of the mark. If one is damaged, only what it knew in addition is lost, but it is reported as
- * damage.
+ * Verifies both copies of the mark file (the durable log ends). A damaged copy loses only its latest updates, but is
+ * still reported.
  */
 import { readWhole } from '../disk/disk.ts'
 import { Magic, openStructure } from '../files/format.ts'
 import { decodeMark, MARK_FILE_NAMES, MARK_HEADER_BYTES, type Mark } from '../files/mark-file.ts'
 import type { VerifyContext } from './verify-context.ts'
 
-/** @returns the newer valid copy, or null if there is none */
+/** @returns the newer valid copy of the mark file, or null if there is none */
 export async function verifyMark({ disk, logDir, findings }: VerifyContext): Promise<Mark | null> {
   let newest: Mark | null = null
   for (const name of MARK_FILE_NAMES) {
@@ -17,7 +17,7 @@ export async function verifyMark({ disk, logDir, findings }: VerifyContext): Pro
       findings.damaged(path, 0, 'the file is missing; the other copy is used')
       continue
     }
-    // The copies are written alternately, so the second file is empty until the second write.
+    // The two mark files are written alternately, so one is empty until the second write.
     if (bytes.length === 0) continue
     const mark = decodeMark(bytes)
     if (mark === null) {

@@ -1,4 +1,4 @@
-/** Verifies the patches of a group, and finds the damage that they repair. */
+/** Verifies the patches of a Raft group, and finds the damage that they repair. */
 import type { BaseRecord } from '../contract/log-store.ts'
 import { limitPatch } from '../recovery/recovered-patches.ts'
 import type { Patch } from '../segments/log-pieces.ts'
@@ -6,7 +6,7 @@ import { openPatch, parsePatchFileName } from '../segments/patch-file.ts'
 import type { GroupFiles } from './group-files.ts'
 import type { VerifyContext } from './verify-context.ts'
 
-/** @returns the patches that count, in order */
+/** @returns the live patch files, in index order */
 export async function verifyPatches(
   { disk, findings }: VerifyContext,
   files: GroupFiles,

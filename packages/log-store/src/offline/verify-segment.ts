@@ -1,6 +1,6 @@
 /**
  * Verifies one segment: its header, every round and every frame, with the scanner that recovery uses. Missing entries
- * are damage, unless they do not count any more or are in patches.
+ * are damage, unless they were superseded, trimmed or patched.
  */
 import type { LogPosition } from '../contract/log-store.ts'
 import { openIfThere } from '../disk/disk.ts'
@@ -20,21 +20,21 @@ export interface CheckedSegment extends LiveSegmentName {
   /** Size of the file, bytes. */
   readonly size: number
   readonly scan: SegmentScan
-  /** Whether all entries that count are intact or in patches, up to where the scan stopped. */
+  /** Whether all live entries are intact or patched, up to where the scan stopped. */
   readonly whole: boolean
 }
 
-/** What a segment is compared with. */
+/** The log context against which a segment is verified. */
 export interface SegmentTask {
   readonly folder: string
   readonly group: number
   readonly baseIndex: number
   readonly patches: readonly Patch[]
-  /** The next segment that counts. */
+  /** The next live segment. */
   readonly next: LiveSegmentName | undefined
 }
 
-/** @returns null if the header cannot be read */
+/** @returns null if the segment header cannot be read */
 export async function verifySegment(
   context: VerifyContext,
   name: LiveSegmentName,
@@ -92,7 +92,10 @@ function reportHeader(
   else findings.damaged(path, position, `${what}; the end of the log is unknown`)
 }
 
-/** @returns whether all entries that count are there */
+/**
+ * Reports a segment's unreadable ranges.
+ * @returns true if no live entry is missing
+ */
 function reportGaps(
   { findings }: VerifyContext,
   path: string,

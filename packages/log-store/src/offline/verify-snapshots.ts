@@ -1,4 +1,6 @@
-/** Verifies the snapshots of all groups (`snapshots/<group>/` in the data folder) by reading every file to its end. */
+/**
+ * Verifies the snapshots of all Raft groups (`snapshots/<group>/` in the data folder) by reading every file to its end.
+ */
 import { SNAPSHOTS_FOLDER } from '../data-folder/folder-layout.ts'
 import { TRASH_FOLDER } from '../resources/trash.ts'
 import {

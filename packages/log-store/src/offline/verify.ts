@@ -56,9 +56,11 @@ export interface BesideFindings {
 
 /** A check for a part of the data folder that this package does not know. */
 export interface BesideCheck {
-  /** Name in the data folder. The file or folder may be missing. */
+  /** Name of the file or folder to check, inside the data folder. It may be missing. */
   readonly name: string
-  /** Called after everything else, while the folder is locked. Must change nothing, and must not hide system errors. */
+  /**
+   * Runs after the built-in checks, while the folder is locked. Must change nothing, and must not hide system errors.
+   */
   check(dataFolder: string, extents: readonly LogExtent[]): BesideFindings | Promise<BesideFindings>
 }
 
@@ -71,16 +73,16 @@ export interface VerifyOptions {
 }
 
 export interface VerifyReport {
-  /** Null if it cannot be read, which is also reported as damage. */
+  /** The folder's cluster and node id, or null if unreadable, which is also reported as damage. */
   readonly identity: FolderIdentity | null
   /** Whether the last process stopped cleanly. */
   readonly cleanStop: boolean
   readonly counts: Readonly<VerifyCounts>
-  /** Empty if everything that was checked is intact. */
+  /** The damage found. Empty if everything that was checked is intact. */
   readonly damage: readonly Damage[]
   /** Damage whose entries are intact in a patch, so that nothing is lost. */
   readonly repaired: readonly Damage[]
-  /** Facts that cost no data. The next start deals with them. */
+  /** Harmless findings without data loss, which the next start resolves. */
   readonly notes: readonly Remark[]
   readonly notChecked: readonly Remark[]
 }

@@ -17,8 +17,8 @@ import { judgeBeforeLost } from './recovery-table.ts'
 import { assertOneHistory, scanWhole } from './segment-scans.ts'
 
 /**
- * Adds one segment to `segments` that stands for those in `run`, after removing uncertain entries from the end of
- * `segments`.
+ * Appends one placeholder for the unreadable segments in `run`, after removing possibly superseded entries from the end
+ * of `segments`.
  *
  * @param next the header of the segment after `run`
  */
@@ -56,7 +56,10 @@ export async function replaceLost(
   })
 }
 
-/** The position of the log after the last certain entry. Removes everything after it from `segments`. */
+/**
+ * Returns the last log position that the lost segment cannot have superseded, and removes everything after it from
+ * `segments`.
+ */
 async function certainEnd(
   context: StoreContext,
   segments: Segment[],

@@ -1,7 +1,7 @@
 /**
- * Finds the configuration entries of a log at its start, and whether a relevant one is in a hole. The header of a
- * segment contains those before it, except one that was in a hole when the header was written. That one is in the
- * patch, or in its own segment.
+ * Finds a log's configuration entries at startup, and whether a relevant one is in a hole. A segment header contains
+ * the preceding configurations, except any that was in a hole when the header was written. That one is in a patch file
+ * or in its own segment.
  */
 import { type Frame, FrameKind } from '@millrace/record'
 import type { StoreContext } from '../log/store-context.ts'
@@ -12,13 +12,13 @@ import { judgeUnreadConfiguration } from './recovery-table.ts'
 import { assertOneHistory, type ScannedSegment, scanWhole } from './segment-scans.ts'
 
 export interface RecoveredConfigurations {
-  /** The newest one at or below the commit index, and all later ones, in order. */
+  /** The newest configuration frame at or below the commit index, and all later ones, in order. */
   readonly configurations: readonly Frame[]
-  /** Up to this index, a hole may hold a newer one; 0: there is none. */
+  /** Up to this index, a hole may contain a newer configuration; 0 if none can. */
   readonly unread: number
 }
 
-/** @throws LogError `DAMAGED` if the configuration that the newest round names is missing, and no hole examineDamage that */
+/** @throws LogError `DAMAGED` if the configuration that the newest round names is missing, and no hole explains that */
 export async function recoverConfigurations(
   context: StoreContext,
   parts: LogParts,
@@ -53,7 +53,10 @@ export async function recoverConfigurations(
   return { configurations: inForce > 0 ? configurations.slice(inForce) : configurations, unread }
 }
 
-/** Scans the segment that must hold an entry, unless it was scanned as a whole before. Missing entries become gaps. */
+/**
+ * Scans the segment that holds entry `index` for configuration frames, unless it was already fully scanned. Records
+ * missing entries as gaps.
+ */
 async function lookFor(
   { disk }: StoreContext,
   parts: LogParts,

@@ -1,4 +1,4 @@
-/** Finds the patches of a group at its start: which of them count, and up to which entry. */
+/** Finds a Raft group's patch files at startup: which are still live, and up to which entry. */
 import { LogError } from '../contract/log-error.ts'
 import type { BaseRecord } from '../contract/log-store.ts'
 import type { StoreContext } from '../log/store-context.ts'
@@ -7,13 +7,13 @@ import type { Patch } from '../segments/log-pieces.ts'
 import { openPatch, parsePatchFileName } from '../segments/patch-file.ts'
 
 export interface RecoveredPatches {
-  /** In order. */
+  /** Live patch files, in index order. */
   readonly patches: readonly Patch[]
-  /** Files that are void or below the base. */
+  /** Patch files that are superseded or below the log's base. */
   readonly dead: readonly string[]
 }
 
-/** Damaged patches are in neither list. Their files stay where they are, unused. */
+/** Sorts patch files into live and obsolete ones. Damaged ones are reported and left on disk, unused. */
 export async function recoverPatches(
   { disk, onProblem }: Pick<StoreContext, 'disk' | 'onProblem'>,
   folder: string,
@@ -40,7 +40,10 @@ export async function recoverPatches(
   return { patches: live.sort((a, b) => a.source.header.base.index - b.source.header.base.index), dead }
 }
 
-/** Sets the last entry of a patch that counts. @returns whether there is one */
+/**
+ * Limits a patch to the entries that no later generation has replaced.
+ * @returns whether any live entry remains
+ */
 export function limitPatch(
   { source }: Patch,
   base: Pick<BaseRecord, 'index' | 'voidBelow'>,

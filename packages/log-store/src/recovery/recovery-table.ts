@@ -13,7 +13,7 @@ export type ReplicaVerdict =
   /** The replica was never created, or its creation was interrupted before it could vote. */
   'nothing' | 'finishCreation' | 'open' | 'discard' | 'voteLost' | 'folderLost' | 'baseDamaged'
 
-/** "The replica": the vote slot compared with the base record. */
+/** Decides a replica's state by comparing its vote slot with its base record (log-format.md, "The replica"). */
 export function judgeReplica(slot: VoteSlot | undefined, base: BaseEvidence, hasSegments: boolean): ReplicaVerdict {
   if (slot === undefined) return base === 'none' && !hasSegments ? 'nothing' : 'voteLost'
   if (slot.state === ReplicaState.dropped) return 'discard'
@@ -30,7 +30,10 @@ export interface BeforeLostEvidence {
   readonly isReached: boolean
 }
 
-/** "First names decide": how many entries certainly belong to the log in a segment whose successor is lost. */
+/**
+ * Decides whether a segment whose successor is lost keeps all its entries or only the committed ones (log-format.md,
+ * "First names decide").
+ */
 export function judgeBeforeLost({
   generation,
   lostGeneration,
@@ -41,24 +44,27 @@ export function judgeBeforeLost({
 
 export interface SealedEvidence {
   readonly header: SegmentHeader
-  /** Whether the file is shorter than the next segment says. */
+  /** Whether the file is shorter than the length recorded in the next segment's header. */
   readonly isCut: boolean
-  /** Null if the next header cannot be read. */
+  /** The next segment's header, or null if it cannot be read. */
   readonly next: SegmentHeader | null
 }
 
-/** "First names decide": whether a sealed segment with a readable header must be scanned. */
+/** Decides whether recovery must scan a sealed segment with a readable header (log-format.md, "First names decide"). */
 export function judgeSealed({ header, isCut, next }: SealedEvidence): 'scan' | 'lookUp' {
   return isCut || next === null || header.base.term !== next.base.term ? 'scan' : 'lookUp'
 }
 
-/** "At P", in the newest segment: whether there is any complete round, or a gap with a round after it. */
+/**
+ * The newest segment is usable only if it has a complete round, or a gap followed by a round (log-format.md, "At P").
+ */
 export function judgeNewest(found: { readonly hasRound: boolean; readonly hasGap: boolean }): 'log' | 'refuse' {
   return found.hasRound || found.hasGap ? 'log' : 'refuse'
 }
 
 /**
- * "A log with holes": a configuration entry that the newest round names, or that a gap may hold, and that was not read.
+ * Classifies a configuration entry that recovery could not read: superseded, in a repairable hole, or inexplicably
+ * missing (log-format.md, "A log with holes").
  */
 export function judgeUnreadConfiguration(
   index: number,
@@ -70,7 +76,7 @@ export function judgeUnreadConfiguration(
 }
 
 export interface EndEvidence {
-  /** Of the newest segment that counts, or the base's `voidBelow` if there is none. */
+  /** Generation of the newest live segment, or the base's `voidBelow` if there is none. */
   readonly generation: number
   readonly lastIndex: number
   readonly lastTerm: number
@@ -87,12 +93,12 @@ export type EndVerdict =
   | 'newGeneration'
   /** The last round may only have been in the page cache: it must be written again, in a new generation. */
   | 'rewriteLastRound'
-  /** Something that was durable is missing: the uncertain end is stored, and the next round starts a new generation. */
+  /** Durable entries are missing: recovery persists the former log end, and the next round starts a new generation. */
   | 'uncertain'
-  /** A generation cannot have two entries at the same index. */
+  /** The log and the mark file disagree on the term of the last entry, which is impossible within one generation. */
   | 'contradiction'
 
-/** "The log ends": the end of a log compared with the mark. */
+/** Compares a log's end with the durable end recorded in the mark file (log-format.md, "The log ends"). */
 export function judgeEnd(found: EndEvidence, mark: MarkEntry | undefined, cleanStop: boolean): EndVerdict {
   if (mark === undefined || mark.generation < found.generation) return 'rewriteLastRound'
   if (mark.generation > found.generation || found.lastIndex < mark.lastIndex) return 'uncertain'
@@ -102,10 +108,11 @@ export function judgeEnd(found: EndEvidence, mark: MarkEntry | undefined, cleanS
 }
 
 /**
- * The uncertain end to store; null if nothing is lost, or the slot has a later one already.
+ * Returns the log end that the replica must regain before it votes again; null if nothing is lost or the vote slot
+ * already has a later one.
  *
  * @param lost the durable end that the log does not reach
- * @param unattributedLoss so many more entries may have been in damaged records of the journal
+ * @param unattributedLoss the number of further entries that may have been in damaged journal records
  */
 export function judgeUncertainEnd(
   slot: VoteSlot,
@@ -120,8 +127,9 @@ export function judgeUncertainEnd(
 }
 
 /**
- * After an unattributed loss the uncertain end is only a bound, which the present leader may never reach. A higher term makes
- * that leader step down, and the first entry of its successor ends the uncertainty.
+ * Raises the term after a journal loss that cannot be attributed to Raft groups. The lost log end is then only an upper
+ * bound, which the current leader may never reach. A higher term makes that leader step down, and its successor's first
+ * entry lets this replica vote again.
  */
 export function judgeBallot({ term, vote }: VoteSlot, unattributedLoss: number): Ballot {
   return unattributedLoss > 0 ? { term: term + 1, vote: 0 } : { term, vote }

@@ -1,7 +1,7 @@
 /**
- * Recovers the log of one group from its files. This module collects the facts, and recovery-table.ts decides what they
- * mean. The only files that it changes or removes are those that no longer count: unfinished ones, whose names end in
- * `.new`, and void segments, which go to the trash.
+ * Recovers the log of one Raft group from its files. This module collects the facts, and recovery-table.ts decides what
+ * they mean. Only obsolete files are touched: unfinished ones (`.new`) are deleted, and superseded segments go to the
+ * trash.
  */
 
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
@@ -48,7 +48,7 @@ export interface StopEvidence {
   readonly journal: StoredJournal
 }
 
-/** Recovers a group, or returns the reason why it must not run. */
+/** Recovers a Raft group, or returns the reason why it must not run. */
 export async function recoverGroup(
   context: StoreContext,
   storeFolder: string,
@@ -184,8 +184,8 @@ async function recoverLog(
 }
 
 /**
- * Checks that the newest segment belongs to this log. It says which files must exist before it. If one is missing, the
- * files could be a mixture of two logs, unless the mark knows a segment after the missing one.
+ * Checks that the segments after a missing file belong to this log. They could come from another log, unless the mark
+ * file records the generation of one of them.
  *
  * @throws LogError `DAMAGED`
  */
@@ -199,8 +199,8 @@ function assertNewestIsKnown(opened: readonly OpenedSegment[], mark: MarkEntry |
 }
 
 /**
- * Whether the last round may be a checkpoint that is only in the page cache. The mark must cover both its index and its position:
- * the index may count entries of the journal, and the position may belong to an earlier segment.
+ * Whether the last round, copied from the journal, may be only in the page cache. The mark file must cover both its
+ * index and its position: the index may include journaled entries, and the position may belong to an earlier segment.
  */
 function mayBeUnsynced(
   { isJournaled }: Redo,
@@ -214,7 +214,10 @@ function uncertainEndOf({ uncertainIndex, uncertainTerm }: VoteSlot): { index: n
   return uncertainIndex > 0 ? { index: uncertainIndex, term: uncertainTerm } : null
 }
 
-/** Deletes unfinished files. @returns the other names in the group's folder */
+/**
+ * Deletes unfinished files.
+ * @returns the other names in the Raft group's folder
+ */
 async function removeLeftovers(disk: Disk, folder: string): Promise<readonly string[]> {
   const names = (await listIfThere(disk, folder)) ?? []
   for (const name of names) if (name.endsWith('.new')) await disk.removeFile(`${folder}/${name}`)
@@ -234,7 +237,8 @@ async function scanNewest(
   segments.push(segment)
   const isOfIt = mark?.generation === header.generation && mark.lastIndex > header.base.index
   const durableBefore = isOfIt ? mark.position : 0
-  // Longer damage would have to start after the position in the mark and extend over more than two rounds.
+  // Bounds the search for later rounds. To exceed it, damage would have to start after the known durable position and
+  // span more than two rounds.
   const bytes = Math.max(LOOK_AHEAD_BYTES_MIN, 2 * context.limits.roundBytesMax)
   const lookAhead = { bytes, durableEnd: durableBefore, isWhole: isOfIt && cleanStop }
   const scan = await scanFile(context, segment, { durableBefore, lookAhead })
@@ -284,7 +288,10 @@ function removeLastRound(segment: Segment, scan: SegmentScan | null, base: BaseR
   return { frames: round.frames.filter(frame => frame.header.index > before.index), before }
 }
 
-/** One round takes both: its new generation voids the journal's frames in the same step that stores them. */
+/**
+ * Merges the rewritten last round and the journaled frames into one round, whose new generation supersedes the
+ * journal's frames in the same step that stores them.
+ */
 function withRedo(lastRound: Rewrite | null, end: LogPosition, redo: Redo): Rewrite | null {
   const frames = [...(lastRound?.frames ?? []), ...redo.frames.map(({ frame }) => frame)]
   return frames.length === 0 ? null : { frames, before: lastRound?.before ?? end }

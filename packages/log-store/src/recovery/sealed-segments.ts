@@ -59,7 +59,7 @@ export async function recoverSealed(
   return segments
 }
 
-/** All entries of a segment that was not scanned have the same term. */
+/** Collects a segment's terms. Recovery skips the scan only for a segment whose entries all have the same term. */
 function addTerms(
   terms: TermRuns,
   { header, gaps, limit, lost }: Segment,

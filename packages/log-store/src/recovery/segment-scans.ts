@@ -10,17 +10,17 @@ import { type LookAhead, type ScanOptions, type SegmentScan, scanSegment } from 
 /** The result of a scan, and whether it covered the whole segment. */
 export type ScannedSegment = SegmentScan & { readonly isWhole: boolean }
 
-/** What is known about a segment before its scan. */
+/** The facts known about a segment before its scan. */
 export interface ScanTask {
   /** Everything before this position is known to be durable. */
   readonly durableBefore: number
-  /** The last entry of the segment, as the next segment names it. */
+  /** The segment's last entry, according to the next segment's header. */
   readonly sealedBy?: LogPosition
   readonly lookAhead?: LookAhead
 }
 
 /**
- * Scans what comes after `durableBefore`, and a little before it; small segments are scanned as a whole.
+ * Scans a segment from slightly before `durableBefore` to its end; small segments are scanned whole.
  *
  * @throws LogError `DAMAGED` if valid parts of the file contradict each other or the next segment
  */

@@ -1,13 +1,13 @@
 /**
- * Space held back for a limit that the node cannot see: file systems do not subtract the quota of a user or folder from
- * the free space that they report. When the first write fails, the quota is used up completely, and then not even a
- * topic could be deleted or a node started. So this file is deleted at once, which frees its space.
+ * The ballast file reserves disk space against quotas, which file systems do not subtract from the free space that they
+ * report. When the first write fails, the quota is exhausted, and not even deleting a topic or starting a node would
+ * work. So this file is then deleted immediately to free its space.
  *
- * It is created again at the next start, after something was deleted, and when a full disk has room again. Trying that
- * at other times would briefly use up the last of the space, and then a process that writes to a mapped page, as the
- * state store does, is killed.
+ * It is recreated at the next start, after something was deleted, and when a full disk has free space again. Trying at
+ * other times would briefly use up the last free space, which kills a process that writes to a mapped page, as the
+ * state store does.
  *
- * A second file holds the space for the checkpoints of the journal. Trims and the next start have to wait for those.
+ * A second file reserves the space for journal checkpoints, which trims and the next start must wait for.
  */
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
@@ -15,9 +15,9 @@ import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.
 export const BALLAST_FILE_NAME = 'ballast'
 const UNFINISHED_FILE_NAME = 'ballast.new'
 const CHECKPOINT_FILE_NAME = 'ballast-checkpoints'
-/** The files in a store's folder that only hold space. They may be deleted while the store is closed. */
+/** The files that only reserve disk space. They may be deleted while the store is closed. */
 export const BALLAST_FILE_NAMES: readonly string[] = [BALLAST_FILE_NAME, UNFINISHED_FILE_NAME, CHECKPOINT_FILE_NAME]
-/** Written at a time. The bytes are random, so that no file system can compress them. */
+/** Write size for ballast files. The bytes are random, so that no file system can compress them. */
 const PIECE_BYTES = 1_048_576
 
 export class Ballast {
@@ -30,7 +30,7 @@ export class Ballast {
   #work: Promise<unknown> = Promise.resolve()
   #checkpointBytes = 0
 
-  /** @param bytes a multiple of 1 MiB; 0: no space is held back */
+  /** @param bytes disk space to reserve, a multiple of 1 MiB; 0 reserves none */
   constructor(disk: Disk, storeFolder: string, bytes: number, random: RandomFill) {
     this.#disk = disk
     this.#path = `${storeFolder}/${BALLAST_FILE_NAME}`
@@ -40,24 +40,28 @@ export class Ballast {
     this.#random = random
   }
 
-  /** Whether any space is to be held back. */
+  /** Whether any disk space is to be reserved. */
   get isUsed(): boolean {
     return this.bytes > 0
   }
 
   /**
-   * Creates the file if it is missing. @returns false if there is not enough space; then no part of the file remains
+   * Creates the ballast file if it is missing.
+   * @returns false if there is not enough space, leaving no partial file
    */
   keep(): Promise<boolean> {
     return this.#afterOthers(async () => !this.isUsed || (await this.#isThere()) || (await this.#make()))
   }
 
-  /** The space that is held for checkpoints. */
+  /** Disk space reserved for copying journaled frames to the segments. */
   get checkpointBytes(): number {
     return this.isUsed ? this.#checkpointBytes : Number.POSITIVE_INFINITY
   }
 
-  /** Raises {@link checkpointBytes}. It needs no sync: what a power cut takes from the file is free. */
+  /**
+   * Grows the disk space reserved for journal checkpoints. No sync is needed: blocks that the file loses in a power cut
+   * are free anyway.
+   */
   holdForCheckpoints(bytes: number): Promise<void> {
     return this.#afterOthers(async () => {
       if (this.checkpointBytes >= bytes) return
@@ -79,7 +83,7 @@ export class Ballast {
     })
   }
 
-  /** Deletes both files, so that others can use their space. */
+  /** Deletes both ballast files to free their space. */
   async release(): Promise<void> {
     await Promise.all([this.#afterOthers(() => removeIfThere(this.#disk, this.#path)), this.releaseCheckpointSpace()])
   }

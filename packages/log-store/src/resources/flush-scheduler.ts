@@ -9,13 +9,13 @@
 import { queueMicrotask } from '@millrace/record/real-timers'
 
 export interface FlushTask {
-  /** Writes what has gathered. Must not reject: the task handles its own failures. */
+  /** Writes the task's pending data. Must not reject: the task handles its own failures. */
   flush(): Promise<void>
   /** Whether there is something left to write. Checked after each flush. */
   readonly dirty: boolean
   /**
-   * Whether the task comes before all others that wait. With many groups, it would otherwise wait for seconds. Default:
-   * false.
+   * Whether the flush task skips ahead of normal ones. With many Raft groups it would otherwise wait for seconds.
+   * Default: false.
    */
   readonly urgent?: boolean
   /** Whether the result is not needed any more, so that the task need not wait for free space. Default: false. */
@@ -28,7 +28,7 @@ interface Turn {
 }
 
 export class FlushScheduler {
-  /** Added to the slots while checkpoints of the journal are overdue. */
+  /** Additional concurrent flushes allowed while journal checkpoints are overdue. */
   extraSlots = 0
   readonly #urgent: Turn[] = []
   readonly #waiting: Turn[] = []
@@ -43,7 +43,7 @@ export class FlushScheduler {
     this.#nowMs = nowMs
   }
 
-  /** Asks for a flush. Does nothing if the task waits or runs already. */
+  /** Requests a flush. Does nothing if the task is already queued or running. */
   request(task: FlushTask): void {
     if (this.#known.has(task)) return
     this.#known.add(task)
@@ -51,8 +51,8 @@ export class FlushScheduler {
   }
 
   /**
-   * Gives the slot of a running task to others until `wait` has ended, then waits for a free slot. A task that runs
-   * without a slot, as it may while the store is being opened, gets none, since nobody would free it.
+   * Releases a running task's flush slot until `wait` resolves, then queues for a new one. A task that runs without a
+   * slot, as it may while the store opens, gets none, since nothing would release it.
    */
   async pause(task: FlushTask, wait: Promise<void>): Promise<void> {
     const hadSlot = this.#running.delete(task)
@@ -62,7 +62,7 @@ export class FlushScheduler {
     await new Promise<void>(start => this.#enqueue({ task, start }))
   }
 
-  /** The number of tasks that run or wait beside the calling one. */
+  /** Number of running or queued flush tasks other than the caller. */
   get competitors(): number {
     return this.#known.size - 1
   }

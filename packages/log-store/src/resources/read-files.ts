@@ -8,14 +8,14 @@ import type { Disk, DiskFile } from '../disk/disk.ts'
 interface OpenFile {
   readonly file: Promise<DiskFile>
   users: number
-  /** The last user closes the file. */
+  /** Whether the file was evicted from the cache, so that its last user must close it. */
   forgotten: boolean
 }
 
 export class ReadFiles {
   readonly #disk: Disk
   readonly #filesMax: number
-  /** Least recently used first. */
+  /** Open files by path, least recently used first. */
   readonly #open = new Map<string, OpenFile>()
   readonly #reads: Semaphore
 
@@ -42,7 +42,7 @@ export class ReadFiles {
     return this.#reads.isFull ? null : this.read(path, use)
   }
 
-  /** Closes the file, because the path leads to another file from now on. */
+  /** Evicts and closes a cached file, because its path now refers to another file. */
   async forget(path: string): Promise<void> {
     const entry = this.#open.get(path)
     if (entry === undefined) return

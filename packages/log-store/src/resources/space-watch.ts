@@ -1,10 +1,9 @@
 /**
- * Watches the free space on the disk. Below the reserve, client appends are refused; the rest is kept for votes, no-ops
+ * Watches the free disk space. Below the reserve, client appends are refused; the remainder is kept for votes, no-ops
  * and everything that frees space.
  *
- * The file system is asked once a second. Bytes that were written or queued since then are subtracted from its answer,
- * and it is asked again as soon as half of the space above the reserve may be used up. So the estimate is never too
- * high.
+ * The file system is polled once a second. Bytes written or queued since then are subtracted from the result, and it is
+ * polled again as soon as half of the space above the reserve may be used up. So the estimate is never too high.
  */
 import { LogError } from '../contract/log-error.ts'
 import type { Clock, Timer } from '../disk/clock.ts'
@@ -12,16 +11,13 @@ import type { Disk } from '../disk/disk.ts'
 import type { Ballast } from './ballast.ts'
 
 const INTERVAL_MS = 1_000
-/**
- * The part of the reserve that no records may use. If the reserve is smaller than twice this value, it is half of the
- * reserve.
- */
+/** The part of the disk reserve that even replicated records may not use. Capped at half of the reserve. */
 const WITHOUT_RECORDS_BYTES = 16 * 1_048_576
 
-/** Reported when appends are refused, and when they are accepted again. */
+/** Reported when appends are refused for lack of disk space, and when they are accepted again. */
 export interface SpaceChange {
   readonly acceptsAppends: boolean
-  /** See {@link SpaceWatch.freeBytes}. */
+  /** A lower bound on the free disk space. */
   readonly freeBytes: number
   readonly reserveBytes: number
   /** `write`: a write failed for lack of space. `quota`: a quota is used up, although the disk may have free space. */
@@ -34,7 +30,7 @@ export interface SpaceWatchOptions {
   readonly folder: string
   readonly reserveBytes: number
   readonly ballast: Ballast
-  /** Called whenever free space is below the reserve, and when a write lacks space: deletes what is not needed. */
+  /** Called when free space is below the reserve or a write lacks space, so that expendable files can be deleted. */
   readonly onLow: () => void
   readonly onChange: (change: SpaceChange) => void
   /** Called with errors that affect no stored data. */
@@ -43,27 +39,26 @@ export interface SpaceWatchOptions {
 
 export class SpaceWatch {
   readonly #options: SpaceWatchOptions
-  /** Of the file system; 0: it has none. */
+  /** Size of the file system, or 0 if unknown. */
   sizeBytes = 0
-  /** The last answer of the file system. */
+  /** Free space at the last poll of the file system. */
   #measuredBytes = 0
-  /** Bytes written since the file system was asked. */
+  /** Bytes written since free space was last polled. */
   #writtenBytes = 0
-  /** Bytes that wait to be written. */
   #queuedBytes = 0
-  /** Below this estimate, the file system is asked again before the interval ends. 0: the interval is short enough. */
+  /** When estimated free space falls below this, the file system is polled early. 0 disables early polling. */
   #measureBelowBytes = 0
   #measuring: Promise<void> | null = null
-  /** Writes that wait for space. */
+  /** Number of writes waiting for disk space. */
   #failedWrites = 0
-  /** The quota and the space held back for it are used up. */
+  /** Whether the disk quota is exhausted, so that the ballast file cannot be kept. */
   #isOverQuota = false
   /** Whether something was deleted since the quota was found to be used up. */
   #hasFreed = false
   /** Whether the disk has been full or below its reserve since the ballast was last checked. */
   #wasLow = false
   #accepted = true
-  /** Whether the last question about free space failed. Only the first failure in a row is reported. */
+  /** Whether the last poll of free space failed. Only the first of consecutive failures is reported. */
   #cannotMeasure = false
   #timer: Timer | null = null
 
@@ -98,19 +93,19 @@ export class SpaceWatch {
     this.#timer = null
   }
 
-  /** Counts bytes that wait to be written. */
+  /** Subtracts bytes queued for writing from the free space estimate. */
   queue(bytes: number): void {
     this.#queuedBytes += bytes
     if (this.freeBytes < this.#measureBelowBytes && this.#timer !== null) void this.#remeasure()
     this.#reportChange()
   }
 
-  /** Takes back bytes that do not wait any more, because they were written or dropped. */
+  /** Stops counting queued bytes that were written or dropped. */
   unqueue(bytes: number): void {
     this.#queuedBytes -= bytes
   }
 
-  /** Counts bytes that were written, including records and padding around the queued frames. */
+  /** Counts written bytes, including round headers and padding. */
   wrote(bytes: number): void {
     this.#writtenBytes += bytes
   }
@@ -202,7 +197,7 @@ export class SpaceWatch {
     this.#reportChange()
   }
 
-  /** Restores the ballast once a disk that was full has room for it above the reserve. */
+  /** Recreates the ballast file once a formerly full disk has enough free space above the reserve. */
   async #restoreBallast(): Promise<void> {
     const { ballast, reserveBytes, onProblem } = this.#options
     const hasRoom = this.acceptsAppends && this.freeBytes >= reserveBytes + ballast.bytes

@@ -60,7 +60,7 @@ export class StorageFaults {
     this.#waitsForSpace = false
   }
 
-  /** Reports a fatal error. Only the first one counts, since later ones are its consequences. */
+  /** Reports a fatal error. Later errors are ignored as consequences of the first. */
   raise(error: LogError): void {
     if (this.#halted) return
     this.#error = error
@@ -73,7 +73,10 @@ export class StorageFaults {
     await Promise.race([work, this.#halt.promise])
   }
 
-  /** The result of `work`. @throws the fatal error if that comes first */
+  /**
+   * Awaits `work`.
+   * @throws the store's fatal error if the store halts first
+   */
   async unlessHalted<T>(work: Promise<T>): Promise<T> {
     const halted = this.#halt.promise.then(() => {
       throw this.#error ?? new LogError('CLOSED', 'the log store is closed; it gave up waiting for space')
@@ -82,10 +85,10 @@ export class StorageFaults {
   }
 
   /**
-   * Repeats `write` until it succeeds or fails for another reason than lack of space. Frees the task's slot while it
-   * waits. `write` must be repeatable.
+   * Retries `write` while it fails for lack of space, releasing the task's flush slot during the backoff. `write` must
+   * be idempotent.
    *
-   * @returns whether it succeeded; if not, the store is halted or closing, or the task is abandoned
+   * @returns whether the write succeeded; if not, the store is halted or closing, or the task is abandoned
    */
   async untilThereIsSpace(task: FlushTask, path: string, write: () => Promise<void>): Promise<boolean> {
     return this.#repeat(task, path, write, failedWrite)
@@ -137,7 +140,7 @@ export class StorageFaults {
           ),
         )
       }
-      // While a process starts on a full disk, nothing else may keep it running yet.
+      // The backoff timer must keep the process alive: during startup on a full disk, nothing else may do so.
       await this.#scheduler.pause(task, new Promise(resolve => void this.#clock.after(waitMs, resolve, true)))
     }
   }

@@ -1,9 +1,9 @@
 /**
- * Removed files and folders are moved here and deleted after a delay, so that a mistake can be undone by hand. Nothing
- * else in this package deletes data.
+ * The trash folder. Removed files and folders are moved here and deleted after a delay, so that a mistake can be undone
+ * by hand. Nothing else in this package deletes data.
  *
- * The number of segments here is limited, and a full disk empties the trash: data that retention has removed must not
- * fill the disk.
+ * The number of trashed segments is limited, and a full disk empties the trash: data that retention has removed must
+ * not fill the disk.
  */
 import type { Clock, Timer } from '../disk/clock.ts'
 import { type Disk, errnoOf, listIfThere } from '../disk/disk.ts'
@@ -12,7 +12,7 @@ export const TRASH_FOLDER = 'trash'
 /** Earlier versions kept trimmed segments in this folder, to write new ones over them. */
 export const SPARE_FOLDER = 'spare'
 const SWEEP_INTERVAL_MS = 60_000
-/** `<ms>-<count>-<group>-<segment>.log`, as named by `discardSegment`. */
+/** Name of a trashed segment: `<ms>-<count>-<group>-<segment>.log`. */
 const SEGMENT_NAME = /^\d+-\d+-\d+-[0-9a-f]{16}-[0-9a-f]{8}\.log$/
 
 export interface TrashOptions {
@@ -21,14 +21,14 @@ export interface TrashOptions {
   /** Folder of the store, which contains the trash. */
   readonly storeFolder: string
   readonly keepMs: number
-  /** How many segments are kept; the oldest ones beyond that are deleted early. */
+  /** Maximum number of segments in the trash; the oldest beyond that are deleted early. */
   readonly segmentsMax: number
   readonly onProblem: (error: Error) => void
-  /** Called when something was deleted. */
+  /** Called when an item is deleted from the trash. */
   readonly onRemoved?: () => void
 }
 
-/** Something in the trash, described by its name. */
+/** A trashed file or folder, parsed from its name. */
 interface Removed {
   readonly name: string
   readonly takenMs: number
@@ -42,9 +42,9 @@ export class Trash {
   #timer: Timer | null = null
   #stopped = false
   #count = 0
-  /** Number of segments here. Those of an earlier process are counted by the first sweep. */
+  /** Number of segments in the trash. The first sweep counts those left by an earlier process. */
   #segments = 0
-  /** The sweeps run one after the other. */
+  /** Serializes deletions from the trash. */
   #sweeping: Promise<void> = Promise.resolve()
   #sweepAsked = false
 
@@ -60,7 +60,7 @@ export class Trash {
     this.#sweepLater()
   }
 
-  /** Moves a file or folder here. Does nothing if it does not exist. `name` describes it. */
+  /** Moves a file or folder to the trash, labelled with `name`. Does nothing if it does not exist. */
   async take(path: string, name: string): Promise<void> {
     const { disk, clock, segmentsMax } = this.#options
     const own = `${clock.wallMs()}-${this.#count++}-${name}`
@@ -78,12 +78,12 @@ export class Trash {
     this.#timer?.cancel()
   }
 
-  /** Deletes everything older than the delay, and the oldest segments if there are too many. */
+  /** Deletes trashed items older than `keepMs`, and the oldest segments if there are too many. */
   sweep(): Promise<void> {
     return this.#afterOthers(() => this.#sweep())
   }
 
-  /** Deletes everything, oldest first, because the disk is full. */
+  /** Empties the trash, oldest first, because the disk is full. */
   empty(): Promise<void> {
     return this.#afterOthers(async () => {
       for (const { name } of await this.#list()) await this.#remove(`${this.#folder}/${name}`)
@@ -91,12 +91,12 @@ export class Trash {
     })
   }
 
-  /** The groups whose folders are here. */
+  /** The Raft groups whose folders are in the trash. */
   async groups(): Promise<readonly number[]> {
     return (await this.#list()).flatMap(({ name }) => /-group-(\d+)$/.exec(name)?.[1] ?? []).map(Number)
   }
 
-  /** Durably deletes the files and the folder of a group. */
+  /** Durably deletes a Raft group's files and folder from the trash. */
   purge(group: number): Promise<void> {
     const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|(group|snapshots)-${group}$)`)
     return this.#afterOthers(async () => {
@@ -118,7 +118,7 @@ export class Trash {
     }
   }
 
-  /** The content, oldest first; empty if the folder does not exist yet. */
+  /** Lists the trash, oldest first. Empty if the folder does not exist yet. */
   async #list(): Promise<readonly Removed[]> {
     const names = (await listIfThere(this.#options.disk, this.#folder)) ?? []
     return names
@@ -136,7 +136,7 @@ export class Trash {
     return done
   }
 
-  /** Sweeps soon, once for all requests that come before the sweep starts. */
+  /** Schedules one sweep of the trash, coalescing requests until it starts. */
   #sweepSoon(): void {
     if (this.#sweepAsked || this.#stopped) return
     this.#sweepAsked = true
@@ -164,7 +164,7 @@ export class Trash {
     try {
       await disk.removeFile(path)
     } catch (error) {
-      // Linux reports EISDIR, POSIX specifies EPERM.
+      // Unlinking a folder fails with EISDIR on Linux, and with EPERM according to POSIX.
       if (errnoOf(error) !== 'EISDIR' && errnoOf(error) !== 'EPERM') throw error
       for (const name of await disk.list(path)) await disk.removeFile(`${path}/${name}`)
       await disk.removeFolder(path)

@@ -1,9 +1,12 @@
-/** How many files the groups of a process keep open for writing. Most file descriptors are left for other uses. */
+/** How many files the Raft groups of a process keep open for writing. Most file descriptors are left for other uses. */
 import { filesLimit } from '../disk/files-limit.ts'
 
-/** One for each group with recent writes. Opening a file again takes as long as writing to it. */
+/** Each recently written Raft group keeps one file open, because reopening it takes as long as a write. */
 const WRITE_FILES_MAX = 2_048
-/** The rest is for connections, for reads, and for the second descriptors that large writes need. */
+/**
+ * Fraction of the open file limit used for log writes. The remainder is for connections, reads and `O_DIRECT`
+ * descriptors.
+ */
 const SHARE = 1 / 4
 
 /** @param limit how many files this process may have open */

@@ -1,7 +1,7 @@
 /**
- * Files that groups write to, kept open between two rounds: at most `filesMax` beyond those in use, so that descriptors do
- * not grow with the number of groups. A file is idle only when everything written to it is durable, so closing it early
- * loses nothing but the time to open it again.
+ * Files that Raft groups write to, kept open between two rounds: at most `filesMax` beyond those in use, so that
+ * descriptors do not grow with the number of groups. A file is idle only when everything written to it is durable, so
+ * closing it early loses nothing but the time to open it again.
  */
 import type { DiskFile } from '../disk/disk.ts'
 
@@ -16,14 +16,14 @@ export class WriteFiles {
     this.#onProblem = onProblem
   }
 
-  /** The idle file at `path`, which the caller owns from now on. Undefined: it has to be opened. */
+  /** Hands the idle file at `path` to the caller. Returns undefined if the file must be opened. */
   take(path: string): DiskFile | undefined {
     const file = this.#idle.get(path)
     this.#idle.delete(path)
     return file
   }
 
-  /** Keeps a file open that is not in use any more, until it is taken or others need its descriptor. */
+  /** Keeps an idle file open until it is reused or its descriptor is needed. */
   keep(path: string, file: DiskFile): void {
     this.#idle.set(path, file)
     if (this.#idle.size > this.#filesMax) void this.closeOne()

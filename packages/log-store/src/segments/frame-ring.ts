@@ -1,15 +1,18 @@
-/** Copies of durable frames of all groups in one circular buffer, so that the frames themselves can be collected young. */
+/**
+ * One circular buffer with copies of all Raft groups' durable frames, so that the originals are garbage-collected in
+ * the young generation.
+ */
 import { decodeFrameHeader, Fifo, type Frame, frameBytes } from '@millrace/record'
 
 export interface RingUser {
-  /** Called before the frame at `position` is overwritten. It can still be copied. */
+  /** Called just before the ring overwrites the frame at `position`, while it can still be copied. */
   evict(index: number, position: number): void
 }
 
 export class FrameRing {
   readonly #size: number
   #buffer: Buffer | undefined
-  /** Positions count on over all laps. */
+  /** The ring's write position, which keeps increasing across wrap-arounds. */
   #end = 0
   /** The position, index and owner of each frame, oldest first. */
   readonly #positions = new Fifo<number>()
@@ -20,7 +23,10 @@ export class FrameRing {
     this.#size = size
   }
 
-  /** Overwrites the oldest frames. @returns its position; undefined if the frame is larger than the ring */
+  /**
+   * Copies a frame into the ring, overwriting the oldest.
+   * @returns its position, or undefined if it is larger than the ring
+   */
   add(owner: RingUser, { header, bytes }: Frame): number | undefined {
     const size = this.#size
     if (bytes.length > size) return undefined
@@ -37,7 +43,7 @@ export class FrameRing {
     return position
   }
 
-  /** The frame is valid until the next `add`. */
+  /** Returns a view into the ring buffer, valid only until the next `add`. */
   view(position: number): Frame {
     return frameAt(this.#buffer!, position % this.#size)
   }

@@ -1,17 +1,20 @@
 /**
- * The newest frames of one group, without gaps, up to the end of its log. Each is held by reference or in the node's ring.
+ * The newest frames of one Raft group, without gaps, up to the end of its log. Each is held by reference or in the
+ * node's ring.
  *
- * Invariants: a pinned frame stays until it is replaced, so it is copied out of the ring before the ring overwrites it. No view on
- * the ring is returned.
+ * Invariants: a pinned frame stays until it is replaced, so it is copied out of the ring before the ring overwrites it.
+ * No view on the ring is returned.
  */
 import type { Frame } from '@millrace/record'
 import { copyFrames, type FrameRing, type RingUser } from './frame-ring.ts'
 import type { FrameSearch } from './segment-reader.ts'
 
 export interface TailMatch {
-  /** The first frame after the last one that is not reached; the oldest searched frame if all are reached. */
+  /** The frame after the last one that fails the search predicate; the oldest searched frame if none fails. */
   readonly frame: Frame | undefined
-  /** The search covered the frames from this index on, which include all pinned ones. Infinity: none. */
+  /**
+   * The search covered the cached frames from this index on, including all pinned ones. Infinity if it covered none.
+   */
   readonly searchedFrom: number
 }
 
@@ -19,7 +22,7 @@ export class GroupTail implements RingUser {
   readonly #ring: FrameRing
   /** A frame, or its position in the ring. The slots of dropped frames are empty until they are cleaned up. */
   #slots: (Frame | number | undefined)[] = []
-  /** The index of the frame in slot 0. */
+  /** Log index of the frame in `#slots[0]`. */
   #origin = 0
   #first = 0
   #pinnedFrom = Number.POSITIVE_INFINITY
@@ -52,7 +55,7 @@ export class GroupTail implements RingUser {
     this.#continueAt(0)
   }
 
-  /** Frames from `index` on must stay in memory. Infinity: none must. */
+  /** Keeps frames from `index` on in memory. Infinity unpins all frames. */
   pinFrom(index: number): void {
     this.#pinnedFrom = index
     this.#dropExpired()
@@ -68,7 +71,7 @@ export class GroupTail implements RingUser {
     }
   }
 
-  /** Drops the frames up to `lastIndex`; pinned ones when they are unpinned. */
+  /** Drops cached frames up to `lastIndex`. Pinned frames are dropped once they are unpinned. */
   expire(lastIndex: number): void {
     this.#expiredBelow = Math.max(this.#expiredBelow, Math.min(lastIndex + 1, this.#next))
     this.#dropExpired()
@@ -100,7 +103,10 @@ export class GroupTail implements RingUser {
     return copied === 0 ? frames : copyFrames(frames.slice(0, copied)).concat(frames.slice(copied))
   }
 
-  /** Most readers are near the end, so it scans backwards. It bisects the ring if it can, and otherwise leaves it to the segments. */
+  /**
+   * Searches the cached frames backwards, because most readers are near the log end. Frames in the ring buffer are
+   * bisected if the predicate is monotonic, and otherwise left to the segment search.
+   */
   search({ reached, rises }: Pick<FrameSearch, 'reached' | 'rises'>): TailMatch {
     const scanFrom = Math.max(this.#first, rises ? this.#movedBelow : Math.min(this.#movedBelow, this.#pinnedFrom))
     const from = rises ? this.#first : scanFrom
@@ -123,7 +129,7 @@ export class GroupTail implements RingUser {
     return typeof slot === 'number' ? this.#ring.view(slot) : slot
   }
 
-  /** Makes `index` the next one. Earlier frames stay if they lead up to it. */
+  /** Makes `index` the next index to append. Earlier cached frames stay if they are contiguous with it. */
   #continueAt(index: number): void {
     if (index < this.#first || index > this.#next) {
       this.#origin = index

@@ -1,6 +1,7 @@
 /**
- * Decides which segment files of a group count, and up to which entry, from names, headers and sizes alone. The start
- * of a segment voids all later entries in segments of lower generations. A segment ends where the next one starts.
+ * Decides which segment files of a Raft group are live, and up to which entry, from names, headers and sizes alone. A
+ * segment supersedes all entries above its base in segments of lower generations. A segment ends where the next one
+ * starts.
  */
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
 import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
@@ -18,24 +19,24 @@ import {
 import { segmentPath } from './segment.ts'
 
 const HEADERS_AT_ONCE = 8
-/** Longer headers, with many configurations, take a second read. */
+/** Size of the first read of a segment header. Longer headers, with many configurations, take a second read. */
 const HEADER_READ_BYTES = 4_096
 
-/** The name of a segment that counts, and the last entry that counts in it. */
+/** The name of a live segment, and the index of its last live entry. */
 export interface LiveSegmentName extends SegmentName {
   readonly limit: number
 }
 
 export interface NamedSegments {
-  /** In order of their bases. The last one is still being written to. */
+  /** Live segments, ordered by base index. The last is the active one. */
   readonly live: readonly LiveSegmentName[]
-  /** Void, or wholly at or below the log's base. */
+  /** Segments that are superseded, or wholly at or below the log's base. */
   readonly dead: readonly SegmentName[]
   readonly highestGeneration: number
 }
 
 /**
- * Decides which segments count, by their names.
+ * Sorts segments into live and obsolete ones by their file names.
  *
  * @param missing files that are gone but are known to have existed
  */
@@ -60,8 +61,8 @@ export function sortSegments(
 }
 
 /**
- * For each segment, the smallest base among all segments of higher generations, and among those of the same generation
- * that start later.
+ * Computes each segment's last live index: the smallest base among segments of higher generations and later segments of
+ * the same generation.
  */
 function limitsOf(all: readonly SegmentName[]): (name: SegmentName) => number {
   const limits = new Map<SegmentName, number>()
@@ -75,8 +76,8 @@ function limitsOf(all: readonly SegmentName[]): (name: SegmentName) => number {
 }
 
 /**
- * The smallest base among segments of generations above `generation`. Entries above it that were written in
- * `generation` are void.
+ * The smallest base among segments of generations above `generation`. That generation's entries above this index are
+ * superseded.
  */
 export function limitAbove(names: readonly string[], generation: number): number {
   let lowest = Number.POSITIVE_INFINITY
@@ -89,10 +90,10 @@ export function limitAbove(names: readonly string[], generation: number): number
 export interface OpenedSegment {
   readonly name: LiveSegmentName
   readonly path: string
-  /** The reason, if the header cannot be read. */
+  /** The segment header, or the reason why it cannot be read. */
   readonly header: SegmentHeader | HeaderFault
   readonly size: number
-  /** Whether the file is shorter than the next segment says. */
+  /** Whether the file is shorter than the length recorded in the next segment's header. */
   readonly isCut: boolean
 }
 
@@ -103,17 +104,17 @@ export const FILE_MISSING = 'the file is missing'
 
 export interface OpenedSegments {
   readonly named: NamedSegments
-  /** In the same order as `named.live`. */
+  /** The opened segments, in the order of `named.live`. */
   readonly opened: readonly OpenedSegment[]
-  /** Files that are gone, but that later segments continue. */
+  /** Missing segment files that later segments name as their predecessor. */
   readonly missing: readonly SegmentName[]
 }
 
 /**
- * Reads the headers of the segments that count, and checks that each continues the one before. A header names the
- * segment before it. If that file is gone, its name still counts, and it still voids what it voided before.
+ * Reads the headers of the live segments, and checks that each continues the one before. A header names its
+ * predecessor. If that file is missing, it still supersedes the entries that it superseded before.
  *
- * @throws LogError `DAMAGED` if a file belongs to another group or place, or continues nothing
+ * @throws LogError `DAMAGED` if a file belongs to another Raft group or log position, or continues nothing
  */
 export async function openSegments(
   disk: Disk,

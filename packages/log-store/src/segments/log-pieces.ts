@@ -8,14 +8,14 @@ import type { Hole, LogPosition } from '../contract/log-store.ts'
 import { type Segment, segmentOf } from './segment.ts'
 
 /**
- * Frames that replace a gap in a segment. In memory, a patch is a segment of one round. Its limit is the last entry
- * that counts.
+ * Frames that repair a gap in a segment. In memory, a patch is a segment of one round, whose `limit` is its last live
+ * entry.
  */
 export interface Patch {
   readonly source: Segment
-  /** The position of the log after its last frame. */
+  /** The log position after the patch's last frame. */
   readonly last: LogPosition
-  /** Its configuration frames, in order. */
+  /** The patch's configuration frames, in order. */
   readonly configurations: readonly Frame[]
 }
 
@@ -23,27 +23,27 @@ export interface Patch {
 export interface Piece {
   readonly before: LogPosition
   readonly last: LogPosition
-  /** Null if the entries are in a hole. */
+  /** The file that holds the entries, or null if they are unreadable. */
   readonly source: Segment | null
 }
 
-/** Everything that a log is read from. */
+/** The segments and patch files that make up a log. */
 export interface LogParts {
   readonly base: LogPosition
-  /** Segments that count, in order. */
+  /** Live segments, in order. */
   readonly segments: readonly Segment[]
   readonly patches: readonly Patch[]
   /** The position after the last durable entry. */
   readonly durable: LogPosition
 }
 
-/** The piece with entry `index`, which must be in the log. */
+/** The readable range or hole that contains entry `index`, which must be in the log. */
 export function pieceAt(parts: LogParts, index: number): Piece | undefined {
   const segment = segmentOf(parts.segments, index)
   return segment && piecesOf(parts, segment).find(piece => index <= piece.last.index)
 }
 
-/** All pieces above the base. */
+/** All readable ranges and holes above the log's base. */
 export function allPieces(parts: LogParts): readonly Piece[] {
   const { base } = parts
   return parts.segments
@@ -52,7 +52,7 @@ export function allPieces(parts: LogParts): readonly Piece[] {
     .map(piece => (piece.before.index < base.index ? { ...piece, before: base } : piece))
 }
 
-/** All holes, in order. */
+/** The log's unreadable ranges, in order. */
 export function holesOf(parts: LogParts): readonly Hole[] {
   if (parts.segments.every(segment => segment.gaps.length === 0)) return []
   return allPieces(parts)
@@ -60,7 +60,7 @@ export function holesOf(parts: LogParts): readonly Hole[] {
     .map(({ before, last }) => ({ before, last }))
 }
 
-/** The pieces of one segment, in order. */
+/** Splits a segment into intact, patched and unreadable ranges, in order. */
 export function piecesOf(parts: LogParts, segment: Segment): readonly Piece[] {
   const { patches, segments } = parts
   const next = segments[segments.indexOf(segment) + 1]

@@ -1,8 +1,8 @@
 /**
  * Patch files contain the frames that repair a hole. They are durable before anything is read from them. In memory a
- * patch is a segment of one round, so the code for segments scans and reads it.
+ * patch is a segment of one round, so the segment code scans and reads it.
  *
- * A patch voids no other entries and is never changed. A damaged patch is ignored, but not removed.
+ * A patch supersedes no other entries and is immutable. A damaged patch is ignored, but not removed.
  */
 import { positionAfter } from '../contract/frame-sequence.ts'
 import type { LogPosition } from '../contract/log-store.ts'
@@ -25,7 +25,7 @@ import { NO_GAPS } from './segment.ts'
 import { scanSegment } from './segment-scanner.ts'
 
 const HEADER_BYTES = 128
-/** Position of the round. */
+/** File position of a patch's only round. */
 const ROUND_AT = SECTOR_BYTES
 
 /** The range of entries in the name of a patch. */
@@ -53,7 +53,7 @@ export function parsePatchFileName(name: string): PatchName | null {
   return { first: Number.parseInt(match[1]!, 16), last: Number.parseInt(match[2]!, 16) }
 }
 
-/** The group of a patch, and the generation in which it is written. */
+/** The Raft group of a patch, and the generation in which it is written. */
 export interface PatchOwner {
   readonly group: number
   readonly generation: number

@@ -5,7 +5,10 @@ import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LogParts } from './log-pieces.ts'
 import type { Segment } from './segment.ts'
 
-/** @param durable includes the entries in the journal, which count for the newest segment with `journaledBytes` */
+/**
+ * @param durable the durable log end, including journaled entries, whose `journaledBytes` are attributed to the newest
+ * segment
+ */
 export function extentsOf(
   { segments, patches, base }: LogParts,
   durable: LogPosition,
@@ -29,7 +32,7 @@ export function extentsOf(
   })
 }
 
-/** Gaps take space in the file, but nothing is left in them. */
+/** The size of a segment, excluding its unreadable ranges. */
 function readableBytes(segment: Segment, next: SegmentHeader | undefined): number {
   const end = entriesEnd(segment, next)
   const lost = segment.gaps.map(({ position, resumeAt }) => Math.max(0, Math.min(resumeAt ?? end, end) - position))
@@ -37,8 +40,8 @@ function readableBytes(segment: Segment, next: SegmentHeader | undefined): numbe
 }
 
 /**
- * Where the entries of a segment end. A sealed file may be longer, and only the segment that continues it says where that
- * is: possibly inside of a round, so that nothing may be read with this limit.
+ * The file position where a segment's entries end, taken from the next segment's header because a sealed file may be
+ * longer. It may fall inside a round, so it must not be used as a read limit.
  */
 function entriesEnd({ header: { generation, base }, end }: Segment, next: SegmentHeader | undefined): number {
   const until = next?.predecessor

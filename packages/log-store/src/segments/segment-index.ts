@@ -11,7 +11,7 @@ import { indexFileName, type SegmentName } from '../files/segment-header.ts'
 
 const HEADER_BYTES = 64
 const ENTRY_BYTES = 64
-/** At least this much of the log lies between two entries. */
+/** Log bytes between two regular entries of the sparse index. */
 const STRIDE_BYTES = 16_384
 
 export interface IndexEntry {
@@ -40,12 +40,15 @@ export class SegmentIndex {
     return this.#entries
   }
 
-  /** Number of entries that are not in the file yet. */
+  /** Number of index entries not yet saved to the index file. */
   get unsaved(): number {
     return this.#entries.length - this.#saved
   }
 
-  /** Adds an entry for the next frame of the segment, if it is time for one. */
+  /**
+   * Indexes the segment's next frame if it is the first, a stride past the last indexed one, a term change or a
+   * configuration.
+   */
   offer(frame: Frame, position: number, chainBefore: number, roundPosition: number): void {
     const last = this.#entries.at(-1)
     const { header } = frame
@@ -80,15 +83,15 @@ export class SegmentIndex {
   }
 
   /**
-   * The last entry for which `before` is true, or the first entry if there is none. `before` must be true first, then
-   * false.
+   * Finds the last index entry for which `before` is true, or else the first entry. `before` must be true for a prefix
+   * of the entries.
    */
   lastWhere(before: (entry: IndexEntry) => boolean): IndexEntry | undefined {
     const at = firstWhere(0, this.#entries.length, i => !before(this.#entries[i]!))
     return this.#entries[Math.max(0, at - 1)]
   }
 
-  /** Appends the new entries to the file. Not durable. */
+  /** Appends new entries to the index file, without syncing. */
   async save(disk: Disk, folder: string, owner: IndexOwner): Promise<void> {
     const from = this.#saved
     const fresh = this.#entries.slice(from)
@@ -118,7 +121,7 @@ export class SegmentIndex {
       if (entry === null || entry.index > limit || entry.index <= (index.#entries.at(-1)?.index ?? owner.base)) break
       index.#entries.push(entry)
     }
-    // Otherwise a search would skip the first frames.
+    // Reject an index that does not start at the first frame, because searches would skip frames.
     if (index.#entries.length > 0 && index.#entries[0]!.index !== owner.base + 1) return null
     index.#saved = index.#entries.length
     return index

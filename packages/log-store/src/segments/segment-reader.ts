@@ -15,17 +15,20 @@ const INDEXES_MAX = 64
 /** If the last index entry is further from the end than any frame is long, the index file is incomplete. */
 const INDEX_GAP_BYTES_MAX = 4 * 1_048_576
 
-/** Memory of idle walks that the next read may continue: about 1 MiB each. */
+/** Memory limit for idle segment cursors that a sequential read may resume. Each holds about 1 MiB. */
 const IDLE_WALK_BYTES_MAX = 16 * 1_048_576
 
-/** Read at a time. A search for one frame ends within a stride of the index, and a read by key makes one for each record. */
+/**
+ * Read sizes. Searches use small reads, because one ends within an index stride and a read by key searches once per
+ * record.
+ */
 const CHUNK_BYTES = { range: 262_144, search: 32_768 } as const
 
 export interface FrameSearch {
   readonly reached: (frame: Frame) => boolean
-  /** The opposite of `reached`, for index entries. */
+  /** Whether an index entry precedes the frame being searched for. */
   readonly entryIsBefore: (entry: IndexEntry) => boolean
-  /** Whether `reached` stays true after the first frame for which it is true. Otherwise it may become false again. */
+  /** Whether the `reached` predicate is monotonic: once true for a frame, it is true for all later ones. */
   readonly rises: boolean
 }
 
@@ -35,7 +38,7 @@ export class SegmentReader {
   readonly #onProblem: (error: Error) => void
   /** Indexes of sealed segments, least recently used first. */
   readonly #indexes = new Map<string, Promise<LoadedIndex>>()
-  /** Least recently used first. */
+  /** Idle segment cursors, least recently used first. */
   #idleWalks: SegmentWalk[] = []
 
   /** @param onProblem called if an index cannot be saved; the segment is then scanned again the next time */
@@ -46,8 +49,8 @@ export class SegmentReader {
   }
 
   /**
-   * Frames [from, to) of a segment: at least one, and no more than about `bytesMax` bytes. A read that starts where
-   * another ended continues its walk and reads ahead.
+   * Reads frames [from, to) of a segment: at least one, and at most about `bytesMax` bytes. A read that starts where
+   * another ended resumes its cursor and reads ahead.
    */
   async frames(segment: Segment, from: number, to: number, bytesMax: number): Promise<readonly Frame[]> {
     const found: Frame[] = []
@@ -107,19 +110,18 @@ export class SegmentReader {
     return found
   }
 
-  /** Forgets everything about a segment that was removed or has a new limit. */
+  /** Evicts the cached index, cursors and descriptor of a segment that was removed or truncated. */
   async forget(segment: Segment): Promise<void> {
     this.#indexes.delete(segment.path)
     this.#idleWalks = this.#idleWalks.filter(walk => walk.segment !== segment)
     await this.#files.forget(segment.path)
   }
 
-  /** Scans a whole segment. */
   scan(segment: Segment, options: ScanOptions): Promise<SegmentScan> {
     return this.#files.read(segment.path, file => scanSegment(file, segment.header, options))
   }
 
-  /** Closes a file, because its path leads to another file now. */
+  /** Closes a cached file, because its path now refers to another file. */
   forgetFile(path: string): Promise<void> {
     return this.#files.forget(path)
   }
@@ -155,7 +157,7 @@ export class SegmentReader {
     )
   }
 
-  /** Keeps a walk for the next read, unless it has reached the end of its segment. */
+  /** Caches a cursor for the next sequential read, unless it has reached the end of its segment. */
   #keepIdle(walk: SegmentWalk): void {
     if (walk.nextIndex > walk.segment.limit) return
     this.#idleWalks.push(walk)
@@ -201,8 +203,8 @@ export class SegmentReader {
 }
 
 /**
- * Where a walk to entry `from`, or to the last one for which `before` is true, starts, so that no gap lies between.
- * Undefined: at the first round.
+ * Chooses where to start reading towards entry `from`, or towards the last index entry that satisfies `before`, without
+ * crossing a damaged range. Undefined means the segment's first round.
  */
 function startOf(
   segment: Segment,

@@ -25,12 +25,12 @@ const CHUNK_BYTES = 1_048_576
 
 /** Why a scan stopped at `position`. */
 export type ScanStop =
-  /** Nothing follows, or only zeroes, or old content of a reused file. */
+  /** The clean end of the segment: only zeroes, stale content of a reused file, or nothing follows. */
   | { readonly kind: 'end'; readonly position: number }
-  /** Something follows that is not a complete round, and no valid record comes later. */
+  /** A torn tail: an incomplete round with no valid round record after it. */
   | { readonly kind: 'incomplete'; readonly position: number; readonly detail: string }
   /**
-   * Something follows that is not a complete round. A valid record at `nextRecord` does not continue what was read so
+   * An incomplete round, followed by a valid round record at `nextRecord` that does not continue the entries read so
    * far.
    */
   | { readonly kind: 'damaged'; readonly position: number; readonly detail: string; readonly nextRecord: number }
@@ -55,16 +55,16 @@ export interface SegmentScan {
   /** The position of the log after the last complete round, or after the last gap if no complete round follows it. */
   readonly last: LogPosition
   /**
-   * Just after the last frame of the last complete round. If a gap comes last, the position of the next round. 0 if
+   * File position after the last complete round's frames. If a gap comes last, the position of the next round; 0 if
    * there is neither.
    */
   readonly framesEnd: number
-  /** Null if there is no complete round after the last gap. */
+  /** The last complete round, or null if none follows the last damaged range. */
   readonly lastRound: CompleteRound | null
   readonly index: SegmentIndex
   /** Copies of all configuration frames found, in order. */
   readonly configurations: readonly Frame[]
-  /** In order. Includes entries that are missing at the end of a sealed segment. */
+  /** Unreadable ranges in order, including entries missing at the end of a sealed segment. */
   readonly gaps: readonly SegmentGap[]
   /** The position of the log at the entry `limit`; null if there is no limit or it was not reached. */
   readonly atLimit: LogPosition | null
@@ -73,30 +73,30 @@ export interface SegmentScan {
   /** Number of complete rounds, and of frames. */
   readonly rounds: number
   readonly frames: number
-  /** The highest index at which a gap may hold a configuration entry; 0: there is none. */
+  /** The highest index at which an unreadable range may contain a configuration entry, or 0. */
   readonly unreadConfiguration: number
 }
 
 export interface ScanOptions {
-  /** Where to start. Default: at the first round. */
+  /** Where the scan starts. Default: the segment's first round. */
   readonly start?: ScanStart
-  /** How many bytes of the file count. Default: all. */
+  /** Number of bytes of the file to scan. Default: all. */
   readonly size?: number
-  /** Index of the last entry that counts. */
+  /** Index of the segment's last live entry. */
   readonly limit?: number
   /** The entry at `limit`, if it is known from the next segment. Entries that are missing up to there are a gap. */
   readonly sealedBy?: LogPosition
-  /** Ends the scan after the first gap. The stop says where it could continue. */
+  /** Ends the scan after the first unreadable range. The result's `stop` gives the position at which to resume. */
   readonly untilGap?: boolean
   /** Bytes that are read and processed at a time. Default 1 MiB. */
   readonly chunkBytes?: number
-  /** How far to search for further records at the end of a reused file. Default: to the end of the file. */
+  /** How far to search for further rounds at the end of a reused file. Default: to the end of the file. */
   readonly lookAhead?: LookAhead
 }
 
 /**
- * The search covers `bytes` after the end of the scan, or after `durableEnd` if that is later. Rounds are known to
- * exist up to `durableEnd`.
+ * Limits the search for later rounds to `bytes` after the end of the scan, or after `durableEnd` if that is later.
+ * Rounds are known to exist up to `durableEnd`.
  */
 export interface LookAhead {
   readonly bytes: number
@@ -107,13 +107,13 @@ export interface LookAhead {
 
 /** A round in the middle of a segment at which a scan may start, and everything known about the part before it. */
 export interface ScanStart {
-  /** A valid record of this segment. */
+  /** The valid round record at which the scan starts. */
   readonly record: RoundRecord
-  /** Just after the last frame before it. */
+  /** File position after the last frame before the starting round. */
   readonly framesEnd: number
-  /** Entries of the frames before it. The scan adds its own to the same index. */
+  /** The sparse index of the frames before the starting round. The scan extends it. */
   readonly index: SegmentIndex
-  /** Configuration frames before it, in order. */
+  /** Configuration frames before the starting round, in order. */
   readonly configurations: readonly Frame[]
 }
 
@@ -151,7 +151,7 @@ class SegmentScanner {
   #last: LogPosition
   #framesEnd: number
   #lastRound: CompleteRound | null = null
-  /** Set when the record at the current position is valid and fits, but its frames are not complete. */
+  /** Set when the current round has a valid header that continues the log, but incomplete frames. */
   #broken: BrokenRound | null = null
   #atLimit: LogPosition | null
   #newest: RoundRecord | null = null
@@ -205,7 +205,7 @@ class SegmentScanner {
     return zero || isStale ? { kind: 'end', position } : { kind: 'incomplete', position, detail }
   }
 
-  /** The end of the range in which a record would prove that the log does not end here. */
+  /** The file position up to which to search for a round record that would prove that the log continues. */
   #searchEnd(): number {
     const { lookAhead, sealedBy } = this.#options
     if (this.#position >= this.#header.recycledBytes) return this.#size
@@ -216,7 +216,10 @@ class SegmentScanner {
     return Math.min(this.#size, Math.max(this.#position, durableEnd) + bytes)
   }
 
-  /** Continues at a later record if that fits what was read so far. Everything in between becomes a gap. */
+  /**
+   * Skips damage by resuming at a later round record, if that is consistent with the entries read so far. The skipped
+   * range becomes a gap.
+   */
   async pass({ position, detail, nextRecord }: DamagedStop): Promise<boolean> {
     const record = decodeRoundRecord(await this.#window.load(nextRecord, ROUND_RECORD_BYTES))
     if (typeof record === 'string' || nextRecord === position || !this.#mayFollow(record)) return false
@@ -277,7 +280,7 @@ class SegmentScanner {
     if (end !== undefined && leadsTo(positionAfter(end), last)) this.#framesEnd = this.#takeFrames(record, kept)
   }
 
-  /** Whether a later record can belong to the same file as what was read so far. */
+  /** Whether a round record found after damage is consistent with the rounds read so far. */
   #mayFollow(record: RoundRecord): boolean {
     if (record.number <= this.#number) return false
     if (this.#broken === null) return true
@@ -350,7 +353,10 @@ class SegmentScanner {
     if (lastIndexOf(record) !== this.#last.index) throw new RangeError(`round at ${record.position} counted wrongly`)
   }
 
-  /** @returns the position after the last frame */
+  /**
+   * Indexes a round's frames and advances the scan.
+   * @returns the file position after the last frame
+   */
   #takeFrames(record: RoundRecord, frames: readonly Frame[]): number {
     let position = record.position + ROUND_RECORD_BYTES
     this.#frames += frames.length
@@ -371,7 +377,7 @@ function leadsTo(from: LogPosition, to: LogPosition): boolean {
   return from.index < to.index && rises
 }
 
-/** Copies a frame. Otherwise a configuration that is kept would keep the megabyte around it in memory. */
+/** Copies a frame, so that a retained configuration does not keep its 1 MiB read buffer alive. */
 export function copyOf(frame: Frame): Frame {
   const copy = decodeFrame(new Uint8Array(frame.bytes))
   if (typeof copy === 'string') throw new RangeError(`the copy of a valid frame is not valid: ${copy}`)

@@ -20,7 +20,9 @@ import { isRecordOf } from '../files/segment-header.ts'
 import type { Segment } from './segment.ts'
 import type { IndexEntry } from './segment-index.ts'
 
-/** What to do with a frame that ends at `end`: continue after it, stop after it, or stop before it. */
+/**
+ * Visits a frame that ends at file position `end`, and decides whether to continue, stop after it, or stop before it.
+ */
 export type Visit = (frame: Frame, end: number) => 'continue' | 'stop' | 'stopBefore'
 
 /** Where a frame or the record of its round starts, and the chain before it. */
@@ -37,7 +39,7 @@ export class SegmentWalk {
   #nextIndex: number
   #chain: number
 
-  /** @param chunkBytes read from the file at a time */
+  /** @param chunkBytes size of each file read */
   constructor(segment: Segment, entry: WalkStart | undefined, chunkBytes: number, readAhead: ReadAhead) {
     this.segment = segment
     this.#chunkBytes = chunkBytes
@@ -52,7 +54,7 @@ export class SegmentWalk {
     return this.#nextIndex
   }
 
-  /** Memory that the walk uses. */
+  /** Memory held by this cursor's read buffers. */
   get heldBytes(): number {
     return this.#window?.heldBytes ?? 0
   }

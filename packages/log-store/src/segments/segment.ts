@@ -1,4 +1,4 @@
-/** A segment that counts, in memory: its header, its limits and its sparse index. */
+/** The in-memory state of a live segment: its header, its limits and its sparse index. */
 import type { LogPosition } from '../contract/log-store.ts'
 import type { SegmentHeader, SegmentName } from '../files/segment-header.ts'
 import { segmentFileName } from '../files/segment-header.ts'
@@ -23,23 +23,23 @@ export const NO_GAPS: readonly SegmentGap[] = []
 export interface Segment {
   readonly header: SegmentHeader
   readonly path: string
-  /** The last entry that counts. In the last segment, the newest durable entry. */
+  /** Index of the segment's last live entry. In the active segment, the newest durable entry. */
   limit: number
-  /** Where the next round would start. After a start, the size of the file where another segment continues it. */
+  /** File position of the next round. For a sealed segment after a restart, the file size. */
   end: number
   /** Position of the newest round, or 0. Known only for the last segment. */
   lastRound: number
-  /** Just after the frame at `limit`. Known only for the last segment. */
+  /** File position after the frame at `limit`. Known only for the active segment. */
   framesEnd: number
-  /** Always in memory for the last segment; loaded when needed for the others. */
+  /** The sparse index: always in memory for the active segment, and loaded on demand for the others. */
   index: SegmentIndex | null
-  /** Known gaps, in order. In a segment that was not scanned, reads find them. */
+  /** Known unreadable ranges, in order. In a segment that was not scanned, reads discover them. */
   gaps: readonly SegmentGap[]
   /** The file disappeared while the log was open. Nothing may be written to it. */
   isGone?: boolean
   /**
-   * Set if this segment stands for files that are gone or have unreadable headers: their names, in order. There is
-   * nothing to read. The header was made up and says where the log stood before them, and all entries are one gap.
+   * Set on a placeholder for segment files that are missing or have unreadable headers: their names, in order. Its
+   * synthetic header gives the log position before them, and all its entries form one gap.
    */
   readonly lost?: readonly SegmentName[]
 }
@@ -57,7 +57,7 @@ export function nameOf({ header, lost = [] }: Segment, index: number): SegmentNa
   return lost.findLast(name => name.base < index) ?? { base: header.base.index, generation: header.generation }
 }
 
-/** What the index file of a segment must contain in its header. */
+/** The identity that the header of a segment's index file must contain. */
 export function ownerOf(segment: Segment): IndexOwner {
   const { generation, salt, group, base } = segment.header
   return { generation, salt, group, base: base.index }

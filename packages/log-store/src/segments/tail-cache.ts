@@ -1,9 +1,10 @@
 /**
- * Keeps the newest frames of all groups in memory, within one limit for the node. The very newest are kept by reference, so that
- * followers and readers at the end of a log share the buffers that were written. Older ones move to a ring of bytes, oldest first.
+ * Keeps the newest frames of all Raft groups in memory, within one limit for the node. The very newest are kept by
+ * reference, so that followers and tail readers share the buffers that were written. Older ones move to a ring buffer,
+ * oldest first.
  *
- * Invariant: frames that the segments lack are always here (pinned), so reading the end of a log never waits for them. The queues
- * and the journal limit those that exceed the cache.
+ * Invariant: frames not yet in the segments are always cached (pinned), so tail reads never wait for them. Pinned
+ * frames may exceed the cache limit; the write queues and the journal bound them.
  */
 import { Fifo, type Frame } from '@millrace/record'
 import type { Clock } from '../disk/clock.ts'
@@ -12,20 +13,28 @@ import { GroupTail } from './group-tail.ts'
 
 /** Estimated size of the objects that belong to a frame, in addition to its bytes. */
 export const FRAME_OVERHEAD_BYTES = 400
-/** The share of the limit for frames that are kept by reference. */
+/** Fraction of the tail cache for frames kept by reference rather than copied to the ring buffer. */
 const REFERENCED_SHARE = 1 / 8
-/** The ring is one allocation, which must not fail for a limit that was meant as "none". */
+/**
+ * Caps the ring buffer, a single allocation that must not fail when the cache limit is set to practically unlimited.
+ */
 const RING_BYTES_MAX = 2 ** 30
-/** Runs of one group are merged up to this size, so that small rounds do not need a run each. */
+/**
+ * Consecutive frames of one Raft group are evicted together in runs of up to this size, which saves bookkeeping for
+ * small writes.
+ */
 const RUN_BYTES = 65_536
-/** The time that one run may span. */
+/** Maximum time span of a run of frames that are evicted together. */
 const RUN_MS = 1_000
-/** Older frames do not enter the ring, which light load would otherwise fill with frames that nobody reads. */
+/**
+ * Frames older than this are dropped instead of copied to the ring buffer, which light load would otherwise fill with
+ * unread frames.
+ */
 const KEEP_MS = 60_000
 
 interface Run {
   readonly tail: GroupTail
-  /** Monotonic time at which its first frame became durable. */
+  /** Monotonic time at which the run's first frame became durable. */
   readonly sinceMs: number
   lastIndex: number
   bytes: number
@@ -50,7 +59,9 @@ export class TailCache {
     return new GroupTail(this.#ring)
   }
 
-  /** Counts frames that have become durable. They may be moved when memory is short, or removed when they are old. */
+  /**
+   * Makes newly durable frames evictable: they move to the ring buffer when memory is short, or are dropped when old.
+   */
   release(tail: GroupTail, frames: readonly Frame[]): void {
     const nowMs = this.#clock.monotonicMs()
     for (const frame of frames) this.#count(tail, frame, nowMs)

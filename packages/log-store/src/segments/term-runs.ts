@@ -18,13 +18,15 @@ export class TermRuns {
     this.#points.push({ index, term })
   }
 
-  /** Adds what a scan found up to `limit`: the first entry of each term, and the ends of gaps. */
+  /**
+   * Adds the terms that a segment scan found up to `limit`: at the first entry of each term, and at the ends of gaps.
+   */
   addScan({ index, gaps }: Pick<SegmentScan, 'index' | 'gaps'>, limit: number): void {
     for (const entry of index.entries) if (entry.index <= limit) this.add(entry.index, entry.term)
     for (const gap of gaps) if (gap.last.index <= limit) this.addGap(gap)
   }
 
-  /** Must be called before the patches are added, which replace this information. */
+  /** Adds the terms at both ends of an unreadable range. Call before `addPatch`, which overrides them. */
   addGap({ before, last }: Pick<SegmentGap, 'before' | 'last'>): void {
     if (before.index === last.index) return
     this.add(before.index + 1, before.term)

@@ -1,9 +1,9 @@
 /**
- * `SnapshotStore` on files, one folder per group. A snapshot is written under a temporary name, synced and renamed, and
- * then its folder is synced. It exists only after that.
+ * `SnapshotStore` on files, one folder per Raft group. A snapshot is written under a temporary name, synced and
+ * renamed, and then its folder is synced. It exists only after that.
  *
- * Invariant: a file is removed only by a purge, or if enough newer ones are verified, which means written by this process or read to
- * the end.
+ * Invariant: a file is removed only by a purge, or if enough newer ones are verified, which means written by this
+ * process or read to the end.
  */
 import { crc32 } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
@@ -27,7 +27,7 @@ import {
 } from './snapshot-file.ts'
 
 export interface SnapshotStoreOptions {
-  /** Folder of the group. Created if it is missing. Its parent must exist and be durable. */
+  /** Folder of the Raft group. Created if it is missing. Its parent must exist and be durable. */
   readonly dir: string
   readonly group: number
   /** How many verified snapshots to keep, at least 1. Default 2. */
@@ -38,8 +38,8 @@ export interface SnapshotStoreOptions {
 }
 
 /**
- * Opens the snapshots of a group. Removes unfinished files, and makes the names of the others durable before they can
- * be used.
+ * Opens the snapshots of a Raft group. Removes unfinished files, and makes the names of the others durable before they
+ * can be used.
  *
  * @throws LogError `IO`
  */
@@ -59,7 +59,7 @@ class FileSnapshotStore implements SnapshotStore {
   readonly disk: Disk
   readonly #retain: number
   readonly #onProblem: (error: Error) => void
-  /** Newest first. */
+  /** Committed snapshots, newest first. */
   #snapshots: SnapshotInfo[] = []
   readonly #verified = new WeakSet<SnapshotInfo>()
   /** Names of files that are being written. */
@@ -276,7 +276,7 @@ class FileSnapshotReader implements SnapshotReader {
 }
 
 function asLogError(what: string, error: unknown): Error {
-  // Passed on unchanged, so that the caller can try again when there is space.
+  // Out-of-space errors pass through unchanged, so that the caller can retry when there is space.
   if (error instanceof LogError || (error instanceof Error && lacksSpace(error))) return error
   return new LogError('IO', `${what}: ${asError(error).message}`, error)
 }

@@ -28,12 +28,11 @@ export function isSnapshotFileName(name: string): boolean {
   return NAME.test(name)
 }
 
-/** Where the content starts. */
+/** File position of a snapshot's content. */
 export function contentStart(head: SnapshotHead): number {
   return HEADER_BYTES + head.configuration.length
 }
 
-/** Encodes everything before the content. */
 export function encodeSnapshotHeader(group: number, info: SnapshotInfo): Uint8Array {
   const { configuration } = info
   const bytes = new Uint8Array(contentStart(info))
@@ -55,7 +54,7 @@ export function encodeSnapshotHeader(group: number, info: SnapshotInfo): Uint8Ar
   return bytes
 }
 
-/** Reads everything before the content, and does not verify the content. */
+/** Reads a snapshot's header and configuration, without verifying its content. */
 export async function readSnapshotHeader(file: DiskFile, group: number): Promise<SnapshotInfo | FormatFault> {
   const fixed = new Uint8Array(HEADER_BYTES)
   const view = openStructure(fixed.subarray(0, await file.read(fixed, 0)), HEADER_BYTES, Magic.snapshot)
@@ -79,7 +78,7 @@ export async function readSnapshotHeader(file: DiskFile, group: number): Promise
   return (await file.size()) === contentStart(info) + info.contentBytes ? info : 'short'
 }
 
-/** Reads the whole content and verifies its checksum. */
+/** Reads a snapshot's whole content and verifies its checksum. */
 export async function isContentWhole(file: DiskFile, info: SnapshotInfo): Promise<boolean> {
   const start = contentStart(info)
   const chunk = new Uint8Array(Math.min(CHUNK_BYTES, info.contentBytes))

@@ -1,6 +1,6 @@
 /**
- * `SnapshotStores` on files. The folder of a group is created with its first snapshot; most groups never need one, and
- * then use no file.
+ * `SnapshotStores` on files. The folder of a Raft group is created with its first snapshot; most groups never need one,
+ * and then use no file.
  *
  * Invariant: the name of a group's folder is durable before a snapshot in it exists.
  */
@@ -25,9 +25,9 @@ import { openSnapshotStore } from './file-snapshot-store.ts'
 const FILES_WAIT_MS = 10_000
 
 export interface SnapshotFolderOptions {
-  /** Folder for the snapshots of all groups. Created if it is missing. Its parent must exist and be durable. */
+  /** Folder for the snapshots of all Raft groups. Created if it is missing. Its parent must exist and be durable. */
   readonly dir: string
-  /** How many verified snapshots to keep of each group, at least 1. Default 2. */
+  /** How many verified snapshots to keep of each Raft group, at least 1. Default 2. */
   readonly retain?: number
   /** How long removed snapshots stay in the trash. Default 10 minutes. */
   readonly trashKeepMs?: number
@@ -38,7 +38,7 @@ export interface SnapshotFolderOptions {
 }
 
 /**
- * Opens the folder. The snapshots of a group are read when the group is opened.
+ * Opens the folder. The snapshots of a Raft group are read when the group is opened.
  *
  * @throws LogError `IO`
  */
@@ -51,7 +51,7 @@ export async function openSnapshotFolder(options: SnapshotFolderOptions): Promis
   try {
     await disk.makeFolder(dir)
     await disk.syncFolder(dirname(dir))
-    // The previous process may have created the folder of a group and stopped before its name was durable.
+    // The previous process may have created the folder of a Raft group and stopped before its name was durable.
     await disk.syncFolder(dir)
     await trash.open()
   } catch (error) {
@@ -124,7 +124,7 @@ class SnapshotFolder implements SnapshotStores {
   }
 }
 
-/** The store of a group without snapshots. Its folder is created with the first one. */
+/** The store of a Raft group without snapshots. Its folder is created with the first one. */
 class EmptySnapshotStore implements SnapshotStore {
   readonly #make: () => Promise<SnapshotStore>
   #making: Promise<SnapshotStore> | undefined
@@ -143,7 +143,7 @@ class EmptySnapshotStore implements SnapshotStore {
     try {
       this.#made = await this.#making
     } catch (error) {
-      // The reason may be a lack of space, so the next snapshot tries again.
+      // Creating the folder may have failed for lack of space, so the next snapshot tries again.
       this.#making = undefined
       throw error
     }

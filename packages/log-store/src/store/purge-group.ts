@@ -3,7 +3,10 @@ import { parseSegmentFileName } from '../files/segment-header.ts'
 import { groupFolder, type StoreContext } from '../log/store-context.ts'
 import { parsePatchFileName } from '../segments/patch-file.ts'
 
-/** @see LogStore.purge */
+/**
+ * Durably deletes a Raft group's trimmed entries from the trash and the journal.
+ * @see LogStore.purge
+ */
 export async function purgeGroup(
   { disk, trash, journal }: StoreContext,
   storeFolder: string,

@@ -1,10 +1,10 @@
 /**
- * `SegmentedLogStore` is the `LogStore` on files. It opens a folder, recovers every group in it, and creates what they
- * share: flush slots, vote file, mark, tail cache, readers and trash.
+ * `SegmentedLogStore` is the `LogStore` on files. It opens a folder, recovers every Raft group in it, and creates what
+ * they share: flush slots, vote file, mark, tail cache, readers and trash.
  *
- * When it starts, each of these steps is durable before the next: the mark says "not clean"; after an unclean stop, all
- * votes are written again; uncertain ends are stored; last rounds are written again, with the frames of the journal; the
- * journal is removed. Only then can the groups be used.
+ * When it starts, each of these steps is durable before the next: the mark file says "not clean"; after an unclean
+ * stop, all votes are written again; uncertain ends are stored; last rounds are written again, with the frames of the
+ * journal; the journal is removed. Only then can the groups be used.
  */
 
 import { Semaphore } from '@millrace/record'
@@ -33,12 +33,12 @@ export type { SegmentedLogStoreOptions }
 
 /** When the store closes, how long a last write may wait for a file descriptor. */
 const CLOSING_WAIT_MS = 5_000
-/** Groups are recovered concurrently, so that their syncs overlap. */
+/** Raft groups are recovered concurrently, so that their syncs overlap. */
 const RECOVERIES_AT_ONCE = 8
 
 /**
- * Opens the store in a folder that this process owns, and recovers its groups. A group that cannot run is listed in
- * `refused()` and does not affect the others.
+ * Opens the store in a folder that this process owns, and recovers its Raft groups. A group that cannot run is listed
+ * in `refused()` and does not affect the others.
  *
  * @throws LogError `IO`, `DAMAGED` (the vote file as a whole), `FOLDER_NOT_WRITABLE`
  */
@@ -203,7 +203,7 @@ class SegmentedLogStore implements LogStore {
     this.#check.start()
   }
 
-  /** Releases everything after a failed opening. The mark stays as it is. */
+  /** Releases all resources after the store failed to open, without recording a clean shutdown. */
   async #release(): Promise<void> {
     this.#closed = true
     const { faults, mark, votes, trash } = this.#context
@@ -247,7 +247,8 @@ class SegmentedLogStore implements LogStore {
     const { journal, votes, onProblem } = this.#context
     for (const { path, position } of stored.damage)
       onProblem(new LogError('DAMAGED', `${path}: the record at byte ${position} is unreadable`))
-    // A refused group may open at a later start, when the mark has moved past the loss.
+    // Persist the journal loss for Raft groups that failed to open: they may open at a later start, when the loss is no
+    // longer detectable.
     for (const slot of votes.slots()) {
       if (stored.unattributedLoss === 0 || !this.#refused.has(slot.group)) continue
       const ballot = judgeBallot(slot, stored.unattributedLoss)
@@ -301,7 +302,7 @@ class SegmentedLogStore implements LogStore {
       throw new LogError('REPLICA_LOST', `replica ${replicaId} of group ${group} was dropped; use a new replica id`)
     }
     if (slot !== undefined) {
-      // The mark may still describe the dropped replica, which must not affect the new one.
+      // The mark file may still hold the dropped replica's log end, which must not affect the new replica.
       mark.forget(group)
       await mark.writeBothCopies()
     }
@@ -322,7 +323,7 @@ class SegmentedLogStore implements LogStore {
     const { mark, trash, disk, votes } = this.#context
     await log?.abandon()
     if (votes.slotOf(group) !== undefined) await this.#changeSlot(group, { state: ReplicaState.dropped })
-    // Only now may the journal discard the replica's frames.
+    // The journal may discard the replica's frames only after the drop is durable.
     await log?.close()
     mark.forget(group)
     await trash.take(groupFolder(this.#dir, group), `group-${group}`)
@@ -346,7 +347,10 @@ class SegmentedLogStore implements LogStore {
   }
 }
 
-/** @throws the first error, once no recovery uses the store's files any more */
+/**
+ * Recovers Raft groups concurrently.
+ * @throws the first error, after all running recoveries have ended
+ */
 async function recoverAll(groups: ReadonlySet<number>, recover: (group: number) => Promise<void>): Promise<void> {
   const slots = new Semaphore(RECOVERIES_AT_ONCE)
   const errors: unknown[] = []

@@ -1,6 +1,4 @@
-/**
- * Creates what all groups of a store share: the vote file, the mark, limits on the use of the disk, caches and the trash.
- */
+/** Creates the objects that all logs of a store share: vote file, mark file, disk limits, caches and trash. */
 
 import { dirname } from 'node:path'
 import { systemClock, systemRandom } from '../disk/clock.ts'
@@ -28,14 +26,14 @@ const MIB = 1_048_576
 
 export interface SharedParts {
   readonly context: StoreContext
-  /** The disk of the context. The store changes how long it waits for file descriptors. */
+  /** The same disk as `context.disk`, exposed so that the store can change how long it waits for file descriptors. */
   readonly disk: RetryingDisk
   readonly readFiles: ReadFiles
-  /** The mark of the previous process; null if there is none. */
+  /** The durable log ends that the previous process recorded, or null. */
   readonly lastMark: Mark | null
 }
 
-/** @param refuse stops a group whose log turned out to be damaged */
+/** @param refuse stops a Raft group whose log turned out to be damaged */
 export async function openSharedParts(
   options: SegmentedLogStoreOptions,
   refuse: StoreContext['refuse'],

@@ -26,7 +26,7 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly tailCacheBytesMax?: number
   /** Client appends are refused if less space is free. Default 256 MiB. */
   readonly diskReserveBytes?: number
-  /** Space held back for a quota that is used up, a multiple of 1 MiB. Default 0: none. */
+  /** Disk space to reserve and release when a quota is exhausted, a multiple of 1 MiB. Default 0. */
   readonly ballastBytes?: number
   /** Allows the journal from the start, with these limits. Default: none until `LogStore.allowJournal`. */
   readonly journal?: Partial<JournalLimits> | undefined
@@ -38,19 +38,16 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly openFilesMax?: number
   /** Idle files that stay open for writing. Default 2,048, but at most a quarter of what the process may open. */
   readonly writeFilesMax?: number
-  /**
-   * How long opening the store waits if the process has too many open files. Afterwards, the store waits until it is
-   * closed. Default 5 s.
-   */
+  /** How long opening the store waits for a file descriptor. Once open, the store waits indefinitely. Default 5 s. */
   readonly openFilesWaitMs?: number
   /** How long removed files stay in the trash. Default 10 minutes; less on a full disk. */
   readonly trashKeepMs?: number
   /** How many removed segments the trash keeps. The oldest ones beyond that are deleted. Default 8. */
   readonly trashSegmentsMax?: number
-  /** @deprecated The store keeps no spare segments, so it meets every limit. */
+  /** @deprecated Ignored: the store keeps no spare segments. */
   readonly spareSegmentsMax?: number
   /** Limit for the background check, which reads all stored data to find damage early. Default 0: no check. */
   readonly checkBytesPerSecondMax?: number
-  /** Least time from the start of one round of the check to the next. Default 1 day. */
+  /** Minimum time between the starts of two passes of the background data check. Default 1 day. */
   readonly checkRoundMsMin?: number
 }

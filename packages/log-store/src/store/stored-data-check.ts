@@ -1,11 +1,10 @@
 /**
- * Reads all stored data in the background, log by log and again and again, to find damage while other replicas still
- * have the damaged entries.
+ * A background scrubber that repeatedly reads all stored data, to find damage while other replicas still have the
+ * entries.
  *
- * One reader serves all logs. It reads a little at a time and keeps to its rate limit. After each read it rests for
- * several times as long as the read took and as its own start was late. So it slows down when the disk or the event
- * loop is busy, and never takes a turn that appends or other readers need. Damage is handled as if any other read had
- * found it.
+ * One reader serves all logs, in small rate-limited reads. After each read it sleeps for a multiple of the read's
+ * duration plus its scheduling delay. So it slows down when the disk or the event loop is busy, and yields to appends
+ * and other readers. Damage is handled as if any other read had found it.
  */
 import { asError } from '../contract/log-error.ts'
 import type { StoredDataProgress } from '../contract/log-store.ts'
@@ -18,7 +17,9 @@ import { type ScanOptions, type SegmentScan, scanSegment } from '../segments/seg
 
 /** Bytes per read. Also limits how long the event loop is blocked. */
 const CHUNK_BYTES = 131_072
-/** With this factor, the check uses at most a tenth of the time of the disk and the event loop. */
+/**
+ * Sleep time per unit of work time, so that the background check uses at most a tenth of the disk and the event loop.
+ */
 const REST_FACTOR = 9
 const REST_MS_MAX = 5_000
 
@@ -26,15 +27,15 @@ export interface StoredDataCheckOptions {
   readonly disk: Disk
   readonly clock: Clock
   readonly bytesPerSecondMax: number
-  /** Least time from the start of one round to the start of the next. */
+  /** Minimum time between the starts of two passes over all logs. */
   readonly roundMsMin: number
   /**
-   * Where the first round begins, from 0 (the first log) to just below 1. It should differ at each start, so that
+   * Where the first pass begins, as a fraction in [0, 1) of the list of logs. It should differ at each start, so that
    * frequent restarts do not always check the same logs.
    */
   readonly firstLog: number
   readonly logs: () => Iterable<SegmentedGroupLog>
-  /** Called when damage is found in the log of a group. */
+  /** Called when damage is found in the log of a Raft group. */
   readonly onDamage: (group: number) => void
   readonly onProblem: (error: Error) => void
 }
@@ -56,7 +57,7 @@ export class StoredDataCheck {
     this.#running = this.#run().catch(this.#options.onProblem)
   }
 
-  /** Resolves when nothing is being read any more. */
+  /** Stops the background check, and resolves when no read is in flight. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#rest?.timer.cancel()
@@ -83,7 +84,7 @@ export class StoredDataCheck {
     progress.bytesTotal = logs.flatMap(sourcesOf).reduce((sum, { end }) => sum + end, 0)
     for (const log of logs) await this.#check(log)
     if (this.#stopped) return
-    // Data that was written or removed during the round is in neither number.
+    // Report the pass as complete, although data written or removed meanwhile makes the two counts differ.
     progress.bytesChecked = progress.bytesTotal
     progress.lastRoundEndedMs = this.#options.clock.wallMs()
   }
@@ -111,7 +112,7 @@ export class StoredDataCheck {
     }
   }
 
-  /** Opens a file whose reads keep to the pace of the check. */
+  /** Opens a file whose reads are throttled for the background check. */
   async #open(path: string): Promise<DiskFile> {
     const { disk, clock } = this.#options
     const file = await disk.open(path, 'readPast')
@@ -127,7 +128,10 @@ export class StoredDataCheck {
     })
   }
 
-  /** Rests before a read. @throws Error if the check is stopped */
+  /**
+   * Sleeps before a read to throttle the background check.
+   * @throws Error if the check is stopped
+   */
   async #waitBeforeRead(bytes: number): Promise<void> {
     const { clock, bytesPerSecondMax } = this.#options
     const restMs = Math.min(REST_MS_MAX, (bytes / bytesPerSecondMax) * 1_000 + REST_FACTOR * this.#delayMs)

@@ -10,7 +10,7 @@ const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'fatal', 'none']
 
 type Command = (env: Environment, directive: Directive) => void
 
-/** @returns what runs the directives of one file */
+/** @returns a function that runs the directives of one script file */
 export function interactionScript(): (directive: Directive) => string {
   const env = new Environment()
   let level = 'debug'

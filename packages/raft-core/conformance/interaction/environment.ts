@@ -21,7 +21,7 @@ export interface Recipient {
 
 export class Environment {
   readonly nodes: ScriptedNode[] = []
-  /** On their way, in the order in which they left. */
+  /** Messages in flight, in send order. */
   #network: Message<Payload>[] = []
   #lines: string[] = []
   #indent = ''
@@ -106,10 +106,10 @@ export class Environment {
   }
 
   /**
-   * Delivers or drops what is on its way to each of `recipients`, in their order.
+   * Delivers or drops the messages in flight to each of `recipients`, in order.
    *
-   * @param type as printed; only messages of that type
-   * @returns how many messages were handled
+   * @param type restricts the call to messages of this printed type
+   * @returns the number of messages handled
    */
   deliver(recipients: readonly Recipient[], type?: string): number {
     let handled = 0
@@ -137,7 +137,7 @@ export class Environment {
     else if (message.type === 'propose') this.print('raft proposal dropped')
   }
 
-  /** Rounds over `nodes` until none of them has anything left to do. */
+  /** Runs `nodes` repeatedly until none has work left. */
   stabilize(nodes: readonly ScriptedNode[]): void {
     for (let busy = true; busy; ) {
       busy = false

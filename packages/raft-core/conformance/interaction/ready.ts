@@ -1,7 +1,4 @@
-/**
- * What a scripted node shows of one turn, and the messages of the scripts: the core's, and those to a node's own
- * threads.
- */
+/** Types for the scripts: a node's Ready output, Raft messages, and messages to the node's append and apply threads. */
 import type {
   AppendTask,
   ApplyTask,
@@ -19,11 +16,11 @@ export interface Payload {
   readonly v1?: boolean
 }
 
-/** A task on its way to the append or apply thread of its own node. */
+/** A task queued for the node's append or apply thread. */
 export type ThreadMessage = {
   readonly from: number
   readonly to: number
-  /** Printed with the message, and not a part of it once the thread works on it. */
+  /** Messages to deliver when the task completes. They are printed inside the task only while it is queued. */
   readonly responses: readonly Message<Payload>[]
 } & (
   | { readonly type: 'threadAppend'; readonly task: AppendTask<Payload> }

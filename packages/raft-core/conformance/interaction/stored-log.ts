@@ -8,7 +8,7 @@ export class StoredLog {
   entries: Entry<Payload>[] = []
   content: string
   configuration: Configuration
-  /** Snapshots after each applied entry; the first one is the node's initial snapshot. */
+  /** The snapshot taken after the last applied entry, or else the node's initial snapshot. */
   newestSnapshot: SnapshotMeta<Payload> | undefined
 
   constructor(initialSnapshot: SnapshotMeta<Payload> | undefined) {

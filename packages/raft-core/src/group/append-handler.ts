@@ -28,7 +28,8 @@ export function handleAppend<P>(s: GroupState<P>, m: AppendRequest<P>): void {
   }
   const last = m.prevIndex + m.entries.length
   const conflict = replacementStart(s, m)
-  // No known difference, but the message ends inside a hole: it is answered when the hole is repaired.
+  // No known conflict, but the append ends inside a hole (a damaged log range), so there is no response until that is
+  // repaired.
   if (conflict === 0 && log.holes.across(last) !== undefined) return
   if (conflict !== 0) {
     if (conflict <= log.lastIndex) s.trace({ type: 'truncated', id: s.id, from: conflict })
@@ -43,8 +44,9 @@ export function handleAppend<P>(s: GroupState<P>, m: AppendRequest<P>): void {
 }
 
 /**
- * Index from which the log must be replaced; 0: none. It is unknown what follows an entry in a hole, so a hole with a
- * differing entry is replaced from its start on. The message has all these entries, because it begins before the hole.
+ * Returns the index from which the log must be replaced, or 0 if there is no conflict. Entries in a hole cannot be
+ * compared, so a hole with a conflicting entry is replaced from its start. The message has all these entries, because
+ * it begins before the hole.
  */
 function replacementStart<P>({ log }: GroupState<P>, m: AppendRequest<P>): LogIndex {
   const conflict = log.firstConflict(m.entries)
@@ -91,8 +93,8 @@ function matched<P>(s: GroupState<P>, index: LogIndex): void {
 }
 
 export function handleHeartbeat<P>(s: GroupState<P>, m: Heartbeat): void {
-  // The leader only sends a commit index up to the match that it knows. This log still has these entries, unless its
-  // end is uncertain. Then only entries count that this leader has matched since.
+  // The leader caps the commit index at this follower's known match. If this log may have lost its tail, only the
+  // entries that the leader has matched since then can be committed.
   const lost = s.uncertainUntil !== undefined && m.commit > s.leaderMatch
   commitTo(s, lost ? s.leaderMatch : m.commit)
   s.send({
@@ -118,7 +120,8 @@ export function handleSnapshot<P>(s: GroupState<P>, m: InstallSnapshot<P>): void
  */
 function restore<P>(s: GroupState<P>, meta: SnapshotMeta<P>): boolean {
   if (meta.index <= s.log.commit) return false
-  // The log may have this entry, and acknowledged ones after it. It must not be discarded only because that is unknown.
+  // The snapshot's last entry may be in a damaged range, with acknowledged entries after it, so the log must not be
+  // discarded.
   if (s.log.holes.hidingTerm(meta.index) !== undefined) return false
   if (s.log.matches(meta)) {
     // A log that has the snapshot's last entry is never discarded.

@@ -28,14 +28,14 @@ export function isPromotable<P>(s: GroupState<P>): boolean {
 function refusalToCampaign<P>(s: GroupState<P>, kind: CampaignKind): CampaignRefusal | undefined {
   if (!s.tracker.isVoter(s.id)) return 'notVoter'
   if (s.log.snapshot !== undefined) return 'snapshotPending'
-  // It would campaign with an outdated configuration.
+  // The replica would campaign with an outdated configuration.
   if (s.log.hasConfigEntry(s.apply.applied, s.log.commit)) return 'unappliedConfigChange'
   if (s.uncertainUntil !== undefined) return 'uncertain'
-  // As a leader it could not apply the first entry of its term, and would never accept appends.
+  // A leader without state machine state could not apply the first entry of its term, and would never accept appends.
   if (s.stateMissing) return 'stateMissing'
   if (s.log.holes.hidesConfiguration(s.log.commit)) return 'unreadConfiguration'
-  // A replica without holes is a better leader. Without a transfer, this one campaigns only after all of those would
-  // have.
+  // A replica with log holes is a worse leader: it refuses transfers, and otherwise campaigns later than undamaged
+  // replicas.
   if (kind === 'transfer' && !s.log.holes.none) return 'damaged'
   // A leader only transfers to a peer that has acknowledged everything. If this one has not, the request is outdated.
   if (kind === 'transfer' && s.log.durable < s.log.lastIndex) return 'notFlushed'
@@ -101,13 +101,13 @@ function mayVoteFor<P>(s: GroupState<P>, m: VoteRequest): boolean {
 }
 
 /**
- * Uses the committed entry in a refusal. This is correct in any role and term: an entry with the same index and term is
- * the same entry, and so is everything before it.
+ * Advances the commit index to the committed entry named in a vote rejection. The Log Matching property makes this safe
+ * in any role and term.
  */
 export function learnCommitted<P>(s: GroupState<P>, m: VoteResponse): void {
   if (m.committed === undefined || s.role === 'leader' || !s.log.matches(m.committed)) return
   commitTo(s, m.committed.index)
-  // The configuration of this campaign is outdated now.
+  // A newly committed configuration change makes a running campaign outdated.
   const campaigns = s.role !== 'follower'
   if (campaigns && s.log.hasConfigEntry(s.apply.applied, s.log.commit)) becomeFollower(s, s.term, NONE)
 }
@@ -121,8 +121,8 @@ export function handleVoteResponse<P>(s: GroupState<P>, m: VoteResponse): void {
   s.tracker.recordVote(m.from, m.granted)
   switch (s.tracker.voteResult()) {
     case 'won':
-      // Not before its own term is durable. After a crash it could campaign in the same term again, win with the same
-      // votes, and lead the term a second time with different entries.
+      // A candidate must not lead before its term is durable. After a crash it could campaign in the same term again,
+      // win with the same votes, and lead the term a second time with different entries.
       if (s.role === 'candidate' && !s.tracker.votes.has(s.id)) return
       if (s.role === 'preCandidate') campaign(s, 'election')
       else {

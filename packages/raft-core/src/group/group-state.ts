@@ -45,9 +45,12 @@ export class GroupState<P> {
   /** The random election timeout in ticks. A replica that waits for its initial leader waits longer. */
   electionTimeout = 0
 
-  /** Whether this is an initial leader without a commit. Its peers may not have started yet. */
+  /**
+   * Whether this replica is a new Raft group's initial leader and has not committed yet. Its peers may not have
+   * started.
+   */
   awaitsFirstCommit = false
-  /** Whether this replica has not heard from the group's initial leader yet, which may not have started. */
+  /** Whether this replica has not heard from the Raft group's initial leader yet, which may not have started. */
   awaitsInitialLeader = false
 
   /** The target of the running leadership transfer. */
@@ -55,8 +58,8 @@ export class GroupState<P> {
   /** This leader accepts no configuration change until it has applied this entry. */
   pendingConfigIndex: LogIndex = 0
   /**
-   * The first entry that this leader appended under the configuration in force. Whoever stores it also stores a commit
-   * index that covers the configuration.
+   * Index of the first entry that this leader appended under the current configuration. A replica that stores this
+   * entry also stores a commit index that covers the configuration.
    */
   finalizingIndex: LogIndex = 0
   /**
@@ -66,30 +69,30 @@ export class GroupState<P> {
   leaseReads: boolean
   /** Ticks in which this replica refuses votes after a restart, because an earlier lease may still be valid. */
   voteEmbargoTicks = 0
-  /** The last time of the host's monotonic clock; undefined when the host provides none. */
+  /** The latest reading of the caller's monotonic clock; undefined if the caller provides none. */
   nowMs: number | undefined
 
-  /** See {@link InitialState.uncertainUntil}. */
+  /** Set if the log may have lost acknowledged entries. See {@link InitialState.uncertainUntil}. */
   uncertainUntil: EntryId | undefined
-  /** See {@link InitialState.stateMissing}. */
+  /** Whether the state machine has lost its state. See {@link InitialState.stateMissing}. */
   stateMissing: boolean
-  /** A state from another replica that apply has not reached yet. */
+  /** State restored from another replica, at an index that the apply cursor has not reached yet. */
   restored: RestoredState | undefined
   /** The log is known to match that of the current term's leader up to this index. */
   leaderMatch: LogIndex = 0
 
-  /** The newest snapshot from the host. */
+  /** The newest snapshot that the caller has offered for sending to followers. */
   offeredSnapshot: SnapshotMeta<P> | undefined
   snapshotWanted = false
 
   messages: Message<P>[] = []
-  /** Messages that are sent only when everything so far is durable. */
+  /** Messages held back until all preceding log and hard state writes are durable. */
   afterAppend: Message<P>[] = []
   fetches: FetchRequest[] = []
   readStates: ReadState[] = []
   /** Fetched committed entries for the next output. */
   fetchedForApply: { readonly from: LogIndex; readonly entries: readonly Entry<P>[] } | undefined
-  /** Id of the outstanding fetch of entries to apply; 0: none. */
+  /** Id of the outstanding fetch of entries to apply, or 0 if there is none. */
   applyFetch = 0
   /** Whether the fetch for apply has failed, or its entries did not match. It is repeated with the next tick. */
   applyRetryDue = false
@@ -154,8 +157,8 @@ export class GroupState<P> {
   }
 
   /**
-   * Queues a message. Responses that depend on stored state are sent when that is durable, all others at once. The term
-   * is that of this replica, unless the message has its own.
+   * Queues a message. Responses that depend on stored state are sent once that state is durable, all others
+   * immediately. The term defaults to this replica's.
    */
   send(draft: Draft<Message<P>>): void {
     const message = { ...draft, from: this.id, term: draft.term ?? this.term } as Message<P>

@@ -1,4 +1,4 @@
-/** Builds the status of a group from its state. */
+/** Builds the status of a Raft group from its state. */
 
 import type { GroupStatus, PeerStatus } from '../interface/status.ts'
 import type { GroupState } from './group-state.ts'

@@ -1,7 +1,8 @@
 /**
- * New groups with an initial leader. When many groups are created at once, elections would slow down their creation,
- * and the preferred leader is known anyway. So every voter is created with the same vote in the same term, which is on
- * its disk before it sends any message. The replica that has these votes leads the term at once, without an election.
+ * New Raft groups with an initial leader. When many groups are created at once, elections would slow down their
+ * creation, and the preferred leader is known anyway. So every voter is created with the same vote in the same term,
+ * which is on its disk before it sends any message. The replica that has these votes leads the term immediately,
+ * without an election.
  *
  * This is safe because no voter can have voted for another replica in that term, and because the leader only takes over
  * the term in the process that created it, before it has sent or stored anything. After a restart it campaigns for a
@@ -13,9 +14,9 @@ import { broadcastAppend } from './replication.ts'
 import { becomeLeader } from './roles.ts'
 
 /**
- * When many groups are created at once, some replicas start later than others. So a replica waits this many election
- * timeouts for the first message from its initial leader, once. If the leader's node is gone, the host makes it
- * campaign earlier.
+ * Number of election timeouts that a new replica waits for the first message from its initial leader, which may start
+ * late when many Raft groups are created together. If the leader's node is down, the caller triggers an earlier
+ * campaign.
  */
 const INITIAL_LEADER_TIMEOUTS = 8
 
@@ -28,7 +29,7 @@ export function startNewGroup<P>(s: GroupState<P>): void {
     broadcastAppend(s)
   } else {
     s.awaitsInitialLeader = true
-    // The leader's earlier messages were lost. Without this, the replica would have to wait for the next heartbeat.
+    // Announce this replica to the leader, whose earlier messages were lost, instead of waiting for the next heartbeat.
     s.send({ type: 'appendResponse', to: s.vote, index: s.log.lastIndex, rejected: false, hintIndex: 0, hintTerm: 0 })
   }
 }

@@ -12,7 +12,7 @@ import { broadcastAppend, maybeCommit, sendAll, sendAppend } from './replication
 import { becomeFollower } from './roles.ts'
 import { finishTransfer } from './transfer.ts'
 
-/** Also handles the leader's acknowledgement of its own entries, when they are durable. */
+/** Handles a peer's append response, or the leader's acknowledgement of its own durable entries. */
 export function handleAppendResponse<P>(s: GroupState<P>, m: AppendResponse): void {
   // step.ts has refused responses of replicas that are not members.
   const progress = s.tracker.progress.get(m.from)!
@@ -64,8 +64,8 @@ export function handleHeartbeatResponse<P>(s: GroupState<P>, m: HeartbeatRespons
   progress.recentActive = true
   progress.flowPaused = false
   if (m.lostTail === true && progress.match > 0) resetMatch(progress, progress.match)
-  // If the peer is behind, messages in flight may be lost. In state probe, an answer ends the probing of a peer that
-  // has everything.
+  // If the peer is behind, messages in flight may have been lost. An up-to-date peer in the probe state also needs an
+  // append, because only its response ends probing.
   if (progress.match < s.log.lastIndex || progress.state === 'probe') sendAppend(s, m.from, true)
   acknowledgeRound(s, m.from, m.context)
   promoteLearner(s, m.from)

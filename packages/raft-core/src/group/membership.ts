@@ -65,24 +65,24 @@ function latestConfiguration<P>(s: GroupState<P>): Configuration {
  * @throws Error when the entry has no configuration
  */
 export function applyConfigEntry<P>(s: GroupState<P>, entry: Entry<P>): void {
-  // Skipping it would give this replica a different configuration than the others.
+  // Skipping the entry would give this replica a different configuration from the others.
   if (entry.config === undefined) throw new Error(`configuration entry ${entry.index} has no configuration`)
   const newest = s.history.newestIndex
   s.history.record({ index: entry.index, configuration: entry.config.result })
-  // After a restart the state machine may be behind the configuration that the group started with.
+  // After a restart the state machine may be behind the configuration that the Raft group started with.
   if (entry.index <= newest) return
   switchTo(s, entry.config.result)
 }
 
-/** A snapshot has replaced the log, so its configuration is in force at once. */
+/** A snapshot has replaced the log, so its configuration is in force immediately. */
 export function adoptSnapshotConfiguration<P>(s: GroupState<P>, meta: SnapshotMeta<P>): void {
   s.history.restart({ index: meta.configurationIndex ?? meta.index, configuration: meta.configuration })
   switchTo(s, meta.configuration)
 }
 
 /**
- * A configuration is in force whose entry this replica cannot read. The previous one was in force up to `knownTo`; in
- * between there may have been others.
+ * Adopts a configuration whose log entry this replica cannot read. The previous configuration applied up to `knownTo`;
+ * there may have been others in between.
  */
 export function configurationOutsideLog<P>(s: GroupState<P>, dated: DatedConfiguration, knownTo: LogIndex): void {
   s.history.jump(dated, knownTo)
@@ -94,8 +94,7 @@ function switchTo<P>(s: GroupState<P>, configuration: Configuration): void {
   s.trace({ type: 'configurationChanged', id: s.id, index: s.history.newestIndex, configuration })
   if (s.role !== 'leader') return
   if (!s.tracker.members.includes(s.id) || s.tracker.isLearner(s.id)) {
-    // By default it continues to lead a group that it no longer belongs to, because the others may not know of the
-    // change yet.
+    // By default a removed leader continues to lead, because the other replicas may not know of the change yet.
     if (s.settings.stepDownOnRemoval) becomeFollower(s, s.term, NONE)
     return
   }
@@ -120,12 +119,12 @@ function switchTo<P>(s: GroupState<P>, configuration: Configuration): void {
  */
 export function leaveJointWhenApplied<P>(s: GroupState<P>): void {
   if (s.role !== 'leader' || !s.configuration.autoLeave || s.apply.applied < s.pendingConfigIndex) return
-  // A leader that is no longer a member does this as well, because no other replica can.
+  // A removed leader also leaves the joint configuration, because no other replica can.
   if (s.transferee !== NONE) return
   proposeChange(s, { steps: [], transition: 'auto' }, null)
 }
 
-/** Makes a learner that has caught up a voter. Raft thesis, section 4.2.1. */
+/** Promotes a learner to voter once it has caught up. Raft thesis, section 4.2.1. */
 export function promoteLearner<P>(s: GroupState<P>, id: number): void {
   if (!s.settings.autoPromoteLearners || !s.tracker.isLearner(id) || s.tracker.isJoint()) return
   const progress = s.tracker.progress.get(id)

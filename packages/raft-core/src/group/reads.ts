@@ -8,7 +8,7 @@ import { broadcastHeartbeat } from './replication.ts'
 
 const OK: StepResult = { type: 'ok' }
 
-/** Handles a read from this replica's host or, on the leader, from a peer. */
+/** Handles a local read request or, on the leader, one forwarded by a peer. */
 export function requestRead<P>(s: GroupState<P>, request: ReadRequest, nowMs: number | undefined): StepResult {
   if (s.leader === NONE) return dropped(s, 'noLeader', 'no leader is known: try again once there is one')
   if (s.reads.full) {
@@ -48,7 +48,10 @@ function isAlone<P>(s: GroupState<P>): boolean {
   return voters.length === 1 && voters[0] === s.id && !s.tracker.isJoint()
 }
 
-/** Only uses the time that came with the request, because the process may have been suspended since any earlier one. */
+/**
+ * Checks the leader lease against the request's own timestamp, because the process may have been suspended since any
+ * earlier clock reading.
+ */
 function leaseHolds<P>(s: GroupState<P>, nowMs: number | undefined): boolean {
   return s.leaseReads && s.lease.valid(nowMs)
 }
@@ -72,13 +75,13 @@ export function sendReadRound<P>(s: GroupState<P>): void {
   confirmReads(s)
 }
 
-/** Sends the regular heartbeats, which repeat the newest open round and renew the lease. */
+/** Sends the periodic heartbeats, which repeat the newest unconfirmed ReadIndex round and renew the leader lease. */
 export function sendHeartbeats<P>(s: GroupState<P>): void {
   const ownRound = s.reads.roundDue || s.leaseReads
   broadcastHeartbeat(s, ownRound ? s.reads.openRound(s.nowMs) : s.reads.openContext)
 }
 
-/** Must be called when a peer has acknowledged a round. */
+/** Must be called when a peer has acknowledged a ReadIndex heartbeat round. */
 export function acknowledgeRound<P>(s: GroupState<P>, from: ReplicaId, context: number): void {
   if (context === 0) return
   s.reads.acknowledge(from, context)

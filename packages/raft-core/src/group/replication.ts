@@ -24,7 +24,8 @@ export function sendAppend<P>(s: GroupState<P>, to: ReplicaId, sendIfEmpty: bool
     return log.holes.hidingTerm(progress.next - 1) ? waitForRepair(s, progress) : sendSnapshot(s, to, progress)
   }
 
-  // With a full window only an empty message is sent. It shows whether all messages in flight were lost.
+  // With a full in-flight window, send only an empty append. Its response shows whether the messages in flight were
+  // lost.
   const windowFull = progress.state === 'replicate' && progress.inflights.full
   let entries: readonly Entry<P>[] = []
   if (!windowFull && progress.next <= log.lastIndex) {
@@ -37,8 +38,7 @@ export function sendAppend<P>(s: GroupState<P>, to: ReplicaId, sendIfEmpty: bool
 }
 
 /**
- * The term of the entry before the next one is unknown, so the peer must wait. Tried again after its next heartbeat
- * response.
+ * Pauses a peer whose next append needs a prevTerm from a damaged log range. Retried after its next heartbeat response.
  */
 function waitForRepair<P>(s: GroupState<P>, progress: Progress): false {
   progress.flowPaused = true
@@ -67,7 +67,7 @@ function sendFromStorage<P>(s: GroupState<P>, to: ReplicaId, progress: Progress)
     progress.flowPaused = true
     return true
   }
-  // One request at a time, even if the outstanding one is no longer needed.
+  // Allow one storage fetch per peer at a time, even if the outstanding one is no longer needed.
   if (progress.fetch !== 0) return false
   s.lastFetchId++
   progress.fetch = s.lastFetchId
@@ -95,7 +95,7 @@ export function sendFetched<P>(s: GroupState<P>, to: ReplicaId, from: LogIndex, 
   sendAll(s, to)
 }
 
-/** Whether `entries` are the entries of this log from `from` on. */
+/** Whether `entries` match this log in index and term, starting at index `from`. */
 export function fitsLog<P>(s: GroupState<P>, from: LogIndex, entries: readonly Entry<P>[]): boolean {
   return (
     entries.length > 0 &&
@@ -123,7 +123,7 @@ export function broadcastHeartbeat<P>(s: GroupState<P>, context: number): void {
     if (id === s.id || progress === undefined) continue
     const commit = Math.min(progress.match, s.log.commit)
     s.send({ type: 'heartbeat', to: id, commit, context })
-    // May be lower than before: an earlier message may have been lost, and its commit index must then be sent again.
+    // `sentCommit` may decrease: an earlier message may have been lost, and its commit index must then be sent again.
     progress.sentCommit = commit
   }
 }
@@ -144,7 +144,10 @@ function sendSnapshot<P>(s: GroupState<P>, to: ReplicaId, progress: Progress): b
   return true
 }
 
-/** The newest snapshot from the host, or else one of the log's base, whose state the host finds by its index. */
+/**
+ * Returns the newest offered snapshot, or else snapshot metadata for the log's base, whose state the caller looks up by
+ * index.
+ */
 function snapshotToSend<P>(s: GroupState<P>): SnapshotMeta<P> | undefined {
   const { base } = s.log
   if (s.offeredSnapshot !== undefined && s.offeredSnapshot.index >= base.index) return s.offeredSnapshot
@@ -197,12 +200,14 @@ export function appendOwn<P>(s: GroupState<P>, drafts: readonly EntryDraft<P>[])
   return first
 }
 
-/** @returns the index of the entry */
+/**
+ * Appends a no-op entry.
+ * @returns its index
+ */
 export function appendEmpty<P>(s: GroupState<P>): LogIndex {
   return appendOwn(s, [{ kind: 'normal', size: s.settings.ownEntryBytes, payload: null }])
 }
 
-/** The entries of a host's proposal as drafts. */
 export function draftsOf<P>(entries: readonly ProposedEntry<P>[]): EntryDraft<P>[] {
   return entries.map(entry => ({ kind: 'normal', size: entry.size, payload: entry.payload }))
 }

@@ -1,7 +1,7 @@
 /**
- * A state that came from another replica and includes everything committed up to an index. The log stays as it is, and
- * its entries are handed out as before; the host ignores those that the state includes. Only unreadable entries are
- * skipped here, if the state includes them.
+ * Handles state machine state restored from another replica, which covers all committed entries up to an index. The log
+ * is unchanged and its entries are still delivered for apply; the caller ignores those that the state covers. This file
+ * skips only the unreadable entries that the state covers.
  */
 import { type HoleRange, NONE } from '../interface/entry.ts'
 import type { RestoredState } from '../interface/input.ts'
@@ -25,17 +25,20 @@ export function handleStateRestored<P>(s: GroupState<P>, state: RestoredState): 
   skipHoles(s)
 }
 
-/** Must be called when the applied index has changed. */
+/**
+ * Advances the apply cursor past unreadable entries that the restored state covers. Call whenever the applied index
+ * changes.
+ */
 export function skipHoles<P>(s: GroupState<P>): void {
   const { restored } = s
   if (restored === undefined || s.log.snapshot !== undefined) return
   for (let hole = nextHole(s, restored); hole !== undefined; hole = nextHole(s, restored)) pass(s, restored, hole)
-  // The newest configuration in these entries is known and in force.
+  // If the restored state has no newer configuration, unreadable entries up to its index cannot hide one.
   if (restored.configurationIndex <= s.history.newestIndex) s.log.holes.configurationKnownAt(restored.index)
   if (s.apply.applied >= restored.index) s.restored = undefined
 }
 
-/** The hole that apply has reached, if the state includes all its entries. */
+/** Returns the log hole at the apply cursor, if the restored state covers all its entries. */
 function nextHole<P>({ log, apply }: GroupState<P>, restored: RestoredState): HoleRange | undefined {
   if (apply.applying !== apply.applied) return undefined
   const hole = log.holes.ranges.find(({ first, last }) => first <= apply.applied + 1 && last > apply.applied)

@@ -6,7 +6,7 @@ import { NONE, type ReplicaId, type Term } from '../interface/entry.ts'
 import type { GroupState } from './group-state.ts'
 import { appendEmpty } from './replication.ts'
 
-/** The first part of every change of role, except that to pre-candidate. */
+/** Resets timers, votes and progress. Every role change starts with this, except the change to pre-candidate. */
 function reset<P>(s: GroupState<P>, term: Term): void {
   if (s.term !== term) {
     s.term = term
@@ -38,8 +38,8 @@ export function becomeFollower<P>(s: GroupState<P>, term: Term, leader: ReplicaI
 }
 
 /**
- * Entries that were not part of an append task yet may be replaced before they are. Then the host never sets their
- * payload, so they must not be sent.
+ * Drops queued appends with entries not yet submitted to storage. Such entries may be replaced before the caller sets
+ * their payload, so they must not be sent.
  */
 function withdrawUnsubmitted<P>(s: GroupState<P>): void {
   s.messages = s.messages.filter(

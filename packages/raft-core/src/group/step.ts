@@ -39,7 +39,6 @@ import { requestTransfer } from './transfer.ts'
 
 const OK: StepResult = { type: 'ok' }
 
-/** @see RaftGroup.step */
 export function stepInput<P>(s: GroupState<P>, input: Input<P>): StepResult {
   switch (input.type) {
     case 'message':
@@ -120,8 +119,8 @@ function stepNotice<P>(s: GroupState<P>, input: Exclude<Input<P>, { type: Answer
 }
 
 /**
- * Lets a follower vote at once when there is evidence that its leader is gone. Not with leases, because those rely on
- * the waiting time.
+ * Lets a follower vote immediately when there is evidence that its leader is down. Disabled with lease reads, which
+ * rely on the election timeout.
  */
 function forgetLeader<P>(s: GroupState<P>): void {
   if (s.role !== 'follower' || s.leader === NONE || s.leaseReads) return
@@ -142,7 +141,7 @@ function stepMessage<P>(s: GroupState<P>, m: Message<P>): StepResult {
     else handleStorageApplied(s, m)
     return OK
   }
-  // The term of these two does not matter: a replica that forwards a request may have a higher term than its leader.
+  // Forwarded proposals and reads skip the term check: the forwarding replica may have a higher term than its leader.
   if (m.type === 'propose') return handleForwarded(s, m)
   if (m.type === 'readIndex') {
     return s.role === 'leader' ? requestRead(s, { from: m.from, context: m.context }, undefined) : OK
@@ -163,7 +162,10 @@ function isResponse<P>(m: Message<P>): boolean {
 /** Messages whose term is not compared. */
 type Ungated = 'storageAppended' | 'storageApplied' | 'propose' | 'readIndex'
 
-/** @returns false when the message is to be ignored */
+/**
+ * Handles a message's higher term, usually by becoming a follower.
+ * @returns false if the message must be ignored
+ */
 function admitHigherTerm<P>(s: GroupState<P>, m: Message<P>): boolean {
   if (m.type === 'vote' || m.type === 'preVote') {
     if (!m.transfer && inLease(s)) return false

@@ -110,7 +110,10 @@ export function handleFetchFailed<P>(s: GroupState<P>, request: FetchRequest, re
   else s.tracker.progress.get(request.peer)!.flowPaused = true
 }
 
-/** @returns whether this is the expected answer, from the same term of leadership */
+/**
+ * Clears the peer's outstanding fetch.
+ * @returns false if the result is stale: from another request or leadership term
+ */
 function takeSendFetch<P>(s: GroupState<P>, request: FetchRequest): boolean {
   const progress = s.tracker.progress.get(request.peer)
   if (s.role !== 'leader' || s.term !== request.termAtRequest || progress?.fetch !== request.id) return false
@@ -129,7 +132,7 @@ export function retryApplyFetch<P>(s: GroupState<P>): void {
 export function handleHoleFilled<P>(s: GroupState<P>, input: Extract<Input<P>, { type: 'holeFilled' }>): void {
   const { first, last, terms, configurations } = input
   const { log } = s
-  // The entries have been replaced since, by others or by a snapshot.
+  // Ignore the repair if other entries or a snapshot have replaced the range.
   if (!log.holes.concern(first, last)) return
   log.filled(first, last, terms)
   for (const entry of configurations) {

@@ -1,4 +1,4 @@
-/** Collects everything that the host must do since the last call into one {@link Output}. */
+/** Collects everything that the caller must do since the last call into one {@link Output}. */
 import type { Entry } from '../interface/entry.ts'
 import type { AppendTask, ApplyTask, HardState, Output } from '../interface/output.ts'
 import { bytesOf } from '../log/entry-window.ts'
@@ -6,7 +6,6 @@ import type { GroupState } from './group-state.ts'
 import { sendReadRound } from './reads.ts'
 import { fetchForApply, needsFetchForApply } from './storage.ts'
 
-/** @see RaftGroup.hasOutput */
 export function hasOutput<P>(s: GroupState<P>): boolean {
   return (
     s.messages.length > 0 ||
@@ -24,7 +23,6 @@ export function hasOutput<P>(s: GroupState<P>): boolean {
   )
 }
 
-/** @see RaftGroup.takeOutput */
 export function takeOutput<P>(s: GroupState<P>): Output<P> {
   sendReadRound(s)
   const append = takeAppendTask(s)
@@ -58,8 +56,8 @@ function hardChanged<P>(s: GroupState<P>): boolean {
 }
 
 /**
- * One write with everything since the last one. While a part of the log is not durable, every task has a response that
- * confirms the end of the log, because an earlier response may belong to an earlier term and be void.
+ * Collects all unwritten state into one storage write. While part of the log is not durable, every task carries a
+ * response that confirms the log end, because an earlier response may have a stale term and be ignored.
  */
 function takeAppendTask<P>(s: GroupState<P>): AppendTask<P> | undefined {
   const { log } = s
@@ -111,7 +109,7 @@ function takeApplyTask<P>(s: GroupState<P>): ApplyTask<P> | undefined {
   else entries = s.fetchedForApply!.entries
   s.fetchedForApply = undefined
   const last = entries[entries.length - 1]!.index
-  // Fetched entries end where the request ended, which is no reason to pause.
+  // A batch that ends only because its fetch ended has not hit the byte limit, so it must not pause apply.
   s.apply.handedOut(last, bytesOf(entries), from >= s.log.window.first ? appliable : last)
   const response = { type: 'storageApplied', from: s.id, to: s.id, term: s.term, entries } as const
   return { entries, responses: [response] }

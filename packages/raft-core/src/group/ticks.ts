@@ -1,4 +1,4 @@
-/** Logical time: election timeouts, heartbeats, and everything that may last for one election timeout only. */
+/** Handles logical clock ticks: election timeouts, heartbeats, quorum checks, and the expiry of reads and transfers. */
 
 import { NONE } from '../interface/entry.ts'
 import { isPromotable, startElection } from './election.ts'
@@ -22,7 +22,7 @@ export function tick<P>(s: GroupState<P>): void {
   }
 }
 
-/** A replica with a hole in its log waits longer than any replica without one. */
+/** Ticks before campaigning. A replica with a hole in its log waits longer than any replica without one. */
 function campaignTicks<P>(s: GroupState<P>): number {
   return s.log.holes.none ? electionTimeoutOf(s) : electionTimeoutOf(s) + s.settings.electionTicks
 }
@@ -39,7 +39,7 @@ function tickLeader<P>(s: GroupState<P>): void {
   if (s.role === 'leader' && s.heartbeatElapsed >= s.settings.heartbeatTicks) {
     s.heartbeatElapsed = 0
     sendHeartbeats(s)
-    // The first message may have been lost, or have arrived before the target knew that it is a voter.
+    // Resend TimeoutNow: the first may have been lost, or have arrived before the target knew that it is a voter.
     if (s.transferee !== NONE) finishTransfer(s, s.transferee)
   }
 }

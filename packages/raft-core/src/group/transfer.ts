@@ -1,5 +1,6 @@
 /**
- * Leadership transfer (Raft thesis, section 3.10): brings the target up to date, and then tells it to campaign at once.
+ * Leadership transfer (Raft thesis, section 3.10): brings the target up to date, and then tells it to campaign
+ * immediately.
  */
 import { NONE, type ReplicaId } from '../interface/entry.ts'
 import type { StepResult } from '../interface/input.ts'
@@ -35,7 +36,7 @@ export function requestTransfer<P>(s: GroupState<P>, target: ReplicaId): StepRes
   return OK
 }
 
-/** Must be called when a peer's match has changed. */
+/** Sends TimeoutNow once the transfer target has caught up. Call whenever a peer's match index changes. */
 export function finishTransfer<P>(s: GroupState<P>, peer: ReplicaId): void {
   if (peer === s.transferee && s.tracker.progress.get(peer)?.match === s.log.lastIndex) sendTimeoutNow(s, peer)
 }

@@ -5,13 +5,16 @@
  */
 import type { GroupState } from './group-state.ts'
 
-/** Must be called when more of the log is matched or durable. */
+/**
+ * Lets a replica that lost its log tail vote again once it has caught up. Call when more of the log is matched or
+ * durable.
+ */
 export function resolveUncertainty<P>(s: GroupState<P>): void {
   const until = s.uncertainUntil
   if (until === undefined || s.log.snapshot !== undefined) return
   const index = Math.min(s.leaderMatch, s.log.durable)
   const term = s.log.term(index)
-  // Only matched below the base: the entries after it have not been matched in this term.
+  // The term is undefined if the match is below the log's base: no later entry has been matched in this term.
   if (term === undefined || term < until.term || (term === until.term && index < until.index)) return
   s.uncertainUntil = undefined
   s.trace({ type: 'certain', id: s.id, index, term })

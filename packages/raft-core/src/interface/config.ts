@@ -1,5 +1,5 @@
 /**
- * The settings of a group, and the state that it starts with. All limits have a name, a unit and a default
+ * The settings of a Raft group, and the state that it starts with. All limits have a name, a unit and a default
  * (`DEFAULTS`).
  */
 import type { Configuration } from './configuration.ts'
@@ -15,7 +15,7 @@ export interface RaftConfig {
   readonly electionTicks?: number
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number
-  /** Default true. */
+  /** Whether elections start with a pre-vote. Default true. */
   readonly preVote?: boolean
   /** The leader steps down when it has not heard from a quorum for an election timeout. Default true. */
   readonly checkQuorum?: boolean
@@ -26,7 +26,7 @@ export interface RaftConfig {
   readonly readMode?: 'safe' | 'lease'
   /**
    * Duration of a lease. Must be shorter than the time in which the fastest clock of any voter counts `electionTicks` −
-   * 1 ticks, because the first tick can follow a message at once. Default 0: no leases.
+   * 1 ticks, because the first tick can follow a message immediately. Default 0: no leases.
    */
   readonly leaseMs?: number
   readonly stepDownOnRemoval?: boolean
@@ -41,27 +41,30 @@ export interface RaftConfig {
   readonly validateConfigChanges?: boolean
   /** A replica with a higher priority tends to campaign earlier. Default 0. */
   readonly priority?: number
-  /** Size of the entries in one append message. A single larger entry is still sent. Default 1 MiB. */
+  /** Maximum size of the entries in one append message. A single larger entry is still sent. Default 1 MiB. */
   readonly messageBytesMax?: number
-  /** Append messages in flight to one peer. Default 256. */
+  /** Maximum append messages in flight to one peer. Default 256. */
   readonly inflightMessagesMax?: number
-  /** Payload bytes in flight to one peer. Default 16 MiB; 0: no limit. */
+  /** Maximum payload bytes in flight to one peer, or 0 for no limit. Default 16 MiB. */
   readonly inflightBytesMax?: number
-  /** Accepted but uncommitted bytes. Proposals above it are `dropped`. Default 64 MiB; 0: no limit. */
+  /** Maximum uncommitted bytes, or 0 for no limit. Proposals above the limit are dropped. Default 64 MiB. */
   readonly uncommittedBytesMax?: number
-  /** Size of committed entries in apply tasks that are not applied yet. Default 16 MiB. */
+  /** Maximum size of the entries in unfinished apply tasks. Default 16 MiB. */
   readonly applyingBytesMax?: number
   /**
    * Size of the durable entries that are kept in memory. Entries that are not durable are always kept. Default 4 MiB.
    */
   readonly cacheBytesMax?: number
-  /** Whether applied entries stay in that cache for lagging followers. Otherwise the host fetches them. Default true. */
+  /**
+   * Whether applied entries stay cached for lagging followers. Otherwise the caller fetches them from storage. Default
+   * true.
+   */
   readonly cacheApplied?: boolean
-  /** Reads waiting for the first commit of the term. Default 1,024. */
+  /** Maximum number of pending linearizable reads. Default 1,024. */
   readonly pendingReadsMax?: number
   /** Size of the entries that the core creates itself, for byte limits. Default 0. */
   readonly ownEntryBytes?: number
-  /** Called once per transition. Must not throw, and must not call the group. */
+  /** Trace callback, called once per state transition. Must not throw or call back into the Raft group. */
   readonly trace?: (event: TraceEvent) => void
 }
 
@@ -74,20 +77,21 @@ export interface TermRun {
 /** A range of unreadable entries that storage found at the start. */
 export interface InitialHole extends HoleRange {
   /**
-   * Whether all its entries have the term of the entry before them. Otherwise only the term of the last one is known.
+   * Whether all entries in the hole have the term of the entry before it. Otherwise only the last entry's term is
+   * known.
    */
   readonly oneTerm: boolean
-  /** Whether one of the entries may be a configuration that the core does not know from elsewhere. */
+  /** Whether the hole may contain a configuration entry that the core does not know from elsewhere. */
   readonly mayHoldConfiguration: boolean
 }
 
-/** The state in storage at the start. */
+/** The persisted state that a replica starts from. */
 export interface InitialState<P = unknown> {
   readonly hardState: HardState
   /** The log has the entries (base.index, lastIndex]. */
   readonly base: { readonly index: LogIndex; readonly term: Term }
   readonly lastIndex: LogIndex
-  /** Cover (base.index, lastIndex] in order; empty when the log is. */
+  /** Term runs that cover (base.index, lastIndex] in order. Empty for an empty log. */
   readonly terms: readonly TermRun[]
   /** The newest configuration at or below `hardState.commit`, and the index it took effect at. */
   readonly configuration: Configuration
@@ -106,8 +110,8 @@ export interface InitialState<P = unknown> {
   /** Indexes of the configuration entries above `configurationIndex` in the log. */
   readonly unappliedConfigIndexes?: readonly LogIndex[]
   /**
-   * Ranges that storage cannot read, in order and separate. Within a range of several terms, `terms` has the term of
-   * the entry before it for all entries but the last one, whose term is right.
+   * Ranges that storage cannot read, sorted and disjoint. If a range spans several terms, `terms` is correct only for
+   * its last entry; the others are given the term of the entry before the range.
    */
   readonly holes?: readonly InitialHole[]
   /**
@@ -116,12 +120,12 @@ export interface InitialState<P = unknown> {
    */
   readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term }
   /**
-   * Whether the state is missing. Until a `stateRestored` the replica votes and stores entries, but does not apply or
-   * campaign.
+   * Whether the state machine has lost its state. Until `stateRestored`, the replica votes and stores entries, but does
+   * not apply or campaign.
    */
   readonly stateMissing?: boolean
   /**
-   * Whether the replica is new, and all voters of its group are created with this same term and vote, so that no
+   * Whether the replica is new, and all voters of its Raft group are created with this same term and vote, so that no
    * election is needed; see initial-leader.ts. Only allowed once, in the process that created the replica: a leader
    * that has forgotten what it sent in a term must not lead that term again.
    */

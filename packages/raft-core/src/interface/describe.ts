@@ -14,7 +14,7 @@ function ids(list: readonly ReplicaId[]): string {
   return list.join(',')
 }
 
-/** A named list; '' when it is empty. */
+/** Formats a labelled list, or returns '' for an empty one. */
 function part(name: string, list: readonly string[]): string {
   return list.length === 0 ? '' : ` ${name}[${list.join('; ')}]`
 }
@@ -40,7 +40,7 @@ export function describeEntry(entry: Entry): string {
   return `${entry.term}/${entry.index} ${entry.kind} ${entry.size}B${config}`
 }
 
-/** The first and the last entry, because messages have many. */
+/** Describes only the first and last entry, to keep the line short. */
 export function describeEntries(entries: readonly Entry[]): string {
   const first = entries[0]
   if (first === undefined) return 'none'

@@ -3,15 +3,15 @@
  *
  * The core never reads or copies a payload; it keeps the reference and returns the same one. Entries that the core
  * creates itself (the empty entry of a new term, and the one that leaves a joint configuration) have the payload `null`
- * until the host sets it.
+ * until the caller sets it.
  */
 import type { ConfigEntry } from './configuration.ts'
 
-/** Position in a group's log: a safe integer ≥ 0; 0 is "before the first entry". */
+/** Position in a Raft group's log: a safe integer ≥ 0; 0 is "before the first entry". */
 export type LogIndex = number
 /** Election term: a safe integer ≥ 0. */
 export type Term = number
-/** Id of a replica in a group: a safe integer ≥ 1, never reused. 0 ({@link NONE}) stands for no replica. */
+/** Id of a replica in a Raft group: a safe integer ≥ 1, never reused. 0 ({@link NONE}) stands for no replica. */
 export type ReplicaId = number
 
 /** No replica: an unknown leader, or no vote. */
@@ -21,11 +21,11 @@ export interface Entry<P = unknown> {
   readonly index: LogIndex
   readonly term: Term
   readonly kind: 'normal' | 'config'
-  /** Size of this entry for all byte limits, as the host defines it. */
+  /** Size of this entry for all byte limits, as the caller defines it. */
   readonly size: number
   /**
-   * Belongs to the host, and is never written by the core. For entries that the core has created (see {@link
-   * AppendTask}), the host sets it exactly once, before the entry's task is stored or its messages are sent.
+   * Opaque data that the core never writes. For entries that the core creates (see {@link AppendTask}), the caller sets
+   * the payload exactly once, before the entry is stored or sent.
    */
   payload: P | null
   /** Only on `config` entries: the change, and the configuration that results from it. */

@@ -1,4 +1,4 @@
-/** Refuses an impossible initial state, because a group that started with it could break earlier promises. */
+/** Rejects an inconsistent initial state, because a replica that started from it could violate Raft's safety. */
 import type { InitialState } from './config.ts'
 
 /** @throws RangeError naming the contradiction */

@@ -20,15 +20,15 @@ export type Input<P = unknown> =
   | { readonly type: 'transferLeader'; readonly target: ReplicaId }
   | { readonly type: 'campaign' }
   | { readonly type: 'forgetLeader' }
-  /** The transport could not reach a peer, so the leader stops sending to it without waiting for answers. */
+  /** The transport could not reach a peer, so the leader stops pipelining and probes it. */
   | { readonly type: 'unreachable'; readonly peer: ReplicaId }
   | { readonly type: 'snapshotStatus'; readonly peer: ReplicaId; readonly status: 'finished' | 'failed' }
   /** The answer to a `FetchRequest`. `entries` are contiguous from `request.from`, possibly fewer than requested. */
   | { readonly type: 'entriesFetched'; readonly request: FetchRequest; readonly entries: readonly Entry<P>[] }
   | { readonly type: 'fetchFailed'; readonly request: FetchRequest; readonly reason: 'compacted' | 'damaged' | 'io' }
   /**
-   * The host has removed the log up to and including `index`, so that (index, term) is its new base. `configuration` is
-   * in force at `index`, since `configurationIndex`. It is only needed when changes between the base and the applied
+   * The caller has removed the log up to and including `index`, so that (index, term) is its new base. `configuration`
+   * is in force at `index`, since `configurationIndex`. It is only needed when changes between the base and the applied
    * index at the start were removed, because the core does not know those.
    */
   | {
@@ -38,7 +38,7 @@ export type Input<P = unknown> =
       readonly configuration?: Configuration
       readonly configurationIndex?: LogIndex
     }
-  /** All ranges that storage cannot read now, in order and separate. Sent when new damage was found. */
+  /** Reports all ranges that storage cannot read, sorted and disjoint. Sent when new damage is found. */
   | { readonly type: 'holesFound'; readonly holes: readonly HoleRange[] }
   /**
    * The entries [first, last], which are all or the first entries of a hole, can be read again. `terms` covers them;
@@ -59,7 +59,7 @@ export type Input<P = unknown> =
   | { readonly type: 'stepDown' }
   /**
    * The newest snapshot that can be sent to peers, used until there is a newer one. Without one the core creates the
-   * metadata of a snapshot of the log's base, and the host finds the state by its index.
+   * metadata of a snapshot of the log's base, and the caller finds the state by its index.
    */
   | { readonly type: 'snapshotAvailable'; readonly snapshot: SnapshotMeta<P> }
   /**
@@ -68,7 +68,7 @@ export type Input<P = unknown> =
    */
   | { readonly type: 'configApplied'; readonly entry: Entry<P> }
 
-/** A state that came from another replica. It includes everything committed up to `index`, whose entry has `term`. */
+/** State machine state copied from another replica. It covers all committed entries up to (`index`, `term`). */
 export interface RestoredState {
   readonly index: LogIndex
   readonly term: Term
@@ -92,7 +92,7 @@ export interface FetchRequest {
   /** The peer to send to; NONE for `apply`. */
   readonly peer: ReplicaId
   readonly from: LogIndex
-  /** Exclusive. */
+  /** End of the index range, exclusive. */
   readonly to: LogIndex
   readonly bytesMax: number
   readonly termAtRequest: Term
@@ -101,9 +101,9 @@ export interface FetchRequest {
 /** The immediate result of `step`. Only proposals, reads, transfers and messages can be refused. */
 export type StepResult =
   | { readonly type: 'ok' }
-  /** Appended to this leader's log, with the first entry at `index` in `term`. Neither durable nor committed yet. */
+  /** The proposal is in the leader's log, starting at `index` in `term`. It is neither durable nor committed yet. */
   | { readonly type: 'accepted'; readonly index: LogIndex; readonly term: Term }
-  /** Not stored, so it is safe to try again. */
+  /** The input had no effect, so a retry is safe. */
   | { readonly type: 'dropped'; readonly reason: DropReason; readonly leader: ReplicaId; readonly message: string }
 
 export type DropReason =

@@ -1,6 +1,6 @@
 /**
  * Checks the invariants of a replica, in one status and between two statuses without a restart in between. Tests do so
- * after every step. A violation is a bug in the core or in the host's storage.
+ * after every step. A violation is a bug in the core or in the caller's storage.
  */
 import type { GroupStatus, PeerStatus } from './status.ts'
 

@@ -63,7 +63,10 @@ export interface AppendResponse extends Envelope {
   readonly lostTail?: boolean
 }
 
-/** `commit` is at most the receiver's match. `context` identifies a ReadIndex round; 0: none. */
+/**
+ * A leader's heartbeat. `commit` is at most the receiver's match index. `context` identifies a ReadIndex round, or is
+ * 0.
+ */
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat'
   readonly commit: LogIndex
@@ -73,11 +76,13 @@ export interface Heartbeat extends Envelope {
 export interface HeartbeatResponse extends Envelope {
   readonly type: 'heartbeatResponse'
   readonly context: number
-  /** As in {@link AppendResponse}. */
+  /** Whether the follower has lost acknowledged entries, so that the leader must reset its match index. */
   readonly lostTail?: boolean
 }
 
-/** Describes a snapshot. The state itself is transferred outside the core; `payload` is the host's reference to it. */
+/**
+ * Describes a snapshot. The state itself is transferred outside the core; `payload` is the caller's reference to it.
+ */
 export interface SnapshotMeta<P = unknown> {
   readonly index: LogIndex
   readonly term: Term

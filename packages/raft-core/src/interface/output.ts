@@ -1,4 +1,4 @@
-/** The output of a group: everything that its host must do. */
+/** The output of a Raft group: everything that its caller must do. */
 import type { Entry, LogIndex, ReplicaId, Term } from './entry.ts'
 import type { FetchRequest } from './input.ts'
 import type { Message, SnapshotMeta } from './message.ts'
@@ -9,24 +9,24 @@ import type { Message, SnapshotMeta } from './message.ts'
  */
 export interface HardState {
   readonly term: Term
-  /** The vote in `term`; NONE: no vote. */
+  /** The candidate voted for in `term`, or NONE. */
   readonly vote: ReplicaId
   readonly commit: LogIndex
 }
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 
-/** The part of the state that is not stored. */
+/** Volatile Raft state, which is not persisted. */
 export interface SoftState {
   readonly role: Role
   readonly leader: ReplicaId
 }
 
 /**
- * One write. The host stores the hard state, then the snapshot, then the entries, durably if `mustSync`. Only then it
- * delivers `responses`: those for this replica itself through `step`, the others over the network. The tasks of a group
- * are carried out in order; even a task without entries waits for earlier writes. If the first entry's index is not
- * above the end of the stored log, everything from there on is replaced.
+ * One storage write. The caller stores the hard state, then the snapshot, then the entries, durably if `mustSync`. Only
+ * then does it deliver `responses`: local ones through `step`, the others over the network. A Raft group's tasks run in
+ * order; even a task without entries waits for earlier writes. If the first entry's index is not above the end of the
+ * stored log, the log is replaced from that index on.
  */
 export interface AppendTask<P = unknown> {
   readonly entries: readonly Entry<P>[]
@@ -36,7 +36,7 @@ export interface AppendTask<P = unknown> {
   readonly responses: readonly Message<P>[]
 }
 
-/** Committed entries to apply, in log order. Afterwards the host delivers `responses` through `step`. */
+/** Committed entries to apply, in log order. Afterwards the caller delivers `responses` through `step`. */
 export interface ApplyTask<P = unknown> {
   readonly entries: readonly Entry<P>[]
   readonly responses: readonly Message<P>[]
@@ -51,7 +51,7 @@ export interface ReadState {
 }
 
 export interface Output<P = unknown> {
-  /** Messages to send at once, in parallel with the append task. They do not depend on it. */
+  /** Messages to send immediately, in parallel with the append task. They do not depend on it. */
   readonly messages: readonly Message<P>[]
   readonly append?: AppendTask<P>
   readonly apply?: ApplyTask<P>
@@ -59,8 +59,8 @@ export interface Output<P = unknown> {
   readonly reads: readonly ReadState[]
   readonly soft?: SoftState
   /**
-   * Whether a peer needs a snapshot and the core knows none. The host answers with `snapshotAvailable`. Repeated until
-   * then.
+   * Whether a peer needs a snapshot and the core knows none. The caller answers with `snapshotAvailable`. Repeated
+   * until then.
    */
   readonly snapshotWanted?: boolean
 }

@@ -1,4 +1,4 @@
-/** The status of a group, for people, tests and the host. */
+/** The status of a Raft group, for operators, tests and the caller. */
 import type { Configuration } from './configuration.ts'
 import type { HoleRange, LogIndex, ReplicaId, Term } from './entry.ts'
 import type { Role } from './output.ts'
@@ -6,7 +6,7 @@ import type { Role } from './output.ts'
 /** How a leader sends to a member: one message per round trip, pipelined, or nothing until a snapshot has arrived. */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
-/** What a leader knows about one member, including itself. */
+/** A leader's replication progress for one member, which may be the leader itself. */
 export interface PeerStatus {
   readonly id: ReplicaId
   readonly match: LogIndex
@@ -15,9 +15,12 @@ export interface PeerStatus {
   /** Whether only heartbeats are sent until the peer answers. */
   readonly paused: boolean
   readonly pendingSnapshot: LogIndex
-  /** Whether it has answered since the last check of the quorum: also false for a moment after each check. */
+  /** Whether the peer has responded since the last quorum check. Briefly false after every check. */
   readonly recentActive: boolean
-  /** Whether it has answered since the check before: for people, and for choices that may be a little late. A group tells it. */
+  /**
+   * Whether the peer has responded in this or the previous quorum check interval. Suits display and decisions that
+   * tolerate staleness. `RaftGroup.status()` always sets it.
+   */
   readonly reachable?: boolean
   readonly inflightMessages: number
   readonly inflightBytes: number
@@ -29,9 +32,9 @@ export interface GroupStatus {
   readonly id: ReplicaId
   readonly role: Role
   readonly term: Term
-  /** 0: no vote given in this term. */
+  /** The candidate voted for in this term, or 0. */
   readonly vote: ReplicaId
-  /** 0: none known. */
+  /** The current leader, or 0 if unknown. */
   readonly leader: ReplicaId
   readonly commit: LogIndex
   /** Last entry that was part of an apply task. */
@@ -46,11 +49,11 @@ export interface GroupStatus {
   readonly configuration: Configuration
   readonly configurationIndex: LogIndex
   /**
-   * On a leader: no replica will ever need the vote of one that is no member now. Before that, a member that restarts may
+   * True on a leader once no replica can ever need the vote of a removed member. Until then, a member that restarts may
    * have forgotten that the change is committed, and start with the previous configuration.
    */
   readonly configurationFinal: boolean
-  /** Target of the running leadership transfer; 0: none. */
+  /** Target of the leadership transfer in progress, or 0. */
   readonly leadTransferee: ReplicaId
   /** Bytes that this leader has accepted and not committed. */
   readonly uncommittedBytes: number
@@ -62,7 +65,7 @@ export interface GroupStatus {
    * part.
    */
   readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term }
-  /** Whether the state is missing. Nothing is applied until it is restored. */
+  /** Whether the state machine has lost its state. Nothing is applied until the state is restored. */
   readonly stateMissing: boolean
   /** Whether the configuration in force may be in a hole of the log, so that this replica does not know it. */
   readonly hidesConfiguration: boolean

@@ -1,4 +1,4 @@
-/** Trace events: one per transition of a group, for logs and tests. Never needed for correctness. */
+/** Trace events: one per transition of a Raft group, for logs and tests. Never needed for correctness. */
 import type { Configuration } from './configuration.ts'
 import type { LogIndex, ReplicaId, Term } from './entry.ts'
 
@@ -30,7 +30,7 @@ export type TraceEvent =
   | { readonly type: 'steppedDown'; readonly id: ReplicaId; readonly term: Term }
   | { readonly type: 'certain'; readonly id: ReplicaId; readonly index: LogIndex; readonly term: Term }
 
-/** Why a replica did not campaign although it was due. */
+/** The reason why a replica declined to start an election. */
 export type CampaignRefusal =
   | 'notVoter'
   | 'unappliedConfigChange'

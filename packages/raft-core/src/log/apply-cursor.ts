@@ -17,21 +17,21 @@ export class ApplyCursor {
     this.#bytesMax = bytesMax
   }
 
-  /** Whether no more entries may be handed out until some have been applied. */
+  /** Whether new apply tasks must wait until outstanding entries have been applied. */
   get paused(): boolean {
     return this.#paused
   }
 
-  /** Bytes that may be handed out next. A single entry of any size is always allowed. */
+  /** Byte budget for the next apply task. A single entry of any size is always allowed. */
   get bytesLeft(): number {
     return Math.max(0, this.#bytesMax - this.#bytes)
   }
 
-  /** Entries up to `index` were handed out; without the limit it would have been up to `appliable`. */
+  /** Records an apply task that ends at `index`. Without the byte limit the task would have ended at `appliable`. */
   handedOut(index: LogIndex, bytes: number, appliable: LogIndex): void {
     this.applying = index
     this.#bytes += bytes
-    // Fewer than possible means that the limit was reached, even if another small entry would fit.
+    // A task that stops short of `appliable` has hit the byte limit, even if another small entry would fit.
     this.#paused = this.#bytes >= this.#bytesMax || index < appliable
   }
 

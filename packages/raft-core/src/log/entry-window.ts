@@ -34,7 +34,7 @@ export class EntryWindow<P> {
     return index < this.#first ? undefined : this.#items[this.#head + index - this.#first]
   }
 
-  /** Appends entries that follow the last one. */
+  /** Appends entries, which must directly follow the window's last entry. */
   append(entries: readonly Entry<P>[], from = 0): void {
     for (let i = from; i < entries.length; i++) {
       this.#items.push(entries[i]!)
@@ -92,14 +92,14 @@ export class EntryWindow<P> {
     return this.#items.slice(start, end) as Entry<P>[]
   }
 
-  /** Frees the entry at once, and its element in the array later. */
+  /** Releases the oldest entry. `#shrink` reclaims its array slot later. */
   #dropFirst(): void {
     this.#bytes -= this.#items[this.#head]!.size
     this.#items[this.#head++] = undefined
     this.#first++
   }
 
-  /** Removes the empty part of the array when it is the larger one, which is constant work per entry. */
+  /** Compacts the array once at least half of it is unused, which is amortized constant work per entry. */
   #shrink(): void {
     if (this.#head > 0 && this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head)

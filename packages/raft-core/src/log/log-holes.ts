@@ -1,9 +1,9 @@
 /**
- * Holes: ranges of the log that storage cannot read, until they are repaired or replaced. The end of the log is still
- * known, so the replica votes and acknowledges entries. Unknown are the content of the entries in a hole, and their
- * terms if the hole spans several terms.
+ * Holes: ranges of the log that storage cannot read, until they are repaired or replaced. The log end is still known,
+ * so the replica votes and acknowledges entries. The content of a hole's entries is unknown, and so are their terms if
+ * the hole spans several terms.
  *
- * Invariant: ranges are in order and separate. The terms of the last entry in a hole and of the entry before it are
+ * Invariant: ranges are sorted and disjoint. The terms of a hole's last entry and of the entry before the hole are
  * known.
  */
 import type { InitialHole } from '../interface/config.ts'
@@ -32,7 +32,10 @@ export class LogHoles {
     return this.#ranges.length === 0
   }
 
-  /** The hole that contains both the entry at `index` and the next one. It is unknown what follows such an entry. */
+  /**
+   * Returns the hole that contains both the entry at `index` and the next one. An append cannot be verified against
+   * such an entry.
+   */
   across(index: LogIndex): HoleRange | undefined {
     return this.#ranges.find(({ first, last }) => first <= index && index < last) ?? this.hidingTerm(index)
   }

@@ -215,7 +215,7 @@ export class RaftLog<P> {
     if (this.snapshot?.meta.index === index) this.snapshot = undefined
   }
 
-  /** The stored log now starts after `id`. */
+  /** Records that the stored log was compacted up to and including the entry `id`. */
   compactTo(id: EntryId): void {
     if (id.index <= this.base.index) return
     if (id.index > this.durable) {

@@ -6,14 +6,14 @@ import type { TermRun } from '../interface/config.ts'
 import type { LogIndex, Term } from '../interface/entry.ts'
 
 export class TermIndex {
-  /** Both `first` and `term` are strictly increasing. */
+  /** Runs of entries with the same term. Both `first` and `term` are strictly increasing. */
   readonly #runs: { first: LogIndex; term: Term }[]
 
   constructor(runs: readonly TermRun[]) {
     this.#runs = runs.map(run => ({ first: run.first, term: run.term }))
   }
 
-  /** The ranges in order, for tests. */
+  /** Exposed for tests. */
   get runs(): readonly TermRun[] {
     return this.#runs
   }
@@ -46,8 +46,8 @@ export class TermIndex {
   }
 
   /**
-   * Replaces the terms of the entries [first, last]. Known terms of later entries that are below the last of these were
-   * lower bounds, and are raised to it.
+   * Replaces the terms of the entries [first, last]. Later entries whose recorded term was only a lower bound are
+   * raised to the term at `last`.
    */
   replace(first: LogIndex, last: LogIndex, runs: readonly TermRun[]): void {
     const after = this.#runs.filter(run => run.first > last)

@@ -8,7 +8,7 @@ export class UncommittedTail {
   #head = 0
   #bytes = 0
 
-  /** @param bytesMax 0: no limit */
+  /** @param bytesMax limit on uncommitted bytes, or 0 for no limit */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }

@@ -9,7 +9,7 @@ export type ChangeResult =
   | {
       readonly type: 'changed'
       readonly configuration: Configuration
-      /** Members that the same change has removed and added again, so that earlier knowledge about them is void. */
+      /** Members that one change removed and added again. Their replication progress must be reset. */
       readonly renewed: readonly ReplicaId[]
     }
   | { readonly type: 'refused'; readonly message: string }
@@ -152,7 +152,7 @@ class Draft {
     if (this.learners.has(id)) return
     this.voters.delete(id)
     this.learnersNext.delete(id)
-    // It is still a voter of the outgoing half, and becomes a learner when that is left.
+    // A demoted voter of the outgoing set becomes a learner only when the joint configuration is left.
     if (this.outgoing.has(id)) this.learnersNext.add(id)
     else this.learners.add(id)
   }

@@ -8,18 +8,18 @@ import type { Configuration } from '../interface/configuration.ts'
 import type { LogIndex } from '../interface/entry.ts'
 
 export interface DatedConfiguration {
-  /** Index at which it took effect. */
+  /** Log index at which the configuration took effect. */
   readonly index: LogIndex
   readonly configuration: Configuration
 }
 
 interface Known extends DatedConfiguration {
-  /** It is in force at least up to this index, unless a later configuration is known. */
+  /** The configuration applies at least up to this index, unless a later one is recorded. */
   readonly until: LogIndex
 }
 
 export class ConfigurationHistory {
-  /** Sorted by index. */
+  /** Known configurations, sorted by index. */
   #known: Known[] = []
 
   constructor(initial: InitialState<unknown>) {

@@ -15,7 +15,7 @@ export class Inflights {
   #head = 0
   #bytes = 0
 
-  /** @param bytesMax 0: no limit */
+  /** @param bytesMax limit on bytes in flight, or 0 for no limit */
   constructor(messagesMax: number, bytesMax: number) {
     this.#messagesMax = messagesMax
     this.#bytesMax = bytesMax

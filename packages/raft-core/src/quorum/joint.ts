@@ -13,7 +13,7 @@ export function jointCommitted(sets: VoterSets, acknowledged: (id: ReplicaId) =>
   return Math.min(majorityCommitted(sets.voters, acknowledged), majorityCommitted(sets.votersOutgoing, acknowledged))
 }
 
-/** Lost as soon as one set has lost; won when both have won. */
+/** A joint vote is lost as soon as one voter set rejects it, and won when both grant it. */
 export function jointVote(sets: VoterSets, voteOf: (id: ReplicaId) => boolean | undefined): VoteResult {
   const incoming = majorityVote(sets.voters, voteOf)
   const outgoing = majorityVote(sets.votersOutgoing, voteOf)

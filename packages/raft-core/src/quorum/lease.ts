@@ -25,7 +25,7 @@ export class Lease {
     this.#untilMs = Math.max(this.#untilMs, sentMs + this.#durationMs)
   }
 
-  /** Ends the lease for this term, because the target of a transfer can be elected at once. */
+  /** Ends the lease for this term, because the target of a transfer can be elected immediately. */
   end(): void {
     this.#ended = true
   }

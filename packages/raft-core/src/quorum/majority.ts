@@ -33,10 +33,10 @@ export function majorityCommitted(
 }
 
 /**
- * The result of a vote.
+ * Tallies a vote.
  *
- * @param voteOf true: granted, false: refused, undefined: no answer yet
- * @returns 'won' without voters, for the same reason as above
+ * @param voteOf true if granted, false if refused, undefined without a response
+ * @returns 'won' without voters, so that an empty half of a joint configuration does not block the other
  */
 export function majorityVote(voters: readonly ReplicaId[], voteOf: (id: ReplicaId) => boolean | undefined): VoteResult {
   if (voters.length === 0) return 'won'

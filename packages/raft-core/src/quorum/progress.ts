@@ -1,7 +1,7 @@
 /**
- * What a leader knows about the log of one replica, and how it sends entries to it: `probe` (one message per round
- * trip, because the match is unknown), `replicate` (pipelined within a window), `snapshot` (nothing until the snapshot
- * has arrived). Invariant: match < next. The states are those of etcd-io/raft's tracker.
+ * A leader's view of one replica's log, and how it sends entries to that replica: `probe` (one message per round trip,
+ * because the match is unknown), `replicate` (pipelined within a window), `snapshot` (nothing until the snapshot has
+ * arrived). Invariant: match < next. The states are those of etcd-io/raft's tracker.
  */
 import type { LogIndex } from '../interface/entry.ts'
 import type { ProgressState } from '../interface/status.ts'
@@ -22,13 +22,15 @@ export class Progress {
   pendingSnapshot: LogIndex = 0
   /** Whether the replica has answered since the last check of the quorum. */
   recentActive: boolean
-  /** Whether it had answered when the quorum was checked last. */
+  /** Whether the replica was active in the previous quorum check interval. */
   activeBefore = false
   /** Whether nothing more is sent until the peer answers, because of an unanswered probe or a full window. */
   flowPaused = false
   /** The highest commit index that was sent to the peer. */
   sentCommit: LogIndex = 0
-  /** Id of the outstanding fetch of entries for this peer, even if they are no longer needed; 0: none. */
+  /**
+   * Id of the outstanding storage fetch for this peer, even if its entries are no longer needed; 0 if there is none.
+   */
   fetch = 0
   readonly inflights: Inflights
 
@@ -91,10 +93,9 @@ export class Progress {
   }
 
   /**
-   * Whether an acknowledgement without new entries ends a probe. It does if it is for the end of the match, as after
-   * the peer was reported unreachable. Otherwise it answers an older message, such as one of index 0 by which a peer
-   * only reports its term. Going back to the match because of that could lead to a snapshot of entries that the peer
-   * has.
+   * Whether an acknowledgement without new entries answers the current probe, as it does when the probe was sent at the
+   * match index after the peer was reported unreachable. Any other one is stale, such as the index 0 with which a peer
+   * only reports its term. Rewinding to the match index for that could cause a needless snapshot.
    */
   answersProbe(index: LogIndex): boolean {
     return this.state === 'probe' && index === this.match && this.next === index + 1
@@ -107,8 +108,8 @@ export class Progress {
    * @returns false for an outdated refusal
    */
   reject(rejected: LogIndex, hint: LogIndex): boolean {
-    // The peer has acknowledged these entries, so the refusal is outdated. If the peer is broken, answering it would
-    // never end.
+    // The peer has acknowledged these entries, so the rejection is stale. Resending to a faulty peer would loop
+    // indefinitely.
     if (rejected <= this.match) return false
     if (this.state === 'replicate') {
       this.next = this.match + 1

@@ -7,7 +7,7 @@
 import { type LogIndex, NONE, type ReplicaId } from '../interface/entry.ts'
 import { jointCommitted, type VoterSets } from './joint.ts'
 
-/** A read from a peer, or from this replica's own host (NONE), with the requester's context. */
+/** A read from a peer or from the local replica (NONE), with the requester's context. */
 export interface ReadRequest {
   readonly from: ReplicaId
   readonly context: number
@@ -26,15 +26,15 @@ export interface ConfirmedRead {
 
 export class ReadQueue {
   readonly #max: number
-  /** Never decreases while the process runs. */
+  /** Id of the newest heartbeat round. Never decreases while the process runs. */
   #lastContext = 0
   /** Reads that wait for the first commit of the term. */
   #waitingForCommit: ReadRequest[] = []
   /** Reads for the next round of heartbeats. */
   #gathering: ConfirmedRead[] = []
-  /** Rounds that were sent and are not confirmed yet. */
+  /** Heartbeat rounds that a quorum has not acknowledged yet. */
   #rounds: ReadRound[] = []
-  /** The newest round that each peer has acknowledged. */
+  /** The newest heartbeat round that each peer has acknowledged. */
   readonly #acknowledged: Map<ReplicaId, number> = new Map()
   /** Own reads that were forwarded to the leader, by context, with the ticks that they have waited. */
   readonly #forwarded: Map<number, number> = new Map()
@@ -59,7 +59,9 @@ export class ReadQueue {
     return this.#gathering.length > 0
   }
 
-  /** The newest round that waits for a quorum; 0: none. Regular heartbeats repeat it, in case a message was lost. */
+  /**
+   * The newest heartbeat round that awaits a quorum, or 0. Periodic heartbeats repeat it in case a message was lost.
+   */
   get openContext(): number {
     return this.#rounds.at(-1)?.context ?? 0
   }
@@ -122,7 +124,9 @@ export class ReadQueue {
     return this.#forwarded.delete(context)
   }
 
-  /** Must be called once per tick. Returns the contexts of reads without an answer for `ticksMax`: it was lost. */
+  /**
+   * Expires forwarded reads that have had no response for `ticksMax`, and returns their contexts. Call once per tick.
+   */
   expire(ticksMax: number): number[] {
     const expired: number[] = []
     for (const [context, ticks] of this.#forwarded) {

@@ -27,7 +27,7 @@ export class Tracker {
       if (!this.members.includes(id)) this.progress.delete(id)
     }
     for (const id of this.members) {
-      // Counts as active, so that the leader does not lose its quorum before a new member could answer.
+      // A new member starts as active, so that the leader does not lose its quorum before the member can respond.
       if (!this.progress.has(id)) {
         this.progress.set(id, new Progress(Math.max(lastIndex, 1), true, this.#limits))
       }

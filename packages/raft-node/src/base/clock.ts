@@ -2,9 +2,9 @@
 export interface Clock {
   /** Wall clock, milliseconds since 1970. */
   wallMs(): number
-  /** Monotonic, milliseconds. */
+  /** Monotonic clock, in milliseconds. */
   monotonicMs(): number
   setTimer(delayMs: number, run: () => void): { cancel(): void }
-  /** Runs `run` after I/O callbacks that are due: the next turn. */
+  /** Runs `run` after the pending I/O callbacks, like `setImmediate`. */
   nextTurn(run: () => void): void
 }

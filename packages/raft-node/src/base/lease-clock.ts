@@ -1,13 +1,12 @@
 /**
- * The clock by which leases run. On Linux the monotonic clock (CLOCK_MONOTONIC) stops while the machine is suspended, and the
- * voters' clocks go on: they may have elected another leader by the time this node wakes. The wall clock includes the
- * suspension, at least once it has been corrected.
+ * The clock for leader leases. On Linux, CLOCK_MONOTONIC stops while the machine is suspended, but the voters' clocks
+ * continue: they may have elected another leader by the time this node wakes. The wall clock includes the suspension,
+ * at least once it has been corrected.
  *
- * So when the two clocks move against each other, the rest of a lease is not known, and every earlier lease is over. Where the
- * wall clock was only corrected, that costs a round of heartbeats.
+ * So when the two clocks diverge, the remaining lease time is unknown and all earlier leases expire. If the wall clock
+ * was merely corrected, that costs one round of heartbeats.
  *
- * The clock that counts from the boot of the machine is no alternative: Node reads it from a file (`os.uptime`), which takes
- * longer than a read under a lease.
+ * The boot-time clock is no alternative: Node reads it from a file (`os.uptime`), which takes longer than a lease read.
  */
 import type { Clock } from './clock.ts'
 
@@ -15,7 +14,7 @@ export class LeaseClock {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>
   readonly #leaseMs: number
   /**
-   * The clocks may differ by this much between two readings. Less than a lease reserves for clocks that run at different rates
+   * Tolerated divergence of wall clock and monotonic clock: less than a lease's margin for clock drift
    * (lease-duration.ts), and more than a busy machine takes to read both.
    */
   readonly #movedMaxMs: number
@@ -30,7 +29,7 @@ export class LeaseClock {
     this.#apartMs = clock.wallMs() - clock.monotonicMs()
   }
 
-  /** Milliseconds; never goes back. */
+  /** The lease clock in milliseconds. Never decreases. */
   nowMs(): number {
     const monotonicMs = this.#clock.monotonicMs()
     const apartMs = this.#clock.wallMs() - monotonicMs

@@ -1,4 +1,4 @@
-/** What a node reports to its log, one line each: for example a change of role, a halt or a repair. */
+/** One line of a node's operational log, such as a role change, a halt or a repair. */
 export interface NodeEvent {
   readonly level: 'info' | 'warn' | 'error'
   readonly message: string

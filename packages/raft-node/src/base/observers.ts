@@ -2,7 +2,7 @@
 export class Observers<Event> {
   readonly #observers = new Set<(event: Event) => void>()
 
-  /** @returns what ends it */
+  /** @returns a function that removes the observer */
   add(observer: (event: Event) => void): () => void {
     this.#observers.add(observer)
     return () => this.#observers.delete(observer)

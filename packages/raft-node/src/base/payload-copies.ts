@@ -1,19 +1,19 @@
 /**
- * Counts the bytes of frames that are copied on their way through a node, by place. For benchmarks and tests: nothing is
- * counted until `on` is set. Copies by the kernel and the disk are not included.
+ * Counts the frame bytes copied at each stage of a node. Benchmarks and tests enable it by setting `on`. Copies by the
+ * kernel and the disk are not included.
  */
 
 export interface PayloadCopies {
   on: boolean
-  /** Leader: payloads into frames. Bytes, as all that follows. */
+  /** Bytes that the leader copies from payloads into frames. */
   sealed: number
-  /** Follower: what grpc-js puts together from the pieces that the socket delivers. */
+  /** Bytes that grpc-js copies on a follower to reassemble socket chunks. */
   received: number
-  /** Follower: frames out of a message that they must not keep alive. */
+  /** Bytes that a follower copies out of a message, so that frames do not keep its buffer alive. */
   owned: number
 }
 
-/** Of this process. */
+/** Process-wide counters of copied bytes. */
 export const payloadCopies: PayloadCopies = { on: false, sealed: 0, received: 0, owned: 0 }
 
 export function countCopy(place: Exclude<keyof PayloadCopies, 'on'>, bytes: number): void {

@@ -4,7 +4,7 @@ import type { Clock } from './clock.ts'
 export class RateLimit {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'setTimer'>
   readonly #bytesPerSecondMax: number
-  /** When everything that was granted so far has been used. */
+  /** The time at which all bandwidth granted so far is used up. */
   #freeAtMs = 0
 
   constructor(clock: Pick<Clock, 'monotonicMs' | 'setTimer'>, bytesPerSecondMax: number) {

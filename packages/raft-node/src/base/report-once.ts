@@ -1,4 +1,4 @@
-/** Reports of conditions that last: each distinct message once, and a bounded number of them remembered. */
+/** Logs each distinct message about a persistent condition once, remembering a bounded number of messages. */
 import type { NodeEvent } from './node-event.ts'
 
 const REMEMBERED_MAX = 256

@@ -1,13 +1,13 @@
-/** The heartbeats and timeouts of a node's groups. */
+/** The heartbeats and timeouts of a node's Raft groups. */
 
 export interface NodeTiming {
-  /** Default 150. */
+  /** Heartbeat interval in milliseconds. Default 150. */
   readonly heartbeatMs?: number
-  /** Default 1,500; the timeout of an election is random in [min, 2 × min]. */
+  /** Minimum election timeout in milliseconds; the actual one is random in [min, 2 × min]. Default 1,500. */
   readonly electionTimeoutMinMs?: number
-  /** Delay by rank before a campaign on evidence that the leader is gone. Default 40. */
+  /** Milliseconds by which replicas stagger their campaigns when the leader is known to be down. Default 40. */
   readonly campaignRankDelayMs?: number
-  /** Default 30 s, and at shutdown. */
+  /** Interval between state machine checkpoints. Default 30 s. One is also written at shutdown. */
   readonly checkpointIntervalMs?: number
 }
 
@@ -18,7 +18,10 @@ export const TIMING_DEFAULTS: Required<NodeTiming> = {
   checkpointIntervalMs: 30_000,
 }
 
-/** @throws RangeError for timing that cannot work */
+/**
+ * Fills in the timing defaults.
+ * @throws RangeError for invalid values
+ */
 export function resolveTiming(timing: NodeTiming = {}): Required<NodeTiming> {
   const resolved = { ...TIMING_DEFAULTS, ...timing }
   for (const [name, value] of Object.entries(resolved)) {
@@ -32,7 +35,7 @@ export function resolveTiming(timing: NodeTiming = {}): Required<NodeTiming> {
   return resolved
 }
 
-/** Heartbeat intervals without a message of the leader after which a replica may campaign, and votes again. */
+/** The election timeout in heartbeat intervals. */
 export function electionTicksOf({ electionTimeoutMinMs, heartbeatMs }: Required<NodeTiming>): number {
   return Math.max(2, Math.round(electionTimeoutMinMs / heartbeatMs))
 }

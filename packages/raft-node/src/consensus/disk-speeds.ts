@@ -1,15 +1,15 @@
 /**
- * How fast the disks of the nodes are: this node's own by its log store, those of others by the time until they confirm
- * entries that leaders here have sent them.
+ * Tracks the disk speed of all nodes: the local disk from log store statistics, and peers' disks from the time they
+ * take to acknowledge entries.
  *
- * A disk counts as better than a stuck one only because of what it has stored since that one got stuck: disks that share
- * a cause, such as volumes whose credits are used up, become slow at the same moment.
+ * A disk counts as better than a stuck one only by writes made since that one got stuck, because disks can slow down
+ * together, such as volumes whose I/O credits run out.
  */
 import type { LogStore } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import type { Clock } from '../base/clock.ts'
 
-/** A disk that needs this part of an election timeout for a write is slow. */
+/** A disk is slow if a write takes this fraction of an election timeout. */
 const SLOW_SHARE = 1 / 4
 /** How long a disk counts as slow after its last slow write. */
 const SLOW_KNOWN_MS = 60_000
@@ -19,7 +19,7 @@ const SLOW_KNOWN_MS = 60_000
  */
 const BETTER_FACTOR = 8
 
-/** Entries that a node has been sent, one measurement at a time. */
+/** The append whose acknowledgement is being timed. One per peer at a time. */
 interface Sent {
   readonly group: number
   readonly index: LogIndex
@@ -28,7 +28,7 @@ interface Sent {
 
 interface Peer {
   sent: Sent | undefined
-  /** The last measurement that is complete. */
+  /** Send time and acknowledgement latency of the last timed append. */
   storedSentMs: number
   storedAfterMs: number
 }
@@ -52,7 +52,10 @@ export class DiskSpeeds {
     this.#slowMs = electionTimeoutMinMs * SLOW_SHARE
   }
 
-  /** Looks at this node's disk. @returns how long its oldest write has been running */
+  /**
+   * Samples the local disk's write latency.
+   * @returns how long its oldest write has been running
+   */
   observe(): number {
     const { fsyncs, fsyncMsTotal, stuckMs } = this.#store.stats()
     const syncs = fsyncs - this.#syncs
@@ -77,14 +80,15 @@ export class DiskSpeeds {
     return peer.storedAfterMs >= this.#slowMs && nowMs - peer.storedSentMs < SLOW_KNOWN_MS
   }
 
-  /** Whether the node has not confirmed yet what it was sent. */
+  /** Whether a timed append to the node is still unacknowledged. */
   isAsked(node: number): boolean {
     return this.#peers.get(node)?.sent !== undefined
   }
 
   /** The nodes whose disks are clearly better than this node's, whose oldest write has been running for `stuckMs`. */
   betterThan(stuckMs: number): ReadonlySet<number> {
-    // An entry that was sent just as the write began may have been stored before the other disk got stuck, too.
+    // Ignore entries sent just as the local write got stuck: the peer may have stored them before its disk got stuck
+    // too.
     const sinceMs = this.#clock.monotonicMs() - stuckMs / 2
     const better = new Set<number>()
     for (const [node, { storedSentMs, storedAfterMs }] of this.#peers) {
@@ -93,7 +97,7 @@ export class DiskSpeeds {
     return better
   }
 
-  /** The leader of `group` here sends new entries up to `index`. */
+  /** Records that the local leader of `group` sends entries up to `index` to the node. */
   sent(node: number, group: number, index: LogIndex): void {
     let peer = this.#peers.get(node)
     if (peer === undefined) {
@@ -103,7 +107,7 @@ export class DiskSpeeds {
     peer.sent ??= { group, index, atMs: this.#clock.monotonicMs() }
   }
 
-  /** The node has stored the entries of `group` up to `index`. */
+  /** Records that the node has acknowledged the entries of `group` up to `index`. */
   stored(node: number, group: number, index: LogIndex): void {
     const peer = this.#peers.get(node)
     if (peer?.sent?.group !== group || peer.sent.index > index) return
@@ -112,7 +116,7 @@ export class DiskSpeeds {
     peer.sent = undefined
   }
 
-  /** The replica of `group` here does not lead any more, and gets no answers. */
+  /** Cancels the latency measurements of a Raft group that this node no longer leads. */
   stoppedLeading(group: number): void {
     for (const peer of this.#peers.values()) if (peer.sent?.group === group) peer.sent = undefined
   }

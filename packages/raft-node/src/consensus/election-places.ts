@@ -1,24 +1,25 @@
 /**
- * Limits how many elections a node runs at a time. Each one costs all its voters writes and processor time. If hundreds begin at
- * once on a slow machine, answers take longer than an election timeout, and these groups elect again, behind the same queue.
+ * Limits a node's concurrent elections. Each costs all its voters disk writes and CPU time. If hundreds start together
+ * on a slow machine, responses take longer than an election timeout, and those Raft groups campaign again behind the
+ * same queue.
  *
- * An election needs a place from the moment at which a pre-vote is granted, since pre-votes write nothing: a group without a
- * quorum, or a replica with an outdated log, never takes one. Those that wait get places in the order of their requests.
+ * An election needs a slot only once a pre-vote is granted, since pre-votes write nothing: a group without a quorum, or
+ * a replica with an outdated log, never occupies one. Slots are granted in request order.
  *
- * - Elections that rely on the same voter get half of the places at most, so a node that grants pre-votes and cannot store votes
- *   does not hold up groups that do without it.
- * - Each election that ends quickly adds places while others wait, and each slow one takes them away again. With good disks the
- *   number grows in every round, and the limit costs little.
- * - After slow elections, the next ones begin together, when most places are free: their votes then share one write.
+ * - Elections that rely on the same voter get at most half of the slots, so a node that grants pre-votes but cannot
+ *   store votes does not block groups that do not need it.
+ * - Each fast election adds slots while others wait, and each slow one removes them again. With good disks the limit
+ *   grows quickly and costs little.
+ * - After slow elections, the next ones start together once most slots are free, so that their votes share one write.
  */
 
-/** The places that a node always has. */
+/** The limit on concurrent elections never falls below this. */
 const PLACES_MIN = 32
 
 export interface ElectionPlace {
   /** The node whose pre-vote the election relies on. */
   readonly voterNode: number
-  /** Called once, when it is the election's turn; not from within `take`. */
+  /** Called once when a queued election gets its slot; never from within `acquire`. */
   readonly granted: () => void
 }
 
@@ -28,7 +29,7 @@ export class ElectionPlaces {
   readonly #takenByVoter = new Map<number, number>()
   #places = PLACES_MIN
 
-  /** @returns whether the place is taken at once; otherwise it waits for `granted` */
+  /** @returns whether an election slot was acquired immediately; otherwise `granted` is called later */
   take(place: ElectionPlace): boolean {
     const isFree = this.#isFreeFor(place)
     if (isFree) this.#occupy(place)
@@ -37,9 +38,9 @@ export class ElectionPlaces {
   }
 
   /**
-   * Gives a place back, or stops waiting for it.
+   * Releases an election slot, or cancels the wait for one.
    *
-   * @param pace how the election went; `none` if it did not take place
+   * @param pace how fast the election was; `none` if it never ran
    */
   leave(place: ElectionPlace, pace: 'quick' | 'slow' | 'none'): void {
     this.#waiting.delete(place)

@@ -1,24 +1,24 @@
 /**
- * Hands committed entries to the state machine, in log order, each once: what the state already holds when the group is
- * opened is skipped. Nothing is applied after a frame that cannot be, until an operator gives it up or the state is replaced.
+ * Applies committed entries to the state machine in log order, each once, skipping those that its state already covers.
+ * After a frame fails to apply, nothing more is applied until an operator abandons that frame or the state is replaced.
  */
 import type { ApplyTask, LogIndex } from '@millrace/raft-core'
 import { FRAME_VERSION, type Frame, FrameKind } from '@millrace/record'
 import { type EntryPayload, isKnownKind, isSealed } from '../group/entry-frame.ts'
 import type { AppliedPosition, StateMachine } from '../group/state-machine.ts'
 
-/** A task that has been applied. */
+/** The result of one apply task. */
 export interface AppliedBatch {
   readonly task: ApplyTask<EntryPayload>
-  /** The frames that the state machine was given: without those that its state held already. */
+  /** The frames passed to the state machine, excluding those that its state already covered. */
   readonly frames: readonly Frame[]
-  /** What the state machine returned, one per frame; undefined where no frame has a result. */
+  /** The state machine's results, one per frame; undefined if no frame has a result. */
   readonly results: readonly unknown[] | undefined
-  /** Every configuration in the task, also where the state held it already. */
+  /** All configuration frames of the apply task, including those that the state already covered. */
   readonly configurations: readonly Frame[]
 }
 
-/** A frame that the state machine could not apply. Its state may hold a part of it. */
+/** A frame that the state machine failed to apply, possibly after partial changes. */
 export interface FailedFrame {
   readonly frame: Frame
   readonly reason: string
@@ -27,18 +27,18 @@ export interface FailedFrame {
 export class GroupApplier {
   readonly #machine: StateMachine
   readonly #tasks: ApplyTask<EntryPayload>[] = []
-  /** What the state held when the group was opened, or when a snapshot replaced it. */
+  /** The state's applied position when the Raft group was opened or a snapshot was installed. */
   #opened: AppliedPosition
   #applied: LogIndex
   #checkpointed: LogIndex
   #checkpointing: Promise<void> = Promise.resolve()
-  /** Settles when the state has been replaced; the log may still follow. */
+  /** Settles when the state has been replaced. The log reset may still be pending. */
   #restored: Promise<unknown> = Promise.resolve()
   #restoring = false
   #missing: boolean
   #failure: FailedFrame | undefined
 
-  /** @param missing nothing is applied until `replace` brings the state */
+  /** @param missing whether the state machine has lost its state, so that nothing is applied until `replace` */
   constructor(machine: StateMachine, applied: LogIndex, missing = false) {
     this.#machine = machine
     this.#missing = missing
@@ -60,27 +60,27 @@ export class GroupApplier {
     return this.#failure
   }
 
-  /** Something was applied that no checkpoint covers. */
+  /** Whether entries were applied since the last checkpoint, and one can be written now. */
   get checkpointDue(): boolean {
     return this.#applied > this.#checkpointed && !this.restoring && this.#failure === undefined
   }
 
-  /** What the newest checkpoint covers: the log need not hold it for this state any more. */
+  /** Index covered by the newest checkpoint. The state machine no longer needs the log up to here. */
   get checkpointed(): LogIndex {
     return this.#checkpointed
   }
 
-  /** The state is being replaced, or missing: nothing is applied meanwhile. */
+  /** Whether apply is suspended because the state is missing or being replaced. */
   get restoring(): boolean {
     return this.#restoring || this.#missing
   }
 
-  /** There is no state to apply anything to. */
+  /** Whether the state machine has no usable state. */
   get missing(): boolean {
     return this.#missing
   }
 
-  /** The state is being replaced at this moment. */
+  /** Whether a snapshot is replacing the state right now. */
   get replacing(): boolean {
     return this.#restoring
   }
@@ -90,10 +90,10 @@ export class GroupApplier {
   }
 
   /**
-   * Applies the oldest task.
+   * Applies the oldest queued task.
    *
-   * @returns undefined where there is none; `failed` where it has a frame that cannot be applied, and stays the oldest
-   * @throws the error of a state machine that cannot pass over entries
+   * @returns undefined if there is no work; `failed` if a frame cannot be applied, in which case the task stays queued
+   * @throws the state machine's error if it does not support skipping entries
    */
   applyNext(): AppliedBatch | 'failed' | undefined {
     if (!this.hasWork) return undefined
@@ -111,7 +111,7 @@ export class GroupApplier {
     return { task, frames, results, configurations: configurationsIn(task) }
   }
 
-  /** Entries up to `position` will never come. Only while nothing is to be applied before them. */
+  /** Skips abandoned entries up to `position`. All earlier entries must have been applied. */
   passLost(position: AppliedPosition & { readonly nextOffset: number }, givenUpAt: LogIndex): void {
     if (this.restoring || this.hasWork) throw new Error(`entries before ${position.index} are to be applied`)
     this.#machine.passLost?.(position, givenUpAt)
@@ -120,7 +120,6 @@ export class GroupApplier {
     this.#applied = position.index
   }
 
-  /** Has the state machine write a checkpoint. */
   checkpoint(): Promise<void> {
     this.#checkpointing = this.#machine.checkpoint().then(({ index }) => {
       this.#checkpointed = Math.max(this.#checkpointed, index)
@@ -129,13 +128,13 @@ export class GroupApplier {
   }
 
   /**
-   * Has `restore` replace the state, when no checkpoint is being written, and then `reset` the log. What the state holds
-   * then is not applied again. Never settles where the log does not answer any more.
+   * Waits for any checkpoint in progress, replaces the state with `restore`, and then calls `reset` for the log.
+   * Entries that the new state covers are not applied again. Never settles if the log store has halted.
    *
-   * @throws what they throw; the state is unusable then
+   * @throws the error of either callback, which leaves the state unusable
    */
   async replace(restore: () => Promise<AppliedPosition>, reset: () => Promise<void>): Promise<void> {
-    // Another one may be under way: it ends first, successful or not.
+    // Wait for any checkpoint or restore in progress, whether or not it succeeds.
     const others = [this.#checkpointing, this.#restored].map(other => other.catch(() => undefined))
     this.#restoring = true
     this.#missing = true
@@ -155,8 +154,8 @@ export class GroupApplier {
   }
 
   /**
-   * Closes the state machine, after the checkpoint or the snapshot that it may be busy with. Does not wait for the log: one
-   * whose disk has failed answers nothing any more.
+   * Closes the state machine after any checkpoint or restore in progress. Does not wait for the log, which never
+   * responds after a disk failure.
    */
   async close(): Promise<void> {
     // A failure of the checkpoint or the snapshot is reported to its caller.
@@ -173,7 +172,10 @@ export class GroupApplier {
     return results
   }
 
-  /** @throws the error, where it is not that of one frame which could be given up */
+  /**
+   * Records which frame failed to apply.
+   * @throws `error` unless it is due to a single frame that an operator could abandon
+   */
   #fail(frames: readonly Frame[], error: unknown): void {
     const frame = frames.find(({ header }) => header.index > this.#machine.applied.index)
     if (frame === undefined || this.#machine.passLost === undefined) throw error

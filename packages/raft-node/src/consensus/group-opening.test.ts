@@ -107,7 +107,7 @@ test('a state proves entries to be committed only where the log holds its last e
   }
   expect(await open(NOTHING_APPLIED)).toEqual([3, 1])
   expect(await open({ index: 5, term: TERM })).toEqual([5, 5])
-  // Of an entry that took the place of one here, or that came after all of these.
+  // The state ends at an entry that replaced one in this log, or that lies beyond its end.
   expect(await open({ index: 5, term: TERM + 1 })).toEqual([3, 3])
   expect(await open({ index: 9, term: TERM })).toEqual([3, 3])
 })

@@ -1,11 +1,11 @@
 /**
- * Reads the state that a group starts from: that of the core, as recovery and the state machine's checkpoint prove it.
+ * Builds the Raft core's initial state from the recovered log and the state machine's checkpoint.
  *
- * Commit at start is max(commit of the newest valid round, base index, a), where a is the checkpoint's applied index if
- * this log holds an entry with the checkpoint's (index, term). A state that came from another replica proves nothing about this
- * log, so without such an entry it is not counted.
+ * The initial commit index is max(commit of the newest valid round, base index, a), where a is the checkpoint's applied
+ * index if this log holds an entry with the checkpoint's (index, term). State copied from another replica proves
+ * nothing about this log, so without such an entry it is ignored.
  *
- * A log may have holes: their content is not known here, and the core gets their ranges.
+ * If the log has unreadable ranges (holes), the core gets only their bounds.
  */
 import {
   type BaseRecord,
@@ -35,16 +35,16 @@ export interface GroupOpening {
   readonly configuration: GroupConfiguration
   readonly configurationIndex: LogIndex
   readonly unapplied: readonly GroupConfiguration[]
-  /** The state ends before the log begins: a state has to come from another replica. */
+  /** Whether the state machine's state ends before the log begins, so that it must be fetched from another replica. */
   readonly isStateMissing: boolean
 }
 
 /**
- * Reads what the core has to know of a recovered log.
+ * Builds the Raft core's initial state from a recovered log.
  *
- * @param takesStates the state machine can be given the state of another replica: then its own may be missing
- * @throws Error when the state machine holds another entry than this log has committed, or when the log no longer reaches back
- *   to the next entry that the state machine needs
+ * @param acceptsPeerState whether the state machine can restore another replica's state, so that its own may be missing
+ * @throws Error if the state machine has applied an entry that differs from the committed one, or needs entries that
+ * were trimmed
  */
 export async function openGroup(
   log: GroupLog,
@@ -97,8 +97,8 @@ export async function openGroup(
 }
 
 /**
- * The input that informs the core of a trim of its log. Configurations below the state that the group was opened with are never
- * applied again, so the core cannot know which of them is in force at the new base: the base record names it.
+ * Builds the input that informs the core of a log trim. Configurations that were applied before the last restart are
+ * not applied again, so the core cannot know which one is in force at the new base, and gets it from the base record.
  */
 export function trimmedTo(base: BaseRecord): Extract<Input<EntryPayload>, { type: 'compacted' }> {
   const { index, term, configurationIndex } = base
@@ -111,7 +111,7 @@ export function trimmedTo(base: BaseRecord): Extract<Input<EntryPayload>, { type
   }
 }
 
-/** A log proves that its last term has begun, even if the vote file holds an earlier one. */
+/** The initial term and vote. The log's last term wins if the vote file holds an earlier one. */
 function startBallot({ ballot, last }: RecoveredLog): { term: Term; vote: number } {
   return ballot.term >= last.term ? { term: ballot.term, vote: ballot.vote } : { term: last.term, vote: 0 }
 }
@@ -140,7 +140,7 @@ function startCommit(log: GroupLog, applied: AppliedPosition): LogIndex {
   return known
 }
 
-/** Term of an entry of the log or of its base; undefined where the log has none, or where it cannot be read. */
+/** Term of a log entry or of the log's base. Undefined if the entry is not in the log or its term is unreadable. */
 function termAt({ recovered: { base, last, terms }, holes }: GroupLog, index: LogIndex): Term | undefined {
   if (index === base.index) return base.term
   if (index < base.index || index > last.index) return undefined
@@ -186,7 +186,7 @@ async function readable(log: GroupLog, from: LogIndex, to: LogIndex): Promise<re
   }
 }
 
-/** The longest run at the end that fits the budget. */
+/** The longest suffix of `frames` that fits the preload budget. */
 function newest(frames: Frame[]): Frame[] {
   let bytes = 0
   for (let i = frames.length - 1; i >= 0; i--) {

@@ -1,14 +1,16 @@
 /**
- * Bounds the bytes of entries that peers have sent and that are not durable yet: per group, so that one whose log is slow
- * holds a bounded part, and over all groups, so that many such groups cannot fill the memory.
+ * Bounds the bytes of entries received from peers that are not durable yet: per Raft group, so that a slow log holds a
+ * bounded share, and per node, so that many slow logs cannot exhaust memory.
  *
- * Entries over the credit are not queued: their sender gets the answer that the group is busy, and goes on with other groups.
+ * Entries over the limit are not queued: their sender gets a "busy" response, and continues with other groups.
  */
 
 export interface InboundLimits {
-  /** Of one group. Default 32 MiB: twice what a leader has in flight. */
+  /**
+   * Limit per Raft group on received bytes that are not durable yet. Default 32 MiB, twice a leader's in-flight limit.
+   */
   readonly groupBytesMax?: number
-  /** Of all groups. Default 256 MiB. */
+  /** Limit per node on received bytes that are not durable yet. Default 256 MiB. */
   readonly nodeBytesMax?: number
 }
 
@@ -25,7 +27,7 @@ export class InboundCredit {
     this.#nodeBytesMax = nodeBytesMax
   }
 
-  /** Bytes held for all groups. */
+  /** Received bytes of all Raft groups that are not durable yet. */
   get bytes(): number {
     return this.#bytes
   }
@@ -48,11 +50,11 @@ export class InboundCredit {
 
 interface NodeCredit {
   take(bytes: number): boolean
-  /** Counts bytes without a check; a negative number gives them back. */
+  /** Reserves credit without checking the limit. A negative number releases credit. */
   add(bytes: number): void
 }
 
-/** The part of one group. */
+/** One Raft group's budget for received entries that are not durable yet. */
 export class GroupCredit {
   readonly #bytesMax: number
   readonly #node: NodeCredit
@@ -64,7 +66,10 @@ export class GroupCredit {
     this.#node = node
   }
 
-  /** Takes credit for a message that has arrived, if there is room; a group or node that holds nothing accepts any size. */
+  /**
+   * Reserves credit for a received message, if there is enough. A Raft group or node that holds no bytes accepts any
+   * size.
+   */
   take(bytes: number): boolean {
     if (bytes === 0 || this.#closed) return true
     const full = this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax
@@ -73,7 +78,7 @@ export class GroupCredit {
     return true
   }
 
-  /** Counts bytes without a check: entries of an accepted message are being written. */
+  /** Reserves credit without checking the limit, for accepted entries that are being written. */
   hold(bytes: number): void {
     this.giveBack(-bytes)
   }
@@ -84,7 +89,7 @@ export class GroupCredit {
     this.#node.add(-bytes)
   }
 
-  /** Gives back everything: the group takes no further part, and its writes may never complete. */
+  /** Releases all credit, because the replica has stopped and its writes may never complete. */
   close(): void {
     this.giveBack(this.#bytes)
     this.#closed = true

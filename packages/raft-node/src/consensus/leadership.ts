@@ -1,8 +1,8 @@
 /**
- * Role, term and leader of one replica as the layers above see them, and their open proposals.
+ * One replica's role, term and leader as seen by the layers above, and its pending proposals.
  *
- * Invariant: proposals are taken only between `started` and `stopped`, that is while this replica leads the very term
- * whose first entry it has applied; then the state machine has seen everything before it.
+ * Invariant: proposals are accepted only between the `started` and `stopped` events, that is, while this replica leads
+ * a term whose first entry it has applied. The state machine has then seen all earlier entries.
  */
 import type { LogIndex, ReplicaId, Role, SoftState, Term } from '@millrace/raft-core'
 import { NONE } from '@millrace/raft-core'
@@ -17,13 +17,13 @@ export class Leadership {
   term: Term
   readonly #machine: Pick<StateMachine, 'leadership'>
   readonly #waiters = new ProposalWaiters()
-  /** The term in which proposals are taken; 0: none. */
+  /** The term in which this leader accepts proposals, or 0. */
   #startedTerm: Term = 0
-  /** A term in which this replica has led, and then failed to apply an entry. */
+  /** A term in which this replica led and then failed to apply an entry. */
   #spentTerm: Term = 0
   /** Offset of the next record that is accepted. */
   #nextOffset = 0
-  /** At that time the outcome of all open proposals up to this term counts as unknown. */
+  /** The deadline at which pending proposals of this term or earlier fail with an unknown outcome. */
   #expiry: { readonly term: Term; readonly atMs: number } | undefined
 
   constructor(term: Term, machine: Pick<StateMachine, 'leadership'>) {
@@ -35,7 +35,10 @@ export class Leadership {
     return this.#startedTerm !== 0
   }
 
-  /** This leader takes no proposals in its term any more: the state machine has forgotten those that are under way. */
+  /**
+   * Whether this leader refuses proposals for the rest of its term, because an apply failure made the state machine
+   * drop those in flight.
+   */
   get isSpent(): boolean {
     return this.role === 'leader' && this.term === this.#spentTerm
   }
@@ -45,9 +48,9 @@ export class Leadership {
   }
 
   /**
-   * Takes over role, leader and term from the core.
+   * Copies role, leader and term from the core.
    *
-   * @returns whether an observer would see a difference
+   * @returns whether observers must be notified
    */
   update(soft: SoftState | undefined, term: Term, expireAtMs: number): boolean {
     const changed = soft !== undefined && (soft.leader !== this.leader || soft.role !== this.role)
@@ -64,9 +67,9 @@ export class Leadership {
   }
 
   /**
-   * An entry of `term` has been applied; `nextOffset` is the end of the log.
+   * Records that an entry of `term` was applied. `nextOffset` is the log's end offset.
    *
-   * @returns whether proposals are taken from now on that were not before
+   * @returns true if this leader now starts to accept proposals
    */
   appliedTerm(term: Term, nextOffset: number): boolean {
     if (this.role !== 'leader' || term !== this.term || this.leading || this.isSpent) return false
@@ -76,7 +79,10 @@ export class Leadership {
     return true
   }
 
-  /** The core has accepted a proposal. @returns the offset of its first record */
+  /**
+   * Registers the waiter of a proposal that the core has accepted.
+   * @returns the offset of its first record
+   */
   accepted(index: LogIndex, term: Term, recordCount: number, waiter: ProposalWaiter): number {
     const baseOffset = this.#nextOffset
     this.#nextOffset += recordCount
@@ -98,7 +104,7 @@ export class Leadership {
     )
   }
 
-  /** A snapshot has replaced the log: what was proposed before may be in it, or not. */
+  /** Fails pending proposals with an unknown outcome, because an installed snapshot may or may not include them. */
   stateReplaced(): void {
     this.#waiters.expire(
       Number.POSITIVE_INFINITY,
@@ -106,7 +112,10 @@ export class Leadership {
     )
   }
 
-  /** An entry cannot be applied, so no proposer can learn what became of a proposal. The role stays. */
+  /**
+   * Stops accepting proposals after an apply failure, and fails pending ones with an unknown outcome. The role is
+   * unchanged.
+   */
   stopServing(reason: string): void {
     if (this.leading) {
       this.#spentTerm = this.#startedTerm
@@ -116,7 +125,9 @@ export class Leadership {
     this.#waiters.expire(Number.POSITIVE_INFINITY, reason)
   }
 
-  /** The replica takes no further part. `machineToo`: the state machine has to be informed. */
+  /**
+   * Ends leadership and fails pending proposals when the replica stops. `notifyMachine` also informs the state machine.
+   */
   close(reason: string, machineToo: boolean): void {
     const wasLeading = this.leading
     this.#startedTerm = 0

@@ -1,9 +1,10 @@
 /**
- * The end of one group's log as the turn loop sees it, including entries that this turn sealed and that are not written yet.
+ * The end of one Raft group's log as the turn loop sees it, including entries that this turn has encoded but not yet
+ * written.
  *
- * Owns what the next frame must join: (term, chain) of every entry from a floor on, and timestamp and next offset at
- * the end. The floor never passes the commit index, and nothing at or below commit is ever replaced, so the place where
- * foreign frames have to join is always known without reading the log.
+ * Holds everything that the next frame must continue: (term, chain) of every entry from a floor index on, and the last
+ * timestamp and next offset. The floor never passes the commit index, and committed entries are never replaced, so
+ * received frames can always be verified without reading the log.
  */
 import type { LogPosition } from '@millrace/log-store'
 import type { Configuration, Entry, LogIndex, Term } from '@millrace/raft-core'
@@ -12,18 +13,18 @@ import { countCopy } from '../base/payload-copies.ts'
 import { type EntryPayload, isSealed, sealEntry } from '../group/entry-frame.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 
-/** Stands for terms and chains that cannot be read. */
+/** Placeholder for the term and chain of an unreadable entry. */
 const UNKNOWN = Number.NaN
 
-/** Positions are dropped in batches, so that dropping them costs nothing per entry. */
+/** Terms and chains of committed entries are dropped in batches, to amortize the cost. */
 const DROP_BATCH = 1_024
 
-/** Clocks of leaders differ, so the time of an earlier leader may be ahead by this much and still be right. */
+/** Tolerated clock skew: an earlier leader's timestamp may be this far in the future and still count as correct. */
 const AHEAD_MS = 5_000
 
-/** What new entries get in their headers, beside their place. */
+/** The timestamp and feature level for the headers of new entries. */
 export interface EntryTime {
-  /** Time of day, milliseconds. */
+  /** Wall clock time in milliseconds. */
   readonly nowMs: number
   readonly mayGoBack: boolean
   /** Feature level of the cluster. */
@@ -32,14 +33,14 @@ export interface EntryTime {
 
 export class LogTail {
   readonly group: number
-  /** Index of the first element of the two arrays below. */
+  /** Log index of the first element of `#terms` and `#chains`. */
   #floor: LogIndex
   readonly #terms: Term[]
   readonly #chains: number[]
   #timestamp: number
   #nextOffset: number
 
-  /** `floor`: a committed position or the log's base; what follows up to the end comes by {@link append}. */
+  /** @param floor a committed position or the log's base. Add the later frames with {@link append} */
   constructor(group: number, floor: LogPosition) {
     this.group = group
     this.#floor = floor.index
@@ -62,8 +63,8 @@ export class LogTail {
   }
 
   /**
-   * Seals an entry of this leader as the next one of the log. Its time is not before that of the entry before, unless that lies in the
-   * future and all replicas accept times that go back.
+   * Encodes a leader's entry as the log's next frame. Its timestamp is at least the previous entry's, unless that one
+   * is in the future and all replicas accept decreasing timestamps.
    */
   seal(
     entry: Entry<EntryPayload>,
@@ -94,7 +95,7 @@ export class LogTail {
     return Math.floor(mayGoBack && isAhead ? nowMs : Math.max(this.#timestamp, nowMs))
   }
 
-  /** Adds a frame that joins the log; it replaces everything from its index on. */
+  /** Adds a frame, replacing all entries from its index on. */
   append(frame: Frame): void {
     const { header } = frame
     const at = header.index - this.#floor
@@ -109,7 +110,7 @@ export class LogTail {
     this.#nextOffset = nextOffsetAfter(header)
   }
 
-  /** The entries up to `at` cannot be read; only the position after them is known. */
+  /** Skips unreadable entries up to `at`, the next known log position. */
   skip(at: LogPosition): void {
     while (this.lastIndex < at.index - 1) {
       this.#terms.push(UNKNOWN)
@@ -121,7 +122,7 @@ export class LogTail {
     this.#nextOffset = at.nextOffset
   }
 
-  /** These entries can be read again. */
+  /** Fills in the terms and chains of repaired entries. */
   fill(frames: readonly Frame[]): void {
     for (const { header } of frames) {
       const at = header.index - this.#floor
@@ -131,7 +132,7 @@ export class LogTail {
     }
   }
 
-  /** Everything is replaced by a snapshot that ends there. */
+  /** Restarts the log tail at an installed snapshot's position. */
   restart(at: LogPosition): void {
     this.#floor = at.index
     this.#terms.splice(0, this.#terms.length, at.term)
@@ -140,10 +141,10 @@ export class LogTail {
     this.#nextOffset = at.nextOffset
   }
 
-  /** Entries up to `commit` are never replaced any more. */
+  /** Drops the terms and chains below `commit`, since committed entries are never replaced. */
   committed(commit: LogIndex): void {
     const drop = Math.min(commit, this.lastIndex) - this.#floor
-    // The entries after an unreadable one must join a known chain: the floor stays where it is known.
+    // The oldest retained entry must have a known chain, so that later frames can be verified against it.
     if (drop < DROP_BATCH || Number.isNaN(this.#chains[drop])) return
     this.#terms.splice(0, drop)
     this.#chains.splice(0, drop)
@@ -151,10 +152,10 @@ export class LogTail {
   }
 
   /**
-   * Whether the frames of an append message are whole and join this log where it agrees with the message. Where it
-   * does not agree (another term at `previousIndex`, or a gap), only the message itself is checked: the core refuses it.
+   * Verifies that an append's frames are intact and continue this log's chain. If the append does not match the log
+   * (another term at `previousIndex`, or a gap), only the message itself is checked, because the core will reject it.
    *
-   * @returns what is wrong, or undefined
+   * @returns a description of the fault, or undefined
    */
   check(previousIndex: LogIndex, previousTerm: Term, entries: readonly Entry<EntryPayload>[]): string | undefined {
     let before: Frame | undefined
@@ -187,12 +188,12 @@ export class LogTail {
     if (first === undefined || !isSealed(first) || previousIndex > this.lastIndex) return undefined
     if (previousIndex >= this.#floor) {
       const at = previousIndex - this.#floor
-      // Inside a hole term and chain are not known, and the core refuses.
+      // The term differs, or is unknown because the entry is damaged. Either way the core rejects the append.
       if (this.#terms[at] !== previousTerm) return undefined
       const joins = chainOf(first.bytes, this.#chains[at]!) === first.header.chain
       return joins ? undefined : `chain does not join this log at ${previousIndex}`
     }
-    // The message begins inside what is committed here: it must agree with this log at the floor.
+    // The append starts in the committed prefix, so compare it with the oldest entry tracked here.
     const atFloor = entries[this.#floor - previousIndex - 1]?.payload
     if (atFloor === undefined || !isSealed(atFloor)) return undefined
     const { term, chain } = atFloor.header

@@ -1,11 +1,11 @@
 /**
- * The waiters for the proposals of this replica, by (index, term).
+ * The waiters for this replica's proposals, by (index, term).
  *
- * Proposals are accepted in rising (term, index), and entries are applied in rising (term, index) too, so one queue
- * suffices. A committed entry of a later term at or below a waiter's index proves that the waiter's entry is not in the
- * log and never will be: by log matching nothing of an earlier term can follow it.
+ * Proposals are accepted, and entries applied, in increasing (term, index) order, so one queue suffices. A committed
+ * entry of a later term at or below a waiter's index proves that the waiter's entry will never commit: by Log Matching,
+ * no entry of an earlier term can follow it.
  *
- * Never keeps a waiter that has been called: that would keep its proposal in memory too, up to megabytes each.
+ * A waiter is dropped as soon as it is called, because it keeps its proposal (up to megabytes) in memory.
  */
 import type { LogIndex, Term } from '@millrace/raft-core'
 import { Fifo, type Frame } from '@millrace/record'

@@ -1,78 +1,82 @@
 /**
- * Lets one replica rest while its group is quiet: nothing to replicate or to read, and no election. The replicas then
- * neither tick nor exchange heartbeats; beats between their nodes (quiet-peers.ts) stand for both.
+ * Quiesces one replica while its Raft group is idle: nothing to replicate or read, and no election. Quiescent replicas
+ * neither tick nor exchange heartbeats; node-level heartbeats ("beats", quiet-peers.ts) replace both.
  *
- * The leader begins. When nothing but heartbeats has happened for a while, and every follower has the whole log and knows that
- * it is committed, it marks its heartbeats as an offer. A follower that agrees rests from then on, and marks its answer; once
- * all connected followers have agreed, and make a quorum with the leader, the leader rests too. Any other event ends the rest
- * first, and is handled as if heartbeats had come all along: for the leader all resting followers are active, until their
- * nodes no longer answer; a follower gets the ticks since the last beat. So elections, check-quorum and stickiness see
- * what they would have seen. Read indexes need rounds of real heartbeats, which wake the group; a group whose leader
- * holds leases never rests.
+ * The leader initiates. After a period with only heartbeats, once every follower has the whole log and knows that it is
+ * committed, it flags its heartbeats as an offer to quiesce. A follower that agrees quiesces and flags its response.
+ * Once all connected followers have agreed, and form a quorum with the leader, the leader quiesces too.
+ *
+ * Any other event first wakes the replica, and is handled as if heartbeats had continued: the leader counts quiescent
+ * followers as active until their nodes stop responding, and a follower replays the ticks since the last beat. So
+ * elections, check-quorum and leader stickiness are unaffected. ReadIndex needs real heartbeats, which wake the group.
+ * A group with lease reads never quiesces.
  */
 import { type GroupStatus, type Heartbeat, type Input, type Message, NONE, type ReplicaId } from '@millrace/raft-core'
 import type { QuietPeers } from '../peers/quiet-peers.ts'
 
-/** Turns with ticks, and without an event, before the leader checks whether it can make an offer. */
+/** Number of turns with only ticks before the leader considers offering quiescence. */
 const CALM_TURNS = 2
 
 export interface QuietSubject {
   readonly group: number
   readonly replica: ReplicaId
   status(): GroupStatus
-  /** Steps the core directly, without a call of {@link Quietness.disturb}. */
+  /** Steps the core directly, without waking the replica from quiescence. */
   step(input: Input<never>): void
   nodeOf(replica: ReplicaId): number
   isConnected(node: number): boolean
-  /** No request waits that only ticks would end. */
+  /** Whether the replica may quiesce: no pending request relies on ticks for its timeout. */
   mayRest(): boolean
-  /** The replica rests from now on, or needs ticks again. */
+  /** Called when the replica becomes quiescent, or wakes and needs ticks again. */
   rests(resting: boolean): void
 }
 
 export class Quietness {
   readonly #subject: QuietSubject
   readonly #peers: QuietPeers | undefined
-  /** Sessions that messages in the inbox are marked with. */
+  /** The sender's session id for each received message that is flagged for quiescence. */
   readonly #marks = new WeakMap<Message, number>()
   #state: 'awake' | 'offering' | 'leading' | 'following' = 'awake'
   #calmTurns = 0
-  /** As a leader: the followers that got the offer, and those that have agreed. */
+  /** On a leader: the followers that were offered quiescence, and those that have agreed. */
   #offered: ReplicaId[] = []
   readonly #agreed = new Set<ReplicaId>()
-  /** As a follower: the node that made the offer. */
+  /** On a follower: the node whose leader offered quiescence. */
   #leaderNode = 0
 
-  /** `peers`: undefined where timing leaves no room for quiet groups. */
+  /** @param peers undefined if the election timeout is too short for quiescence */
   constructor(subject: QuietSubject, peers: QuietPeers | undefined) {
     this.#subject = subject
     this.#peers = peers
   }
 
-  /** The replica takes no ticks. */
+  /** Whether the replica is quiescent and gets no ticks. */
   get rests(): boolean {
     return this.#state === 'leading' || this.#state === 'following'
   }
 
-  /** Whether messages lost on the way to that node matter: not to a leader that rests without a follower there. */
+  /**
+   * Whether lost messages to `node` affect this replica. They do not affect a quiescent leader without a quiescent
+   * follower there.
+   */
   concerns(node: number): boolean {
     if (this.#state !== 'leading' && this.#state !== 'offering') return true
     return this.#offered.some(peer => this.#subject.nodeOf(peer) === node)
   }
 
-  /** This message, which has not been stepped yet, came with a mark. */
+  /** Records the quiescence flag of a received message before it is stepped. */
   marked(message: Message, session: number): void {
     this.#marks.set(message, session)
   }
 
-  /** The mark with which a message leaves. */
+  /** The session id that flags an outgoing message as offering or accepting quiescence, if it does. */
   markFor(message: Message): number | undefined {
     if (this.#state === 'awake' || this.#state === 'leading') return undefined
     const type = this.#state === 'offering' ? 'heartbeat' : 'heartbeatResponse'
     return message.type === type && message.context === 0 ? this.#peers?.session : undefined
   }
 
-  /** A message is about to be stepped. */
+  /** Wakes the replica before a message is stepped, unless the message is compatible with quiescence. */
   beforeStep(message: Message): void {
     const isMarked = this.#marks.has(message)
     if (message.type === 'heartbeat' && isMarked) {
@@ -85,7 +89,7 @@ export class Quietness {
     }
   }
 
-  /** It was stepped. */
+  /** Handles a quiescence offer or acceptance after its message was stepped. */
   afterStep(message: Message): void {
     const session = this.#marks.get(message)
     if (session === undefined) return
@@ -96,7 +100,7 @@ export class Quietness {
     }
   }
 
-  /** A turn has stepped ticks: one, or the few that come together. */
+  /** Called after a turn has stepped ticks. An idle leader may then offer quiescence. */
   ticked(): void {
     this.#calmTurns += 1
     if (this.#state !== 'awake' || this.#calmTurns % CALM_TURNS !== 0) return
@@ -104,7 +108,7 @@ export class Quietness {
     if (status.role === 'leader' && this.#subject.mayRest() && isSettled(status)) this.#offer(status)
   }
 
-  /** Ends the rest because of another event. To be called before that event is stepped. */
+  /** Wakes the replica from quiescence. Call before stepping the event that causes the wake-up. */
   disturb(): void {
     this.#calmTurns = 0
     const state = this.#state
@@ -114,7 +118,7 @@ export class Quietness {
     else this.#stopLeading(state === 'leading')
   }
 
-  /** The replica takes no further part; its core is not touched any more. */
+  /** Unregisters a stopped replica from node-level heartbeats, without touching its core. */
   end(): void {
     const state = this.#state
     this.#state = 'awake'
@@ -128,7 +132,7 @@ export class Quietness {
     const others = peers.filter(peer => peer.id !== id)
     const connected = others.filter(peer => this.#subject.isConnected(this.#subject.nodeOf(peer.id)))
     const upToDate = connected.every(peer => peer.match === lastIndex && peer.state === 'replicate')
-    // A quiet group runs no check-quorum, so an absent peer would count as reachable indefinitely.
+    // A quiescent Raft group runs no check-quorum, so a disconnected peer would count as reachable indefinitely.
     const ready = upToDate && others.every(peer => connected.includes(peer) || !(peer.reachable ?? peer.recentActive))
     if (!ready) return
     this.#state = 'offering'
@@ -149,7 +153,10 @@ export class Quietness {
     this.#subject.rests(true)
   }
 
-  /** Steps an answer of each follower, since all of them follow in this term: they count as active for as long as the rest lasts. */
+  /**
+   * Steps a synthetic heartbeat response from each quiescent follower, so that it counts as active throughout
+   * quiescence.
+   */
   #confirmActive(): void {
     const { replica } = this.#subject
     const { term } = this.#subject.status()
@@ -163,17 +170,20 @@ export class Quietness {
     const silences = this.#uncover()
     if (!rested) return
     const silence = Math.max(0, ...silences)
-    // Followers that answered lately count as active since the rest began; check-quorum has to notice the others in time.
+    // If a follower's node went silent during quiescence, replay the missed ticks so that check-quorum notices in time.
     if (silence > this.#peers!.silentTicks) this.#tick(silence)
     this.#subject.rests(false)
   }
 
-  /** @returns ticks since the node of each peer that the offer went to has answered */
+  /**
+   * Removes this Raft group from node-level heartbeats.
+   * @returns the ticks since each follower's node last responded
+   */
   #uncover(): number[] {
     return this.#offered.map(peer => this.#peers!.uncover(this.#subject.nodeOf(peer), this.#subject.group))
   }
 
-  /** Agrees to an offer, if this replica can rest. */
+  /** Accepts the leader's quiescence offer if this replica is idle and up to date. */
   #consider(message: Heartbeat, session: number): void {
     const status = this.#subject.status()
     const { role, leader, term, lastIndex } = status
@@ -200,7 +210,9 @@ export class Quietness {
   }
 }
 
-/** Everything in the log is durable, committed and applied here, and no change of any kind is under way. */
+/**
+ * Whether the whole log is durable, committed and applied, with no read, transfer or configuration change in progress.
+ */
 function isSettled(status: GroupStatus): boolean {
   const { lastIndex, commit, applied, durableIndex, configuration, uncommittedBytes, pendingReads } = status
   const inLog = commit === lastIndex && applied === lastIndex && durableIndex === lastIndex

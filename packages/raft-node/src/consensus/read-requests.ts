@@ -1,8 +1,8 @@
-/** The waiters for a read index, and those for an applied index, of one group. One round serves all requests of a turn. */
+/** One Raft group's waiters for a read index or an applied index. One ReadIndex round serves all requests of a turn. */
 import type { LogIndex, RandomInt, ReadState, StepResult } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
 
-/** Waiters of each kind in one group; further requests are refused. */
+/** Maximum waiters per Raft group for a read index, and likewise for an applied index. Further requests are refused. */
 const READ_WAITERS_MAX = 65_536
 
 interface IndexWaiter {
@@ -24,29 +24,31 @@ interface AppliedWaiter {
 export class ReadRequests {
   #asking: IndexWaiter[] = []
   readonly #rounds = new Map<number, Round>()
-  /** Waiters in `#asking` and in all rounds. */
+  /** Number of ReadIndex waiters, whether queued or in flight. */
   #indexWaiters = 0
   #waiting: AppliedWaiter[] = []
-  /** Starts at a random number, so that an answer to a request from before a restart does not fit. */
+  /**
+   * The last ReadIndex context. Starts at a random number, so that a response from before a restart matches no request.
+   */
   #lastContext: number
 
   constructor(randomInt: RandomInt) {
     this.#lastContext = 1 + randomInt(2 ** 30)
   }
 
-  /** There is no waiter for a read index. */
+  /** Whether no ReadIndex request is pending. */
   get idle(): boolean {
     return this.#asking.length === 0 && this.#rounds.size === 0
   }
 
-  /** Resolves with a read index; `ask` sends the round, once in this turn. */
+  /** Resolves with a read index. `flush` sends one request for all callers of this turn. */
   readIndex(): Promise<LogIndex> {
     if (this.#indexWaiters >= READ_WAITERS_MAX) return Promise.reject(tooMany('a read index'))
     this.#indexWaiters += 1
     return new Promise((resolve, reject) => this.#asking.push({ resolve, reject }))
   }
 
-  /** Opens a round for all requests since the last one. */
+  /** Starts one ReadIndex round for all queued requests. */
   flush(ask: (context: number) => StepResult, deadlineMs: number): void {
     if (this.#asking.length === 0) return
     const waiters = this.#asking
@@ -57,7 +59,7 @@ export class ReadRequests {
     if (result.type === 'dropped') this.#fail(this.#lastContext, result.message)
   }
 
-  /** The core's answer to a round. */
+  /** Settles the waiters of a ReadIndex round with the core's result. */
   answered(read: ReadState): void {
     const round = this.#rounds.get(read.context)
     if (round === undefined) return
@@ -91,7 +93,7 @@ export class ReadRequests {
     for (const waiter of due) waiter.resolve()
   }
 
-  /** The replica applies nothing more: rejects all waiters. */
+  /** Rejects all read waiters, because the replica has stopped applying. */
   close(error: Error): void {
     const waiters = [...this.#asking, ...[...this.#rounds.values()].flatMap(round => round.waiters), ...this.#waiting]
     this.#asking = []

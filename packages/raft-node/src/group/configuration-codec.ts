@@ -1,8 +1,8 @@
 /**
- * Group configurations as bytes: the payload of `configuration` frames and the `configuration` of base records.
+ * Encodes Raft group configurations for `configuration` frames and base records.
  *
- * Encoding is deterministic (fields in order, ids as given), because every replica makes the base record of a new group on its
- * own, and it has to be the same everywhere.
+ * Encoding is deterministic (fields in order, ids as given), because every replica builds a new group's base record
+ * independently, and all must be identical.
  */
 
 import { create, fromBinary } from '@bufbuild/protobuf'
@@ -17,7 +17,7 @@ export interface ConfigurationRecord {
   readonly change: ConfigChange
 }
 
-/** The configuration of a replica that does not know its group yet, encoded as no bytes. */
+/** The empty configuration of a replica that is waiting to join, encoded as zero bytes. */
 const NO_MEMBERS: GroupConfiguration = {
   voters: [],
   votersOutgoing: [],
@@ -43,9 +43,9 @@ const TRANSITIONS: Readonly<Record<ConfigChange['transition'], Transition>> = {
 }
 
 /**
- * Encodes a configuration, and the change that led to it where there was one.
+ * Encodes a configuration and, if given, the change that led to it.
  *
- * @returns bytes that belong to the caller
+ * @returns a buffer that the caller owns
  */
 export function encodeGroupConfiguration(
   configuration: GroupConfiguration,
@@ -67,16 +67,16 @@ export function encodeGroupConfiguration(
 }
 
 /**
- * Decodes what {@link encodeGroupConfiguration} made. No bytes at all are the configuration of a replica that waits for
- * one: it has no members.
+ * Decodes the output of {@link encodeGroupConfiguration}. Empty input yields the memberless configuration of a replica
+ * that is waiting to join.
  *
- * @throws Error when the bytes are no configuration, or one of a newer version that this one does not support
+ * @throws Error if the bytes are invalid or need a newer version
  */
 export function decodeGroupConfiguration(bytes: Uint8Array): GroupConfiguration {
   return bytes.length === 0 ? NO_MEMBERS : decodeConfigurationRecord(bytes).configuration
 }
 
-/** {@link decodeGroupConfiguration} with the change beside the result. */
+/** Decodes a configuration together with the change that led to it. */
 export function decodeConfigurationRecord(bytes: Uint8Array): ConfigurationRecord {
   const message = fromBinary(GroupConfigurationSchema, bytes)
   refuseUnknown('group configuration', message)

@@ -1,8 +1,8 @@
 /**
  * Converts between Raft entries and frames.
  *
- * An entry's payload is its frame. Only between a proposal and the end of the turn it is the body that the frame will
- * be sealed from, or `null` for an entry that the core made itself; no entry leaves a turn unsealed.
+ * An entry's payload is its frame. Only between a proposal and the end of that turn is it an unencoded frame body, or
+ * `null` for an entry that the core created. Every entry is sealed (encoded as a frame) before the turn ends.
  */
 import type { ConfigEntry, Configuration, Entry } from '@millrace/raft-core'
 import {
@@ -22,7 +22,7 @@ import type { GroupConfiguration } from './group-handle.ts'
 export type EntryPayload = Frame | FrameBody
 
 const EMPTY = new Uint8Array(0)
-/** Kinds that this version can apply. */
+/** Frame kinds that this version can apply. */
 const KNOWN_KINDS: ReadonlySet<number> = new Set(Object.values(FrameKind))
 
 export function isKnownKind(kind: number): boolean {
@@ -52,12 +52,11 @@ function configOfFrame(frame: Frame): ConfigEntry {
   return { change, result: configuration }
 }
 
-/** Frames as entries, in order. */
 export function entriesOfFrames(frames: readonly Frame[]): Entry<Frame>[] {
   return frames.map(entryOfFrame)
 }
 
-/** Seals an entry at its place in the log; its payload is the frame from now on. */
+/** Encodes an entry as a frame at its log position, and replaces the entry's payload with that frame. */
 export function sealEntry(
   entry: Entry<EntryPayload>,
   at: FramePosition,
@@ -69,7 +68,7 @@ export function sealEntry(
   return frame
 }
 
-/** The body of an entry that the core made: the empty one of a new term, or a configuration. */
+/** The frame body for an entry that the core created: a no-op or a configuration. */
 function bodyOfCoreEntry(
   { config }: Entry<EntryPayload>,
   describe: (configuration: Configuration) => GroupConfiguration,
@@ -78,7 +77,7 @@ function bodyOfCoreEntry(
   return plainBody(FrameKind.configuration, encodeGroupConfiguration(describe(config.result), config.change))
 }
 
-/** A body without records and without a producer. */
+/** A frame body without records or a producer. */
 export function plainBody(kind: FrameKind, payload: Uint8Array): FrameBody {
   return {
     kind,

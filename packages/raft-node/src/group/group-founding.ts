@@ -1,9 +1,8 @@
 /**
- * Creates the replicas of a group whose nodes are known from the start and are in no catalogue: for programs that run a
- * fixed set of nodes.
+ * Creates the replicas of a Raft group without the catalogue, for applications that run a fixed set of nodes.
  *
- * Every founding node calls it once, with the same arguments except its own id. A replica must never be created again under
- * the same id: it would have forgotten its votes and what it acknowledged.
+ * Every founding node creates its replica once, with the same arguments except for its own id. A replica must never be
+ * recreated under the same id, because it would have lost its votes and acknowledged entries.
  */
 import type { GroupLog, LogStore, NewReplica } from '@millrace/log-store'
 import type { GroupConfiguration, ReplicaPlace } from './group-handle.ts'
@@ -12,28 +11,28 @@ import { birthRecord, UNINITIALISED } from './initial-record.ts'
 export interface GroupFounding {
   readonly clusterId: string
   readonly group: number
-  /** Ids of all founding nodes, this one among them, in any order; each gets a replica that votes. */
+  /** Ids of all founding nodes, including this one, in any order. Each gets a voting replica. */
   readonly nodes: readonly number[]
-  /** The node whose store this is. */
+  /** The local node's id. */
   readonly nodeId: number
   /** Addresses of the nodes (`host:port`), for nodes that join later and know only one of them. */
   readonly addresses?: ReadonlyMap<number, string>
-  /** Allows `GroupHandle.leaseRead`. It cannot be changed later. Default false. */
+  /** Enables `GroupHandle.leaseRead`. Cannot be changed later. Default false. */
   readonly leaseReads?: boolean
 }
 
 /**
- * Creates this node's replica of a new group, durably. Not for a node that joins later, or whose folder was lost: this function
- * does not ask the other nodes, `RaftNode.bootstrap` does.
+ * Durably creates this node's replica of a new Raft group. Unsafe for a node that joins later or has lost its folder,
+ * because unlike `RaftNode.bootstrap` this function does not consult the other nodes.
  *
- * @throws RangeError where `nodeId` is not one of the founding nodes
- * @throws LogError EXISTS where the store holds the group already
+ * @throws RangeError if `nodeId` is not one of the founding nodes
+ * @throws LogError EXISTS if the store already holds the group
  */
 export async function birthGroup(store: LogStore, founding: GroupFounding): Promise<GroupLog> {
   return await store.create(founding.group, newReplicaOf(founding))
 }
 
-/** @throws RangeError where `nodeId` is not one of the founding nodes */
+/** @throws RangeError if `nodeId` is not one of the founding nodes */
 export function newReplicaOf({
   clusterId,
   group,
@@ -64,15 +63,15 @@ export function newReplicaOf({
 
 export interface GroupJoining {
   readonly group: number
-  /** The replica id under which the group's leader will add this node: one that the group never had. */
+  /** The replica id under which the leader will add this node. It must be new to the Raft group. */
   readonly replica: number
 }
 
 /**
- * Creates this node's replica of a group that exists already, durably. It waits until the group's leader adds it (see
- * `GroupMembers`) and sends it a snapshot; until then it has no vote, and never campaigns.
+ * Durably creates this node's replica of an existing Raft group. The replica neither votes nor campaigns until the
+ * leader adds it (see `GroupMembers`) and sends it a snapshot.
  *
- * @throws LogError EXISTS where the store holds the group already, REPLICA_LOST where it once held that replica
+ * @throws LogError EXISTS if the store already holds the group, REPLICA_LOST if it once held that replica
  */
 export function joinGroup(store: LogStore, { group, replica }: GroupJoining): Promise<GroupLog> {
   return store.create(group, { replicaId: replica, base: UNINITIALISED })

@@ -5,28 +5,31 @@ import type { ConfigChangeStep, Configuration, DropReason, HoleRange, LogIndex, 
 import type { Frame, FrameBody } from '@millrace/record'
 import type { LostRange } from './lost-range.ts'
 
-/** The node of a replica: the Raft configuration names replicas, users name nodes. */
+/** Maps a replica to its node. Raft configurations name replicas, while users name nodes. */
 export interface ReplicaPlace {
   readonly replica: number
   readonly node: number
-  /** Address of the node for its peers (`host:port`); absent where they have it from another source. */
+  /** The node's peer address (`host:port`). Absent if peers learn it from another source. */
   readonly address?: string
 }
 
 /** A configuration with the nodes of its replicas. */
 export interface GroupConfiguration extends Configuration {
   readonly places: readonly ReplicaPlace[]
-  /** The leader answers reads under a lease. Set when the group is created, and never changed. Default false. */
+  /** The leader answers reads under a lease. Set when the Raft group is created, and never changed. Default false. */
   readonly leaseReads?: boolean
-  /** The highest replica id that the group ever had, where that is not a present member. */
+  /** The highest replica id that the Raft group ever used, if that replica is no longer a member. */
   readonly lastReplica?: number
 }
 
 /** Called exactly once with the outcome of a proposal, from the turn loop. */
 export interface ProposalWaiter {
-  /** Committed and applied here. `result` is what the state machine returned for the frame. */
+  /** Called when the proposal is committed and applied locally, with the state machine's result. */
   applied(frame: Frame, result: unknown): void
-  /** `not_stored`: another entry was committed in its place. `unknown`: this node can no longer tell. */
+  /**
+   * Called with `not_stored` if another entry was committed instead, or `unknown` if this node cannot determine the
+   * outcome.
+   */
   failed(outcome: 'not_stored' | 'unknown', reason: string): void
 }
 
@@ -38,11 +41,11 @@ export type ProposeResult =
       readonly message: string
     }
 
-/** A change of a group's members, as one entry of the log; `GroupMembers` offers the changes that users ask for. */
+/** A membership change as a single log entry. `GroupMembers` offers higher-level operations. */
 export interface MemberChange {
-  /** More than one change of voters takes effect by way of a joint configuration, which is left automatically. */
+  /** The steps of the change. Several steps use a joint configuration, which is left automatically. */
   readonly steps: readonly ConfigChangeStep[]
-  /** The nodes of the replicas that the steps add. */
+  /** The nodes of the replicas that this change adds. */
   readonly joining: readonly ReplicaPlace[]
   /** The change is refused unless the configuration of this index is still in force. */
   readonly expectedIndex?: number
@@ -50,49 +53,52 @@ export interface MemberChange {
 
 /** The part of a replica's log that cannot be read from its disk, and the progress of its repair from other replicas. */
 export interface GroupDamage {
-  /** Rising; empty: everything is repaired. */
+  /** The unreadable ranges in ascending order. Empty once everything is repaired. */
   readonly holes: readonly HoleRange[]
-  /** In all holes together. */
+  /** Total number of unreadable entries. */
   readonly entriesMissing: number
-  /** Since the group was opened. */
+  /** Frames repaired since the Raft group was opened. */
   readonly framesRepaired: number
-  /** Node that the last of them came from; 0: none yet. */
+  /** The node that supplied the last repaired frame, or 0. */
   readonly lastSource: number
 }
 
-/** The state of a replica that could not be made from its own disk. */
+/** Repair status of a replica that could not rebuild its state machine from its own disk. */
 export interface StateRepair {
-  /** There is no state: the replica votes and stores, and neither applies, leads nor serves. */
+  /**
+   * Whether the state is still missing. Meanwhile the replica votes and stores entries, but does not apply, lead or
+   * serve.
+   */
   readonly missing: boolean
-  /** Index that a state has to hold to be of use; absent where none is needed any more. */
+  /** The minimum applied index that a peer's state must have to be usable. Absent if no state is needed any more. */
   readonly least?: LogIndex
-  /** States taken from other replicas since the group was opened. */
+  /** Number of states restored from other replicas since the Raft group was opened. */
   readonly restored: number
-  /** Node that the last of them came from; 0: none yet. */
+  /** The node that supplied the last restored state, or 0. */
   readonly lastSource: number
 }
 
-/** How far a transfer is: content that its receiver has. */
+/** Progress of a snapshot transfer, in bytes that the receiver has. */
 export interface TransferProgress {
-  /** Of the snapshot. */
+  /** The snapshot's log index. */
   readonly index: number
   readonly bytes: number
   readonly bytesTotal: number
 }
 
-/** Entries that are given up, with the records in them. */
+/** A range of abandoned entries and their records. */
 export interface GivenUp extends LostRange {
-  /** Offset of the first record in them. */
+  /** Offset of the first abandoned record. */
   readonly firstOffset: number
-  /** Why the entry cannot be applied. Absent: the entries cannot be read. */
+  /** Why the entry cannot be applied. Absent if the entries are unreadable instead. */
   readonly reason?: string
 }
 
-/** A committed entry that a replica cannot apply. The replica goes on voting and storing. */
+/** A committed entry that a replica cannot apply. The replica continues to vote and store entries. */
 export interface ApplyFailure {
   readonly index: LogIndex
   readonly reason: string
-  /** A majority of the replicas was asked, and none that runs can go on. */
+  /** Whether a majority of replicas was consulted, and no running replica can apply the entry. */
   readonly isEverywhere: boolean
 }
 
@@ -101,47 +107,47 @@ export interface GroupStatus {
   readonly replica: number
   readonly role: Role
   readonly term: number
-  /** Node of the leader; 0: none known. */
+  /** The leader's node, or 0 if unknown. */
   readonly leaderNode: number
   readonly commit: number
   readonly applied: number
   readonly lastIndex: number
   readonly configuration: GroupConfiguration
-  /** Index of the entry since which it is in force. */
+  /** Log index at which the current configuration took effect. */
   readonly configurationIndex: number
   /**
-   * On a leader: replicas that are no members now are never needed again, and their files may be deleted. Before that, a
-   * member that restarts may still count on their votes.
+   * True on a leader once removed replicas will never be needed again, so that their files may be deleted. Until then,
+   * a member that restarts may still need their votes.
    */
   readonly membersFinal: boolean
-  /** Absent where no damage has been found since the group was opened. */
+  /** Log damage and its repair. Absent if none was found since the Raft group was opened. */
   readonly damage?: GroupDamage
-  /** Absent where its state could be made from its own disk. */
+  /** Repair of the state machine. Absent if the replica could rebuild its state from its own disk. */
   readonly state?: StateRepair
-  /** Why this replica no longer takes part; absent while it does. */
+  /** Why this replica has halted. Absent while it runs. */
   readonly halted?: string
-  /** It has ended in good order, and `halted` names no failure. Absent otherwise. */
+  /** Set if the replica was closed normally, so that `halted` does not indicate a failure. */
   readonly isClosed?: true
-  /** Absent while entries are applied. */
+  /** The entry that blocks apply, if any. */
   readonly applyFailure?: ApplyFailure
   readonly followers: readonly {
     readonly node: number
     readonly replica: number
-    /** It has no vote. */
+    /** Whether the follower is a non-voting learner. */
     readonly learner: boolean
     readonly match: number
     readonly state: 'probe' | 'replicate' | 'snapshot'
     readonly recentlyActive: boolean
-    /** The snapshot that is on its way to it. */
+    /** The snapshot being sent to this follower. */
     readonly snapshot?: TransferProgress
   }[]
-  /** The snapshot that is on its way here. */
+  /** The snapshot that this replica is receiving. */
   readonly receiving?: TransferProgress
 }
 
 /**
- * What changed; observers read the rest from `status()`. `halted` is also for an `applyFailure`. Called from the turn loop,
- * must not throw.
+ * Notified of the kind of change; the details are in `status()`. An `applyFailure` is also reported as `halted`. Called
+ * from the turn loop, and must not throw.
  */
 export type GroupObserver = (event: { readonly type: 'leader' | 'configuration' | 'halted' | 'closed' }) => void
 
@@ -153,21 +159,23 @@ export interface ConfirmedLeader {
 export interface GroupHandle {
   readonly group: number
   readonly log: GroupLog
-  /** This replica accepts proposals: from when the first entry of its term as a leader is applied until it steps down. */
+  /**
+   * Whether this replica accepts proposals: from applying the first entry of its term as leader until it steps down.
+   */
   readonly leading: boolean
   readonly leaderNode: number
   readonly term: number
   status(): GroupStatus
   /**
-   * Appends a frame to the group's log, if this replica leads. The answer is immediate; `waiter` is given the outcome. The
-   * frame is sealed within the turn. `body.payload` belongs to the node from now on and must not be changed.
+   * Proposes a frame, if this replica leads. Returns immediately; `waiter` receives the outcome. The frame is encoded
+   * within the turn. The node takes ownership of `body.payload`, which must not be changed.
    *
    * @throws MillraceError RECORD_TOO_LARGE for a payload above 8 MiB
    */
   propose(body: FrameBody, waiter: ProposalWaiter): ProposeResult
   /**
-   * Proposes a change of members, if this replica leads. The answer is immediate; `waiter` is called when the change is
-   * committed and in force here, or has failed. A joint configuration may have to be left then.
+   * Proposes a membership change, if this replica leads. Returns immediately; `waiter` is called when the change is
+   * applied locally or has failed. The configuration may still be joint at that point.
    */
   proposeChange(change: MemberChange, waiter: ProposalWaiter): ProposeResult
   /**
@@ -178,59 +186,60 @@ export interface GroupHandle {
    */
   readIndex(): Promise<number>
   /**
-   * Who leads, confirmed by a majority after this was called. A follower asks the leader.
+   * Returns the leader, as confirmed by a majority after this call began. A follower queries the leader.
    *
-   * @throws as {@link readIndex}
+   * @throws the same errors as {@link readIndex}
    */
   verifyLeader(): Promise<ConfirmedLeader>
   /**
-   * Reads under the leader's lease, without a round of messages: linearizable as long as the monotonic clocks of the
-   * nodes run at the same rate within 20 %. The lease is checked before `read` runs and after it.
+   * Reads under the leader's lease, without a round trip. Linearizable as long as the nodes' monotonic clocks run at
+   * the same rate within 20 %. The lease is checked before and after `read` runs.
    *
-   * @param read reads what is applied, synchronously; its result may be thrown away
-   * @throws MillraceError UNSUPPORTED where the group was created without `leaseReads`, NOT_LEADER, NO_LEADER where there is no
-   *   lease now (then `readIndex` may still help), PARTITION_HALTED, SHUTTING_DOWN
+   * @param read synchronously reads the applied state; its result may be discarded
+   * @throws MillraceError UNSUPPORTED if the Raft group was created without `leaseReads`, NOT_LEADER, NO_LEADER if
+   * there is no valid lease (`readIndex` may still work), PARTITION_HALTED, SHUTTING_DOWN
    */
   leaseRead<T>(read: () => T): Promise<T>
   /**
-   * Resolves when `index` is applied here.
+   * Resolves when `index` is applied locally.
    *
-   * @throws MillraceError PARTITION_HALTED, SHUTTING_DOWN when the group no longer takes part
+   * @throws MillraceError PARTITION_HALTED or SHUTTING_DOWN if the replica stops first
    */
   waitApplied(index: number): Promise<void>
   /**
-   * Starts to hand leadership over; observers are called when it has happened. Proposals are dropped meanwhile.
+   * Starts a leadership transfer; observers are notified when it completes. Proposals are dropped meanwhile.
    *
-   * @throws MillraceError NOT_LEADER, INVALID_ARGUMENT where no voter lives on that node
+   * @throws MillraceError NOT_LEADER, INVALID_ARGUMENT if `toNode` has no voter
    */
   transferLeadership(toNode: number): void
   /**
-   * Takes a snapshot of everything that is applied here, and trims the log behind it. For state machines whose snapshots
-   * are of kind `applied`.
+   * Takes a snapshot of the applied state, and trims the log behind it. Only for state machines with snapshots of kind
+   * `applied`.
    *
-   * @returns it, or a newer one
-   * @throws Error where the state machine takes none; what the snapshot store throws, `ENOSPC` among it
+   * @returns that snapshot, or a newer one
+   * @throws Error if the state machine does not take snapshots, or the snapshot store's error, such as `ENOSPC`
    */
   takeSnapshot(): Promise<SnapshotInfo>
   /**
-   * Drops entries up to `index` from this replica's log, or fewer: none that the newest checkpoint does not cover, and
-   * none that a follower needs after a snapshot. For state machines whose snapshots are of kind `applied` the node does this
-   * automatically.
+   * Trims this replica's log up to at most `index`. Keeps entries that the newest checkpoint does not cover, and those
+   * that a follower needs after a snapshot. The node does this automatically for state machines with snapshots of kind
+   * `applied`.
    *
-   * @returns index of the log's base afterwards
+   * @returns the log's new base index
    * @throws LogError
    */
   trimLog(index: number): Promise<number>
   /**
-   * Gives up entries for good, on the order of an operator: they are damaged on every replica and applied by none, or it is
-   * one entry that no replica can apply. Works on the leader, where apply waits for them. Every replica then forgets its
-   * producers, and reads of damaged entries stay refused.
+   * Permanently abandons entries at an operator's request: a range that is damaged on every replica and applied by
+   * none, or one entry that no replica can apply. Call it on the leader, whose apply they block. Every replica then
+   * resets its producers, and reads of damaged entries still fail.
    *
-   * @param without nodes that are gone for good: they are not asked whether they have the entries, or a state past them
-   * @param accept false: only returns what would be given up
-   * @param includesApplied if apply waits for nothing, takes the first damaged range that it has passed. Default false
-   * @throws MillraceError NOT_LEADER; INVALID_ARGUMENT where there is nothing to give up; REPLICA_BEHIND naming a node that may
-   *   still help; LEADERSHIP_LOST where the outcome is not known
+   * @param without permanently lost nodes, which are not asked for the entries or a later state
+   * @param accept false for a dry run, which only returns the range
+   * @param includesApplied if apply is not blocked, selects the first damaged range that was already applied. Default
+   * false
+   * @throws MillraceError NOT_LEADER; INVALID_ARGUMENT if there is nothing to abandon; REPLICA_BEHIND naming a node
+   * that may still have the entries; LEADERSHIP_LOST if the outcome is unknown
    */
   giveUpDamage(without: readonly number[], accept: boolean, includesApplied?: boolean): Promise<GivenUp>
   observe(observer: GroupObserver): () => void

@@ -1,10 +1,9 @@
 /**
- * Changes the members of a group while it is running: each change that users ask for is made of single steps that the group's
- * leader proposes.
+ * Changes the membership of a running Raft group, as a sequence of steps that the leader proposes.
  *
- * Must never make a voter of a replica that has not caught up, and never reuse a replica id: a replica that forgot its votes
- * needs a new one. Every step is one entry of the log, so a leader that is lost in between leaves a valid configuration, and the
- * same call, repeated on the new leader, continues from there.
+ * Never promotes a replica that has not caught up, and never reuses a replica id: a replica that lost its votes needs a
+ * new one. Every step is one log entry, so losing the leader in between leaves a valid configuration, and retrying the
+ * call on the new leader continues from there.
  */
 import type { ConfigChangeStep, ReplicaId } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
@@ -14,24 +13,27 @@ import type { GroupConfiguration, GroupHandle, GroupStatus, MemberChange, Replic
 import { changeRefusal, lostLeadership } from './proposal-refusals.ts'
 
 export interface MemberChangeOptions {
-  /** Time for each entry to be committed. Default 10,000. When it is over, the change may still take effect. */
+  /**
+   * Timeout in milliseconds for each configuration entry. Default 10,000. A change that times out may still take
+   * effect.
+   */
   readonly timeoutMs?: number
-  /** Time for a new replica to catch up. Default 600,000. When it is over, the replica stays a learner. */
+  /** Timeout in milliseconds for a new replica to catch up. Default 600,000. On timeout the replica stays a learner. */
   readonly catchUpMs?: number
 }
 
 const TIMEOUT_MS = 10_000
 const CATCH_UP_MS = 600_000
 const POLL_MS = 20
-/** A replica has caught up once a round of fetching what was written meanwhile takes no longer (Raft thesis, 4.2.1). */
+/** A learner has caught up once a replication round takes no longer than this (Raft thesis, 4.2.1). */
 const LAST_ROUND_MS = 500
 
 /**
- * All methods resolve with the configuration in force here. They are refused, with nothing stored, by `NOT_LEADER` (the
- * details name the leader's node and, where it is known, address), `NO_LEADER`, `LEADER_STARTING`, `CHANGE_IN_PROGRESS`,
- * `INVALID_ARGUMENT` (an unknown replica, an id that was used before, no voter would be left), `REPLICA_BEHIND`
- * and `PARTITION_HALTED`; `APPEND_TIMEOUT` and `LEADERSHIP_LOST` leave the outcome unknown. A change that is in force already
- * succeeds.
+ * Membership operations. Each resolves with the resulting configuration, and succeeds if the change is already in
+ * force. These errors mean that nothing was stored: `NOT_LEADER` (the details name the leader's node and, if known,
+ * address), `NO_LEADER`, `LEADER_STARTING`, `CHANGE_IN_PROGRESS`, `INVALID_ARGUMENT` (unknown replica, reused id, or no
+ * voter left), `REPLICA_BEHIND` and `PARTITION_HALTED`. `APPEND_TIMEOUT` and `LEADERSHIP_LOST` leave the outcome
+ * unknown.
  */
 export class GroupMembers {
   readonly #group: GroupHandle
@@ -50,7 +52,7 @@ export class GroupMembers {
     return this.#change({ steps: [{ kind: 'addLearner', id: place.replica }], joining: [place] }, options)
   }
 
-  /** Gives a learner a vote, once it has caught up. */
+  /** Promotes a learner to voter once it has caught up. */
   async promote(replica: ReplicaId, options: MemberChangeOptions = {}): Promise<GroupConfiguration> {
     const { configuration } = this.#status()
     if (configuration.voters.includes(replica)) return configuration
@@ -58,7 +60,7 @@ export class GroupMembers {
     return this.#whenCaughtUp(replica, [{ kind: 'addVoter', id: replica }], options)
   }
 
-  /** Adds a replica as a learner, and gives it a vote once it has caught up. */
+  /** Adds a replica as a learner, and promotes it once it has caught up. */
   async addVoter(place: ReplicaPlace, options: MemberChangeOptions = {}): Promise<GroupConfiguration> {
     const { configuration } = this.#status()
     if (isAt(configuration, place) && configuration.voters.includes(place.replica)) return configuration
@@ -66,7 +68,7 @@ export class GroupMembers {
     return this.promote(place.replica, options)
   }
 
-  /** Takes a voter's vote away; it goes on as a learner. */
+  /** Demotes a voter to learner. */
   async demote(replica: ReplicaId, options: MemberChangeOptions = {}): Promise<GroupConfiguration> {
     const { configuration } = this.#status()
     this.#checkMember(configuration, replica)
@@ -84,9 +86,9 @@ export class GroupMembers {
   }
 
   /**
-   * Replaces a voter by a new replica, which is a learner first. Once it has caught up, it gets its vote and the old one is
-   * removed in one step (by a joint configuration), so that the number of voters stays the same. It may be on the node of the
-   * old one, after that has lost its disk.
+   * Replaces a voter with a new replica, which starts as a learner. Once it has caught up, one joint change promotes it
+   * and removes the old voter, so that the number of voters stays the same. The new replica may be on the old one's
+   * node, for example after a disk loss.
    */
   async replace(old: ReplicaId, by: ReplicaPlace, options: MemberChangeOptions = {}): Promise<GroupConfiguration> {
     const { configuration } = this.#status()
@@ -105,7 +107,7 @@ export class GroupMembers {
     return this.#whenCaughtUp(by.replica, steps, options)
   }
 
-  /** @throws MillraceError where this replica cannot change anything now */
+  /** @throws MillraceError if this replica is halted, is not the leader, or has a joint configuration */
   #status(): GroupStatus {
     const status = this.#group.status()
     const { halted, role, configuration } = status
@@ -130,7 +132,7 @@ export class GroupMembers {
     throw this.#invalid(`replica ${replica} is the only voter: add another one first`)
   }
 
-  /** @param instead a member that is being replaced: the new one may be on its node */
+  /** @param instead the member being replaced, whose node the new replica may share */
   #checkNew(configuration: GroupConfiguration, { replica, node }: ReplicaPlace, instead?: ReplicaId): void {
     const members = memberIds(configuration)
     const highest = Math.max(configuration.lastReplica ?? 0, ...members)
@@ -178,7 +180,7 @@ export class GroupMembers {
     }
   }
 
-  /** Proposes one entry. Resolves when it is in force, and the joint configuration, if any, has been left. */
+  /** Proposes one configuration entry. Resolves when it is applied, and any joint configuration has been left. */
   #change(change: MemberChange, { timeoutMs = TIMEOUT_MS }: MemberChangeOptions): Promise<GroupConfiguration> {
     const group = this.#group
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * The base record that a new group starts from. Every replica makes its own from what the catalogue committed, so it
- * depends on nothing else: two replicas of one group never disagree about what came before their first entry.
+ * The base record that a new Raft group starts from. Every replica derives it solely from the committed catalogue
+ * entry, so replicas never disagree about the log position before their first entry.
  */
 import type { Ballot, BaseRecord } from '@millrace/log-store'
 import { crc32 } from '@millrace/record'
@@ -10,26 +10,26 @@ import type { GroupConfiguration } from './group-handle.ts'
 export interface GroupBirth {
   readonly clusterId: string
   readonly group: number
-  /** Index of the catalogue entry that created the group; 0 for the catalogue itself. */
+  /** Index of the catalogue entry that created the Raft group; 0 for the catalogue itself. */
   readonly createIndex: number
-  /** Timestamp of that entry, milliseconds. */
+  /** Timestamp of the catalogue entry that created the Raft group, in milliseconds. */
   readonly createTimestamp: number
   readonly configuration: GroupConfiguration
 }
 
-/** Index and term at which the log of a new group begins: its first entry has index 2. */
+/** Index and term at which the log of a new Raft group begins: its first entry has index 2. */
 export const BIRTH_INDEX = 1
 export const BIRTH_TERM = 1
 
 /**
- * The vote that every voter of a new group is created with, where its first leader is known: that one leads without an
- * election. All voters must be created with the same vote.
+ * The initial term and vote that let a new Raft group's first leader skip the election. All voters must be created with
+ * the same vote.
  */
 export function birthBallot(leader: number): Ballot {
   return { term: BIRTH_TERM + 1, vote: leader }
 }
 
-/** The base record of a new group, identical on every replica. */
+/** The base record of a new Raft group, identical on every replica. */
 export function birthRecord(creation: GroupBirth): BaseRecord {
   const { clusterId, group, createIndex, createTimestamp, configuration } = creation
   return {
@@ -45,8 +45,8 @@ export function birthRecord(creation: GroupBirth): BaseRecord {
 }
 
 /**
- * The base of the log of a replica that joins a group later. It has no configuration, and until a snapshot brings one the
- * replica neither votes nor campaigns.
+ * The base of the log of a replica that joins a Raft group later. It has no configuration, and until a snapshot brings
+ * one the replica neither votes nor campaigns.
  */
 export const UNINITIALISED: BaseRecord = {
   index: 0,
@@ -59,7 +59,10 @@ export const UNINITIALISED: BaseRecord = {
   voidBelow: 0,
 }
 
-/** Start of a group's chain of checksums: logs of different clusters, groups or incarnations of a group never join. */
+/**
+ * The seed of a Raft group's checksum chain, so that logs of different clusters, groups or incarnations of a group
+ * never match.
+ */
 function initialChain(clusterId: string, group: number, createIndex: number): number {
   const id = new TextEncoder().encode(clusterId)
   const bytes = new Uint8Array(id.length + 16)

@@ -1,8 +1,7 @@
-/** Whether a change of configuration takes the vote of a replica. */
 import type { ReplicaId } from '@millrace/raft-core'
 import type { GroupConfiguration } from './group-handle.ts'
 
-/** False for a replica that was added after `before`: it had no vote to lose. */
+/** Whether a replica is a voter in `before` but not in `after`. */
 export function losesVote(replica: ReplicaId, before: GroupConfiguration, after: GroupConfiguration): boolean {
   return votes(before, replica) && !votes(after, replica)
 }

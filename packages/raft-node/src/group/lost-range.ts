@@ -1,6 +1,6 @@
 /**
- * The entry by which an operator gives up entries that no replica can read or apply: its content, and how it is found. It
- * comes after them, so a replica whose apply has reached them searches ahead for it.
+ * Encodes and finds `lostRange` entries, with which an operator abandons entries that no replica can read or apply.
+ * Such an entry follows the abandoned ones, so a replica that is blocked on them searches ahead for it.
  */
 import { type GroupLog, type Hole, LogDamaged, type LogPosition } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
@@ -10,7 +10,7 @@ import { type Frame, FrameKind, framePayload } from '@millrace/record'
 export interface LostRange {
   readonly first: LogIndex
   readonly last: LogIndex
-  /** Offset of the first record after them. */
+  /** Offset of the first record after the abandoned entries. */
   readonly nextOffset: number
 }
 
@@ -18,7 +18,7 @@ export interface LostRange {
 export interface Obstacle {
   readonly before: Pick<LogPosition, 'index' | 'nextOffset'>
   readonly last: LogPosition
-  /** Why the state machine fails. Absent: it is a hole. */
+  /** The state machine's error. Absent if the entries are unreadable instead. */
   readonly reason?: string
 }
 
@@ -32,7 +32,7 @@ export function encodeLostRange({ first, last, nextOffset }: LostRange): Uint8Ar
   return bytes
 }
 
-/** @throws Error where the payload is not one */
+/** @throws Error if the payload has the wrong length */
 export function decodeLostRange(payload: Uint8Array): LostRange {
   if (payload.length !== BYTES) throw new Error(`a lost range of ${payload.length} bytes, it has ${BYTES}`)
   const view = new DataView(payload.buffer, payload.byteOffset)
@@ -45,9 +45,10 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
 }
 
 /**
- * Finds the first entry in [from, to] that gives up all of the obstacle; undefined where none does. Unreadable entries are skipped.
+ * Finds the first `lostRange` entry in [from, to] that abandons all entries that block apply. Unreadable entries are
+ * skipped.
  *
- * @throws LogError of other kinds than damage
+ * @throws LogError other than `DAMAGED`
  */
 export function findLostRange(
   log: GroupLog,
@@ -58,7 +59,9 @@ export function findLostRange(
   return findRange(log, from, to, range => givesUp(range, obstacle))
 }
 
-/** Whether an entry up to `to` gives up some of a hole. Damage need not end at the same entry on all replicas. */
+/**
+ * Whether a `lostRange` entry up to index `to` overlaps a hole. Damage need not end at the same entry on all replicas.
+ */
 export async function isGivenUp(log: GroupLog, { before, last }: Hole, to: LogIndex): Promise<boolean> {
   const overlaps = (range: LostRange): boolean => range.first <= last.index && range.last > before.index
   return (await findRange(log, last.index + 1, to, overlaps)) !== undefined
@@ -87,6 +90,6 @@ async function findRange(
 }
 
 function givesUp({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
-  // A range that ends elsewhere is about other records.
+  // An abandoned range with a different end refers to other records.
   return first <= before.index + 1 && last === end.index && nextOffset === end.nextOffset
 }

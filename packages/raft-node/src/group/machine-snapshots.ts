@@ -1,10 +1,10 @@
 /**
- * The seam to state machines whose state can be handed to other replicas as a whole.
+ * The interface for state machines whose whole state can be sent to other replicas.
  *
- * Two kinds. `applied`: the log is trimmed behind the state; a snapshot is of the applied index, taken by thresholds, and is
- * what the next start begins with. `base`: the log is the data and is trimmed by its own rules; a snapshot is of the log's
- * base, made when a replica needs one, and its content may be ahead of that: the replica that receives it stores the entries in
- * between, and does not apply them again.
+ * There are two kinds. With `applied`, snapshots are taken at the applied index when a threshold is reached, the log is
+ * trimmed behind them, and a restart begins from the newest one. With `base`, the log is the data and has its own
+ * retention. A snapshot is then created on demand for the log's base, but its content may be further ahead: the
+ * receiver stores the entries in between without applying them again.
  */
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import type { AppliedPosition } from './state-machine.ts'
@@ -13,8 +13,8 @@ import type { AppliedPosition } from './state-machine.ts'
 export interface StateView {
   readonly applied: AppliedPosition
   /**
-   * The content, in order, in pieces of any size. A piece may be reused when the next one is asked for. Called once, and
-   * perhaps not read to its end.
+   * Streams the state in chunks of any size. A chunk's buffer may be reused once the next is requested. Called once,
+   * and possibly not read to the end.
    */
   content(): AsyncIterable<Uint8Array>
   /** Called exactly once, when the view is not needed any more. */
@@ -25,22 +25,22 @@ export interface MachineSnapshots {
   readonly kind: 'applied' | 'base'
   readonly store: SnapshotStore
   /**
-   * Makes a view, synchronously, between two batches of entries. After `apply` has failed, it is of an earlier state, at least
-   * that of the newest checkpoint.
+   * Synchronously captures the state between two apply batches. After `apply` has failed, captures an earlier state, no
+   * older than the newest checkpoint.
    */
   view(): StateView
   /**
-   * Called when a snapshot has arrived, before the algorithm learns of it. The replica goes on voting and applying meanwhile. A
-   * rejection refuses the snapshot, and the leader offers it again.
+   * Called when a snapshot has arrived, before the Raft core sees it. The replica continues to vote and apply
+   * meanwhile. A rejection refuses the snapshot, and the leader offers it again.
    */
   prepare?(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<void>
   /**
-   * Replaces the state by the content of a view. Durable, or sure to be read from the store's newest snapshot at the next
-   * start, when it resolves. No other method but `leadership` is called meanwhile; afterwards `apply` goes on after the
-   * position that is returned. For kind `base`, the content is empty in a new group (`BIRTH_INDEX`): the state is that of an
-   * empty log from `snapshot` on. A throw halts the replica.
+   * Replaces the state with a snapshot's content. On resolution the state must be durable, or recoverable from the
+   * store's newest snapshot at the next start. Only `leadership` may be called meanwhile; afterwards `apply` continues
+   * after the returned position. For kind `base`, a new Raft group's snapshot (at `BIRTH_INDEX`) has empty content,
+   * which stands for an empty log. A throw halts the replica.
    *
-   * @param snapshot what the log's base will be; belongs to the node
+   * @param snapshot the log's future base; owned by the node
    */
   restore(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<AppliedPosition>
 }

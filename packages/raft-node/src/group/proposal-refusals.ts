@@ -1,10 +1,10 @@
-/** The errors of refused proposals: one of the closed table for each reason. */
+/** Maps each reason for a refused proposal to an error code. */
 import { MillraceError } from '@millrace/record'
 import type { GroupHandle, ProposeResult } from './group-handle.ts'
 
 type Dropped = Extract<ProposeResult, { type: 'dropped' }>
 
-/** Another replica leads, or none does. The details name the leader's node, its address where known, and the term. */
+/** Builds a NOT_LEADER or NO_LEADER error. The details name the leader's node, its address if known, and the term. */
 export function lostLeadership(group: GroupHandle, reason: string): MillraceError {
   const { leaderNode, term } = group
   if (leaderNode === 0) {
@@ -20,7 +20,7 @@ export function lostLeadership(group: GroupHandle, reason: string): MillraceErro
   })
 }
 
-/** Why a command was not taken: it is not stored, and never will be. */
+/** The error for a refused proposal, which is not stored and never will be. */
 export function proposalRefusal(group: GroupHandle, { reason, message }: Dropped): MillraceError {
   switch (reason) {
     case 'starting':
@@ -38,7 +38,7 @@ export function proposalRefusal(group: GroupHandle, { reason, message }: Dropped
   }
 }
 
-/** The same for a change of members. */
+/** The error for a refused membership change. */
 export function changeRefusal(group: GroupHandle, dropped: Dropped): MillraceError {
   const { reason, message } = dropped
   switch (reason) {
@@ -53,7 +53,7 @@ export function changeRefusal(group: GroupHandle, dropped: Dropped): MillraceErr
   }
 }
 
-/** The answer to every call on a replica that has stopped for good. */
+/** The error for any call on a halted replica. */
 export function haltedError(group: number, reason: string): MillraceError {
   return new MillraceError('PARTITION_HALTED', `group ${group} takes no part: ${reason}`)
 }

@@ -1,7 +1,7 @@
 /**
- * Knows the node of each replica of a group: from configurations, and from the first message of a replica whose configuration has
- * not arrived here yet. Also keeps the fields of a configuration that the algorithm does not know, because each new one repeats
- * them.
+ * Maps a Raft group's replicas to nodes, using configurations, or a replica's first message if its configuration has
+ * not arrived yet. Also keeps the configuration fields that the Raft core does not track, because each new
+ * configuration repeats them.
  */
 import type { Configuration, ReplicaId } from '@millrace/raft-core'
 import type { GroupConfiguration, ReplicaPlace } from './group-handle.ts'
@@ -12,7 +12,7 @@ export class ReplicaPlaces {
   #leaseReads = false
   #lastReplica: ReplicaId = 0
 
-  /** @param reach is called with every address of another replica's node, repeatedly */
+  /** @param reach called with each node address that is learned, possibly more than once */
   constructor(reach: (node: number, address: string) => void = () => undefined) {
     this.#reach = reach
   }
@@ -24,13 +24,13 @@ export class ReplicaPlaces {
     this.#lastReplica = Math.max(this.#lastReplica, lastReplica, ...places.map(({ replica }) => replica))
   }
 
-  /** A replica that is about to become a member. */
+  /** Registers the node of a current or future member. */
   add(place: ReplicaPlace): void {
     this.#places.set(place.replica, place)
     if (place.address !== undefined) this.#reach(place.node, place.address)
   }
 
-  /** Completes a configuration that the core made by the fields that the core does not know. */
+  /** Extends a configuration from the Raft core with the fields that the core does not track. */
   describe({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Configuration): GroupConfiguration {
     const ids = [...new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext])].sort((a, b) => a - b)
     const places = ids.map(replica => this.#places.get(replica) ?? { replica, node: 0 })
@@ -46,12 +46,12 @@ export class ReplicaPlaces {
     }
   }
 
-  /** Node of a replica; 0 where it is not known. */
+  /** A replica's node, or 0 if unknown. */
   nodeOf(replica: ReplicaId): number {
     return this.#places.get(replica)?.node ?? 0
   }
 
-  /** Whether messages of `replica` may come from `node`. A replica that was not known is on that node from now on. */
+  /** Whether messages of `replica` may come from `node`. An unknown replica is bound to that node from now on. */
   admits(replica: ReplicaId, node: number): boolean {
     const known = this.#places.get(replica)
     if (known === undefined) this.#places.set(replica, { replica, node })
@@ -63,7 +63,6 @@ export class ReplicaPlaces {
     return [...this.#places.values()]
   }
 
-  /** Replicas on a node. */
   replicasOn(node: number): ReplicaId[] {
     return [...this.#places.values()].filter(place => place.node === node).map(({ replica }) => replica)
   }

@@ -1,22 +1,24 @@
 /**
- * Has the state machines write checkpoints periodically, and once more at shutdown. Many groups at a time, so that their store
- * may flush the disk once for all of them.
+ * Checkpoints the state machines periodically and at shutdown. Raft groups are batched, so that the state store can
+ * sync once for many of them.
  */
 
 import type { Clock } from '../base/clock.ts'
 import type { NodeEvent } from '../base/node-event.ts'
 import type { GroupReplica } from '../replica/group-replica.ts'
 
-/** A checkpoint that is due waits this long for a slow disk to become better. */
+/** Maximum time for which checkpoints are postponed while the disk is slow. */
 const POSTPONED_MS_MAX = 600_000
-/** Groups at a time. */
+/** Number of Raft groups checkpointed concurrently. */
 const TOGETHER = 256
 
 export interface CheckpointScheduleOptions {
   readonly clock: Clock
   readonly intervalMs: number
   readonly replicas: () => Iterable<GroupReplica>
-  /** Whether a write may take so long that the checkpoints have to wait: their store may block the process meanwhile. */
+  /**
+   * Whether to postpone checkpoints because the disk is slow: the state store may block the process while it writes.
+   */
   readonly isDiskSlow: () => boolean
   readonly report: (event: NodeEvent) => void
 }
@@ -56,7 +58,7 @@ export class CheckpointSchedule {
   }
 }
 
-/** @param stopped checked between batches of groups; true: the rest is left out */
+/** @param stopped checked between batches of checkpoints; if true, the remaining ones are skipped */
 export async function checkpointAll(
   replicas: readonly GroupReplica[],
   report: (event: NodeEvent) => void,

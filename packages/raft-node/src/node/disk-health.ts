@@ -1,24 +1,24 @@
 /**
- * Gives up leaderships while the disk is stuck. A leader whose disk has not finished a write for an election timeout cannot
- * acknowledge anything. It hands over to a follower whose disk is known to be clearly better, and stops ticking, so that the
- * others elect one if that fails.
+ * Transfers leaderships away while the disk is stuck. A leader whose disk has not finished a write for an election
+ * timeout cannot acknowledge anything. It transfers to a follower whose disk is known to be clearly faster, and stops
+ * ticking, so that the others hold an election if the transfer fails.
  *
- * Where no disk is better it goes on leading: another leader would be as slow, and each election takes two more writes.
+ * If no disk is faster, it keeps leading: another leader would be as slow, and each election costs two more writes.
  */
 import type { GroupReplica } from '../replica/group-replica.ts'
 import type { HostServices } from '../replica/host-services.ts'
 import { HandOver } from './hand-over.ts'
 
-/** That the disks of all nodes are slow is reported at most once in this time. */
+/** Minimum interval between warnings that all nodes' disks are slow. */
 const REPORT_MS = 60_000
 
 export class DiskHealth {
   readonly #services: HostServices
   readonly #replicas: () => Iterable<GroupReplica>
   readonly #handOver: HandOver
-  /** Replicas that have handed over since the disk got stuck. */
+  /** Replicas that have started a leadership transfer since the disk got stuck. */
   readonly #leaving = new Set<GroupReplica>()
-  /** Nodes that got an entry since then, to show how fast their disks are: for how long this one was stuck by then. */
+  /** Per node, how long the local disk had been stuck when that node's disk was last probed with an entry. */
   readonly #askedAfterMs = new Map<number, number>()
   #reportAtMs = Number.NEGATIVE_INFINITY
 
@@ -28,14 +28,14 @@ export class DiskHealth {
     this.#handOver = new HandOver(services.clock, services.isConnected)
   }
 
-  /** To be called several times per heartbeat interval. */
+  /** Checks whether the disk is stuck. Call several times per heartbeat interval. */
   check(): void {
     const stuckMs = this.#services.disks.observe()
     if (stuckMs >= this.#services.timing.electionTimeoutMinMs) this.#giveAway(stuckMs)
     else this.#recovered()
   }
 
-  /** @returns false for a leader that has handed over, and waits until another one is elected */
+  /** @returns false for a leader with a stuck disk that is waiting for its successor to be elected */
   mayTick(replica: GroupReplica): boolean {
     return replica.leadership.role !== 'leader' || !this.#leaving.has(replica)
   }
@@ -63,13 +63,14 @@ export class DiskHealth {
     else if (stays && this.#leaving.size === 0) this.#reportStay(stuckMs)
   }
 
-  /** Appends an empty entry if that may show which of the other disks work. */
+  /** Appends a no-op to measure the followers' disks, unless recent measurements exist. */
   #ask(replica: GroupReplica, stuckMs: number): void {
     const { disks, isConnected } = this.#services
     const nodes = replica.configuration.voters
       .filter(voter => voter !== replica.replicaId)
       .map(voter => replica.places.nodeOf(voter))
-    // An answer counts until this disk has been stuck twice as long. By then a slower disk may be the better one.
+    // A probe of a peer's disk is valid until the local disk has been stuck twice as long. By then even a slow disk may
+    // be better.
     const isKnown = (node: number): boolean => stuckMs < 2 * (this.#askedAfterMs.get(node) ?? 0)
     const unknown = nodes.filter(node => isConnected(node) && !disks.isAsked(node) && !isKnown(node))
     if (unknown.length === 0 || !replica.proposals.proposeNothing()) return
@@ -78,7 +79,7 @@ export class DiskHealth {
 
   #reportStay(stuckMs: number): void {
     const nowMs = this.#services.clock.monotonicMs()
-    // The answers of the others may be on their way.
+    // Delay the warning, because responses to the disk probes may still be in flight.
     if (nowMs < this.#reportAtMs || stuckMs < this.#services.timing.electionTimeoutMinMs * 1.25) return
     this.#reportAtMs = nowMs + REPORT_MS
     this.#report('warn', stuckMs, 'leaderships stay here, since no other disk is known to be better')

@@ -1,14 +1,14 @@
 /**
- * Founds a new group by all its nodes together: each asks all others what they have of the group.
+ * Bootstraps a new Raft group on all its founding nodes together: each polls the others for their state of the group.
  *
- * Must never found a group that exists already: neither over data of this node, nor where another node has the group running. A
- * node that lost its disk finds no trace of its votes and acknowledgements; the others still know the group.
+ * It must never bootstrap a group that already exists, locally or on another node. A node that lost its disk has no
+ * trace of its votes and acknowledgements, but the others still know the group.
  *
  *     absent ──▶ founding ── all others are founding or born ──▶ born ── all others are born ──▶ open
  *
- * A replica is created (`born`) only when every founding node is ready to create its own, and is opened only when every one has.
- * So in a running group all nodes have had their replica: a node without one has lost it. And a lost replica can have voted or
- * acknowledged something only if another one was open: while no node reports the group as `live`, nothing was promised.
+ * A replica is created (`born`) only when every founding node is ready to create its own, and is opened only when all
+ * have done so. So in a running group, a node without a replica has lost it. And a lost replica can have voted or
+ * acknowledged entries only if another one was open: while no node reports the group as `live`, recreating it is safe.
  */
 import type { GroupLog, LogStore } from '@millrace/log-store'
 import { crc32, MillraceError } from '@millrace/record'
@@ -18,29 +18,30 @@ import { BIRTH_INDEX } from '../group/initial-record.ts'
 import type { GroupPresence, Transport } from '../peers/transport.ts'
 
 export interface BootstrapOptions {
-  /** Time for all founding nodes to be there. Default 60,000; Infinity: no limit. */
+  /** How long to wait for all founding nodes, in milliseconds; may be Infinity. Default 60,000. */
   readonly timeoutMs?: number
-  /** Ends the wait: the founding rejects with the signal's reason, and can be continued later. */
+  /** Aborts the bootstrap, which rejects with the signal's reason and can be resumed later. */
   readonly signal?: AbortSignal
-  /** Called after each round of questions with the nodes that are not there yet; at most some twenty times a second. */
+  /** Called after each poll with the founding nodes that are still missing, at most about twenty times a second. */
   readonly waiting?: (nodes: readonly number[]) => void
 }
 
 const TIMEOUT_MS = 60_000
 const ASK_AGAIN_MS = 50
-/** The pauses between two rounds of questions grow up to this. */
+/** Maximum backoff between polls of the founding nodes. */
 const ASK_AGAIN_LATE_MS = 1_000
 
 /**
- * Why a group was not founded. `exists`: `node` has it already, and a second founding would forget its votes and entries.
- * `differs`: `node` has or founds another group under its number. `missing`: not all nodes were there in time.
+ * Why a Raft group was not bootstrapped. `exists`: `node` already has it, and a second bootstrap would lose votes and
+ * entries. `differs`: `node` has or is creating a different group with the same id. `missing`: some nodes did not
+ * respond in time.
  */
 export type FoundingRefusal = 'exists' | 'differs' | 'missing'
 
-/** A group was not founded; nothing was changed here. */
+/** A Raft group could not be bootstrapped. Nothing was changed on this node. */
 export class FoundingError extends MillraceError {
   readonly refusal: FoundingRefusal
-  /** The node that prevents the founding; undefined where nodes are missing. */
+  /** The node that prevents the bootstrap. Undefined if the reason is missing nodes. */
   readonly node: number | undefined
 
   constructor(group: number, refusal: FoundingRefusal, node: number | undefined, reason: string) {
@@ -49,7 +50,7 @@ export class FoundingError extends MillraceError {
     this.node = node
   }
 
-  /** Not inherited: the inherited one accepts every MillraceError. */
+  /** Overrides the inherited `instanceof` check, which accepts every MillraceError. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof MillraceError && 'refusal' in value
   }
@@ -60,33 +61,33 @@ export interface GroupBootstrapOptions {
   readonly store: LogStore
   readonly transport: Pick<Transport, 'describeGroup'>
   readonly clock: Clock
-  /** Whether the group's founding is over, even if its log is empty: the replica may have voted. */
+  /** Whether a Raft group's bootstrap has completed, so that its replica may have voted even if its log is empty. */
   readonly isLive: (group: number) => boolean
 }
 
 export class GroupBootstrap {
   readonly #options: GroupBootstrapOptions
-  /** Groups that are being founded, with the checksum of their initial record. */
+  /** Raft groups being bootstrapped, with the checksum of their initial record. */
   readonly #founding = new Map<number, number>()
   readonly #stopped = new AbortController()
-  /** Functions that end the pauses of waiting foundings. */
+  /** Functions that cut short the backoff of waiting bootstraps. */
   readonly #pauses = new Set<() => void>()
 
   constructor(options: GroupBootstrapOptions) {
     this.#options = options
   }
 
-  /** Foundings that wait end now, with SHUTTING_DOWN. */
+  /** Rejects waiting bootstraps with SHUTTING_DOWN. */
   stop(): void {
     this.#stopped.abort(new MillraceError('SHUTTING_DOWN', 'the node is stopping'))
   }
 
-  /** A node has connected: waiting foundings ask again at once, and soon after that. */
+  /** Called when a node connects: waiting bootstraps poll immediately and reset their backoff. */
   connected(): void {
     for (const end of [...this.#pauses]) end()
   }
 
-  /** What this node has of a group. */
+  /** This node's bootstrap state for a Raft group. */
   presence(group: number): GroupPresence {
     const log = this.#log(group)
     if (log !== undefined) return { state: this.#isUnused(log) ? 'born' : 'live', birth: initialChecksumOf(log) }
@@ -96,7 +97,6 @@ export class GroupBootstrap {
     return checksum === undefined ? { state: 'absent', birth: 0 } : { state: 'founding', birth: checksum }
   }
 
-  /** @see RaftNode.bootstrap */
   async found(founding: Omit<GroupFounding, 'nodeId'>, options: BootstrapOptions): Promise<GroupLog> {
     const { nodeId, store, clock } = this.#options
     const { group } = founding
@@ -134,7 +134,10 @@ export class GroupBootstrap {
     return recovered.base.index === BIRTH_INDEX && end.index === BIRTH_INDEX && recovered.ballot.term === 0
   }
 
-  /** Waits until every other founding node is in one of these states, all in the same round of questions, or one is live. */
+  /**
+   * Polls the other founding nodes until all are in one of `states` in the same poll, or one is already running the
+   * Raft group.
+   */
   async #others(
     { group, nodes, nodeId }: GroupFounding,
     checksum: number,
@@ -150,7 +153,7 @@ export class GroupBootstrap {
       for (const { node, presence } of asked) {
         if (presence !== undefined) checkOther(group, node, presence, checksum, states)
       }
-      // It was opened, so all replicas had been created.
+      // A node has opened the Raft group, so all its replicas were created.
       if (asked.some(({ presence }) => presence?.state === 'live')) return
       const missing = asked.filter(({ presence }) => !states.includes(presence?.state ?? 'absent'))
       if (missing.length === 0) return
@@ -164,7 +167,10 @@ export class GroupBootstrap {
     }
   }
 
-  /** Resolves early when the signal fires or a node connects. @returns whether it did */
+  /**
+   * Sleeps for `ms`, or until the signal fires or a node connects.
+   * @returns whether the sleep was cut short
+   */
   #pause(ms: number, signal: AbortSignal): Promise<boolean> {
     return new Promise(resolve => {
       const end = (cutShort: boolean): void => {
@@ -180,12 +186,12 @@ export class GroupBootstrap {
     })
   }
 
-  /** Undefined where the node does not answer now. */
+  /** Requests a node's bootstrap state. Returns undefined if the node does not respond. */
   async #ask(node: number, group: number): Promise<GroupPresence | undefined> {
     try {
       return await this.#options.transport.describeGroup(node, group)
     } catch {
-      // It is not there yet, or its answer was lost: it is asked again, and named if that goes on.
+      // The node is not up yet, or its response was lost. It is polled again, and reported if it stays missing.
       return undefined
     }
   }
@@ -197,7 +203,7 @@ interface Wait {
   readonly report: (nodes: readonly number[]) => void
 }
 
-/** @throws FoundingError where that node makes the founding impossible */
+/** @throws FoundingError if the node's state conflicts with this bootstrap */
 function checkOther(
   group: number,
   node: number,
@@ -209,7 +215,7 @@ function checkOther(
     const advice = 'a node that lost its disk, or comes later, joins it under a new replica id'
     throw exists(group, node, `node ${node} has it already: ${advice}. Nothing was changed`)
   }
-  // A group that has trimmed its log no longer has its initial record.
+  // A Raft group that has trimmed its log no longer has its initial record.
   const unknown = state === 'absent' || (state === 'live' && other === 0)
   if (!unknown && other !== checksum) {
     throw differs(group, node, `node ${node} has or founds another one of that number: other nodes, or another cluster`)
@@ -222,12 +228,12 @@ const exists = (group: number, node: number, reason: string): FoundingError =>
 const differs = (group: number, node: number, reason: string): FoundingError =>
   new FoundingError(group, 'differs', node, reason)
 
-/** 0: it is not known any more. */
+/** The checksum of a log's initial record, or 0 if the log has been trimmed. */
 function initialChecksumOf({ recovered: { base } }: GroupLog): number {
   return base.index === BIRTH_INDEX ? checksumOf(base) : 0
 }
 
-/** Checksum of a group's initial record: the same on every founding node, and different for every other group. */
+/** Checksum of a Raft group's initial record: the same on every founding node, and different for every other group. */
 function checksumOf({ chain, configuration }: GroupLog['base']): number {
   const bytes = new Uint8Array(configuration.length + 4)
   new DataView(bytes.buffer).setUint32(0, chain)

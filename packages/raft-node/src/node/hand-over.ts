@@ -1,4 +1,4 @@
-/** Hands leaderships over and waits until that is done, for a limited time, because a node that is stopped must stop. */
+/** Transfers leaderships away and waits for completion, with a time limit so that shutdown cannot hang. */
 
 import type { Clock } from '../base/clock.ts'
 import type { GroupReplica } from '../replica/group-replica.ts'
@@ -14,15 +14,18 @@ export class HandOver {
     this.#isConnected = isConnected
   }
 
-  /** Hands every leadership to the connected voter with the longest log, and waits at most `limitMs` until that is done. */
+  /**
+   * Transfers every leadership to the connected voter with the longest log, and waits at most `limitMs` for completion.
+   */
   async handOverAll(replicas: readonly GroupReplica[], limitMs: number): Promise<void> {
     const leaving = replicas.filter(replica => this.start(replica))
     await this.#wait(() => leaving.every(replica => replica.leadership.role !== 'leader'), limitMs)
   }
 
   /**
-   * @param mayLead whether the replica on a node may lead. Default: every one
-   * @returns whether there is a replica to hand over to
+   * Starts a leadership transfer.
+   * @param mayLead filters the target nodes; by default all qualify
+   * @returns whether a transfer was started
    */
   start(replica: GroupReplica, mayLead: (node: number) => boolean = () => true): boolean {
     if (replica.halted !== undefined || replica.leadership.role !== 'leader') return false
@@ -35,7 +38,7 @@ export class HandOver {
     return best !== undefined && replica.proposals.transferTo(best.id).type !== 'dropped'
   }
 
-  /** Waits at most `limitMs` until nothing of these groups is on its way to the disk or the state machine. */
+  /** Waits at most `limitMs` until the replicas have no pending writes or apply tasks. */
   waitUntilIdle(replicas: readonly GroupReplica[], limitMs: number): Promise<void> {
     return this.#wait(() => replicas.every(replica => replica.idle), limitMs)
   }

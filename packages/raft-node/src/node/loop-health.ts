@@ -1,21 +1,24 @@
 /**
- * Gives up leaderships after the process stood still. A process that was stopped, or whose event loop was blocked, for an election
- * timeout has neglected its groups, and may do so again. It hands its leaderships to followers that have kept up, some at a time.
+ * Transfers leaderships away after the process has stalled. A process that was suspended, or whose event loop was
+ * blocked, for an election timeout may stall again. Its leaderships move to up-to-date followers, a few at a time.
  */
 import type { GroupReplica } from '../replica/group-replica.ts'
 import type { HostServices } from '../replica/host-services.ts'
 import { HandOver } from './hand-over.ts'
 
-/** Shorter pauses are normal on a busy machine, however short the election timeout. */
+/** Event loop stalls shorter than this are normal on a busy machine, however short the election timeout. */
 const STALL_MS_MIN = 1_000
-/** Each is an election. Hundreds at once would make the next node stand still, which would hand them all on. */
+/**
+ * Maximum concurrent leadership transfers. Hundreds of elections would stall the next node, which would pass them all
+ * on.
+ */
 const HAND_OVERS_MAX = 16
 
 export class LoopHealth {
   readonly #services: HostServices
   readonly #replicas: () => Iterable<GroupReplica>
   readonly #handOver: HandOver
-  /** Hand-overs that have begun, with the time at which they have failed. */
+  /** Leadership transfers in progress, with their deadlines. */
   readonly #underWay = new Map<GroupReplica, number>()
   #toHandOver: GroupReplica[] = []
   #lastMs: number
@@ -27,7 +30,7 @@ export class LoopHealth {
     this.#lastMs = services.clock.monotonicMs()
   }
 
-  /** To be called several times per heartbeat interval, also while groups do not tick. */
+  /** Detects event loop stalls. Call several times per heartbeat interval, even while no Raft group ticks. */
   check(): void {
     const { clock, timing } = this.#services
     const nowMs = clock.monotonicMs()
@@ -39,7 +42,8 @@ export class LoopHealth {
 
   #stoodStill(stoodMs: number): void {
     const { report } = this.#services
-    // The process waits for its disk when it writes checkpoints. Others may do the same: disk-health.ts knows who is better.
+    // Checkpoints on a slow disk block the process, and other nodes may be just as slow, so leave the decision to
+    // disk-health.ts.
     if (this.#services.disks.isSlowHere) {
       report({ level: 'warn', message: `the event loop stood still for ${Math.round(stoodMs)} ms, with a slow disk` })
       return

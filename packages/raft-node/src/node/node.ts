@@ -14,11 +14,11 @@ import type { SnapshotOptions } from '../snapshots/snapshot-options.ts'
 import type { RunningTransfer, SnapshotTraffic } from '../snapshots/snapshot-sends.ts'
 import type { BootstrapOptions } from './group-bootstrap.ts'
 
-/** What entries get in their headers where this node leads. */
+/** Supplies the timestamp and feature level for entries that this node creates as leader. */
 export interface EntryTimes {
-  /** Time of day, milliseconds. */
+  /** Wall clock time in milliseconds. */
   nowMs(): number
-  /** Every replica accepts an entry whose time is before that of the previous entry. */
+  /** Whether every replica accepts an entry with an earlier timestamp than its predecessor. */
   mayGoBack(): boolean
   /** The feature level of the cluster, which each entry has in its header. Default: none. */
   level?(): number
@@ -29,7 +29,7 @@ export interface NodeOptions {
   readonly logStore: LogStore
   readonly transport: Transport
   readonly clock?: Clock
-  /** Default: the wall clock of `clock`, and never back. */
+  /** The source of entry timestamps. By default the wall clock of `clock`, and timestamps never decrease. */
   readonly entryTimes?: EntryTimes
   /** Uniform integer in [0, bound). */
   readonly randomInt?: (bound: number) => number
@@ -39,41 +39,44 @@ export interface NodeOptions {
   /** When snapshots are taken and how fast they are sent. */
   readonly snapshots?: SnapshotOptions
   /**
-   * Whether the founding of a group is known to be over, because this node has noted that durably. Other nodes are then told that
-   * it has the group, even if its replica is unused or lost. Default: as far as the log of the replica shows.
+   * Whether this node has durably recorded that a Raft group's bootstrap completed. It then reports the group as
+   * existing, even if its replica is unused or lost. By default only the replica's log decides.
    */
   readonly isFounded?: (group: number) => boolean
   /**
-   * A node runs a limited number of elections at a time. Those of these groups never wait for others, and the first
-   * replica has a head start in their first election. Default: none.
+   * Raft groups exempt from the node's limit on concurrent elections. Their first replica also gets a head start in the
+   * first election. Default: none.
    */
   readonly urgentGroups?: readonly number[]
-  /** For simulators, which observe the core or change its settings. Default: a plain `RaftGroup`. */
+  /** Lets simulators observe the core or change its settings. Default: a plain `RaftGroup`. */
   readonly createCore?: CreateCore
-  /** For simulators, whose nodes have few groups. Default: `GROUPS_TICKED_SINGLY_MAX`. */
+  /**
+   * Number of active Raft groups above which ticks are batched. Simulators lower it. Default:
+   * `GROUPS_TICKED_SINGLY_MAX`.
+   */
   readonly groupsTickedSinglyMax?: number
-  /** Gets an event for each line of the log, for example a change of role or a halt. */
+  /** Receives operational log events, such as a role change or a halt. */
   readonly log?: (event: NodeEvent) => void
 }
 
-/** The snapshots of a node, over all groups; the traffic since its start. */
+/** Snapshot transfers of all Raft groups on a node, with traffic totals since the node started. */
 export interface SnapshotActivity extends Readonly<SnapshotTraffic> {
-  /** Number of transfers to other nodes that are under way, and of those that wait. */
+  /** Number of outgoing snapshot transfers in progress (`sending`) and queued (`waiting`). */
   readonly sending: number
   readonly waiting: number
-  /** Progress of those under way. */
+  /** Progress of the running snapshot transfers. */
   readonly transfers: readonly RunningTransfer[]
 }
 
-/** Repairs of logs from other nodes, over all groups; the traffic since the start of the node. */
+/** Log repairs of all Raft groups on a node, with traffic totals since the node started. */
 export interface RepairActivity extends Readonly<RepairTraffic> {
-  /** Groups that repair their logs now, or wait for their turn. */
+  /** Number of Raft groups whose log repair is running or queued. */
   readonly running: number
 }
 
-/** Elections in all groups, since the start of the node. */
+/** Elections in all Raft groups, since the start of the node. */
 export interface ElectionActivity {
-  /** In which this node was a candidate. */
+  /** Elections in which this node was a candidate. */
   readonly started: number
   readonly won: number
 }
@@ -81,27 +84,29 @@ export interface ElectionActivity {
 export interface RaftNode {
   readonly nodeId: number
   /**
-   * Founds a group together with its other nodes, which have to call this too, with the same arguments.
-   * Resolves when every one of them has its replica, durably; `open` it then. Continues a founding that was interrupted.
+   * Bootstraps a Raft group together with its other nodes, which must all call this with the same arguments. Resolves
+   * when every node has durably created its replica; then call `open`. Resumes an interrupted bootstrap.
    *
-   * @throws FoundingError with nothing changed, where this node or another one has the group already, where a node founds
-   *   something else under its number, or where not all are there in time; MillraceError SHUTTING_DOWN; the reason of
-   *   `options.signal`
-   * @throws RangeError where this node is not among the founding ones, or its timing leaves no room for `leaseReads`
+   * @throws FoundingError, with nothing changed, if a node already has the group, creates a different one with the same
+   * id, or does not respond in time; MillraceError SHUTTING_DOWN; the reason of `options.signal`
+   * @throws RangeError if this is not a founding node, or its election timeout is too short for `leaseReads`
    */
   bootstrap(founding: Omit<GroupFounding, 'nodeId'>, options?: BootstrapOptions): Promise<GroupLog>
   /** Runs the replica of `group` whose log the store holds. */
   open(group: number, machine: StateMachine): Promise<GroupHandle>
   group(group: number): GroupHandle | undefined
   groups(): readonly GroupHandle[]
-  /** Stops taking part in the group; its log stays until it is dropped from the store. */
+  /** Stops the local replica of a Raft group. Its log stays until it is dropped from the store. */
   closeGroup(group: number): Promise<void>
   isConnected(node: number): boolean
-  /** Whether the disk of that node is slow, as far as this node has seen lately; false also where it has not seen anything. */
+  /** Whether this node has recently observed the disk of `node` to be slow. False without measurements. */
   hasSlowDisk(node: number): boolean
   snapshots(): SnapshotActivity
   repairs(): RepairActivity
   elections(): ElectionActivity
-  /** Hands leaderships away, finishes writes, checkpoints, closes transport and machines; not the log store. */
+  /**
+   * Transfers leaderships, finishes writes, checkpoints, and closes the transport and the state machines, but not the
+   * log store.
+   */
   shutdown(): Promise<void>
 }

@@ -262,7 +262,7 @@ test('messages of nodes and replicas that do not belong to a group have no effec
     { type: 'vote', ...later, from: member, lastIndex: 1_000, lastTerm: term + 50, transfer: true },
     // For a replica that was on this node before it was wiped.
     { type: 'append', ...later, to: 77, from: replicaOn(9), prevIndex: 1, prevTerm: 1, commit: 1_000, entries: [] },
-    // Of one that was removed, or never was a member.
+    // Messages from a replica that was removed, or never was a member.
     { type: 'preVote', ...later, from: replicaOn(9), lastIndex: 1_000, lastTerm: term + 50, transfer: false },
     { type: 'appendResponse', ...now, from: replicaOn(9), index: 1_000, rejected: false, hintIndex: 0, hintTerm: 0 },
     { type: 'heartbeatResponse', ...now, from: replicaOn(9), context: 0 },

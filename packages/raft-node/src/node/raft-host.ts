@@ -1,8 +1,7 @@
 /**
- * A node: the groups that it runs, and the wiring between log store, transport, timers and turns.
+ * A Raft node: its groups, and the wiring between log store, transport, timers and turns.
  *
- * Owns the replicas by group id. It reads nothing of a message but its group, and makes no decision about it: every message goes
- * into the inbox of its replica.
+ * Owns the replicas by group id, and routes each message to its replica's inbox without inspecting it further.
  */
 import type { GroupLog } from '@millrace/log-store'
 import { LeaseClock } from '../base/lease-clock.ts'
@@ -38,15 +37,18 @@ import { LoopHealth } from './loop-health.ts'
 import type { ElectionActivity, NodeOptions, RaftNode, RepairActivity, SnapshotActivity } from './node.ts'
 import { Ticker } from './ticker.ts'
 
-/** Election timeouts shorter than this many heartbeats leave no room for quiet groups. */
+/** Quiescence is disabled if the election timeout is shorter than this many heartbeats. */
 const QUIET_ELECTION_TICKS_MIN = 8
-/** Part of an election timeout after which the silence of a node ends the quiet of the groups shared with it. */
+/** When a node is silent for this fraction of an election timeout, the quiescent Raft groups shared with it wake. */
 const QUIET_SILENCE_SHARE = 0.4
-/** Where many groups tick, each gets at most so many ticks at a time, and at most a third of an election timeout, so that two heartbeats may be lost. */
+/**
+ * Maximum ticks per batch when many Raft groups are active. A batch is also limited to a third of an election timeout,
+ * so that two heartbeats may be lost.
+ */
 const TICKS_TOGETHER_MAX = 3
 
 /**
- * Starts a node: listens for peers and connects to them. Groups are opened one by one afterwards.
+ * Starts a node: listens for peers and connects to them. Raft groups are opened one by one afterwards.
  *
  * @throws RangeError for timing that cannot work
  * @throws Error when the transport cannot listen
@@ -62,13 +64,13 @@ class RaftHost implements RaftNode, TransportHandler {
   readonly #options: NodeOptions
   readonly #services: HostServices
   readonly #handles = new Map<number, RaftGroupHandle>()
-  /** The replicas that are not quiet. */
+  /** The replicas that are not quiescent. */
   readonly #ticking = new Set<GroupReplica>()
   readonly #turns: TurnLoop
   readonly #ticker: Ticker
   readonly #checkpoints: CheckpointSchedule
   readonly #opening = new Set<number>()
-  /** Every group that was ever opened in this process. */
+  /** Every Raft group that was ever opened in this process. */
   readonly #opened = new Set<number>()
   readonly #bootstrap: GroupBootstrap
   readonly #frames: FrameServer
@@ -245,7 +247,7 @@ class RaftHost implements RaftNode, TransportHandler {
   }
 
   unreachable(node: number): void {
-    // Every send to a node that is down ends here: once per heartbeat is enough.
+    // Every send to a node that is down ends up here, so notify the replicas at most once per heartbeat interval.
     const nowMs = this.#services.clock.monotonicMs()
     if (nowMs < (this.#unreachableUntilMs.get(node) ?? 0)) return
     this.#unreachableUntilMs.set(node, nowMs + this.#services.timing.heartbeatMs)

@@ -1,15 +1,14 @@
 /**
- * The one timer that ticks all groups. Groups that are not quiet are spread over a few phases, so that their heartbeats
- * and timeouts do not all fall into one turn; those of a phase share a message per peer. A phase without such groups does not
- * wake the process, so that a node whose groups are all quiet wakes once per tick.
+ * The single timer that ticks all Raft groups. Active groups are spread over a few phases, so that their heartbeats and
+ * timeouts do not all fall into one turn; the groups of a phase share one message per peer. Empty phases are skipped,
+ * so a node whose groups are all quiescent wakes once per tick.
  *
- * Where many groups are not quiet, each gets its ticks a few at a time, and sends one heartbeat for them. Otherwise
- * heartbeats alone would keep a node busy when every group has an append under way: that makes the appends slow, and slow
- * appends keep groups from being quiet. Groups with lease reads always get their ticks one by one, since a voter measures with
- * them how long it refuses votes.
+ * When many groups are active, each gets its ticks in batches and sends one heartbeat per batch. Otherwise heartbeats
+ * alone would saturate a node on which every group has an append in flight, which slows the appends and so prevents
+ * quiescence. Groups with lease reads always tick singly, since voters use ticks to time how long they refuse votes.
  *
- * Ticks that a stalled process missed are not repeated: the time of the stall must not depose a leader. Only the
- * tick after a late one can come early, so any `n` ticks of such a group take `n` − 2 intervals at least.
+ * Ticks missed during a process stall are not replayed, so that the stall does not depose a leader. Only the tick after
+ * a late one can be early, so any `n` single ticks take at least `n` − 2 intervals.
  */
 
 import type { Clock } from '../base/clock.ts'
@@ -17,35 +16,34 @@ import type { GroupReplica } from '../replica/group-replica.ts'
 
 export const TICK_PHASES = 4
 const ALL_PHASES = (1 << TICK_PHASES) - 1
-/** With more groups than this, each gets several ticks at a time. */
+/** With more active Raft groups than this, ticks are batched. */
 export const GROUPS_TICKED_SINGLY_MAX = 32
 
 export interface TickerOptions {
   readonly clock: Clock
-  /** One tick of a group. */
+  /** The tick interval in milliseconds. */
   readonly tickMs: number
-  /** Ticks that each group gets at a time where there are many groups: an integer of 1 or more. */
+  /** Ticks per batch when many Raft groups are active: a positive integer. */
   readonly ticksTogether: number
-  /** Up to this number of groups, each gets its ticks one by one. Default: `GROUPS_TICKED_SINGLY_MAX`. */
+  /** Number of active Raft groups above which ticks are batched. Default: `GROUPS_TICKED_SINGLY_MAX`. */
   readonly groupsTickedSinglyMax?: number | undefined
-  /** The replicas that are not quiet. */
+  /** The replicas that are not quiescent. */
   readonly replicas: ReadonlySet<GroupReplica>
-  /** Called once per tick, for all quiet groups. */
+  /** Called once per tick on behalf of all quiescent Raft groups. */
   readonly quietTick: () => void
-  /** Called before every phase. */
+  /** Called whenever the timer fires, before any replica is ticked. */
   readonly beforeTicks: () => void
-  /** Whether the replica takes part in this phase. */
   readonly mayTick: (replica: GroupReplica) => boolean
 }
 
 export class Ticker {
   readonly #options: TickerOptions
   #timer: { cancel(): void } | undefined
-  /** Counts the phases of `ticksTogether` ticks. */
+  /** The current timer phase within a cycle of `ticksTogether` ticks. */
   #phase = 0
-  /** Ticks that a group gets at a time; it changes only when all groups have had theirs. */
+  /** The current tick batch size. Changes only after all Raft groups have had their batch. */
   #together = 1
-  /** Phases between the last one and the next one. */
+  /** Number of phases by which the timer advances when it next fires. */
   #steps = 1
   #dueMs: number
 
@@ -88,7 +86,10 @@ export class Ticker {
     this.start()
   }
 
-  /** The first phase is never left out. A group that wakes while its own phase is left out gets its next tick at most a tick later. */
+  /**
+   * Phases until the next one with an active Raft group. Phase 0 is never skipped, so a group that wakes during a
+   * skipped phase is at most one tick late.
+   */
   #stepsToNext(): number {
     let phases = 1
     for (const { group } of this.#options.replicas) {

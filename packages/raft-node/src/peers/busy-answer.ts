@@ -1,9 +1,12 @@
-/** The answer to an append that was refused unread: its group is over its credit, or the disk has no space for records. */
+/**
+ * The response to an append that was refused unread, because its Raft group is out of inbound credit or the disk is
+ * full.
+ */
 import type { AppendRequest, ReplicaId } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 import type { GroupMessage } from './transport.ts'
 
-/** @param replica that answers */
+/** @param replica the responding replica */
 export function busyAnswer(
   group: number,
   replica: ReplicaId,

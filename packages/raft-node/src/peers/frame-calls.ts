@@ -1,14 +1,14 @@
-/** Requests to another replica for entries that cannot be read from this node's disk, their answers and their limits. */
+/** The RPC that fetches locally damaged entries from another replica: requests, responses and limits. */
 import type { LogIndex, ReplicaId, Term } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 
-/** Bytes of the frames in one answer; a single longer frame is still sent. */
+/** Maximum frame bytes in one repair response. A single larger frame is still sent. */
 export const FETCH_PIECE_BYTES_MAX: number = 1_048_576
 
-/** Asks for the entries from `first` on, if the log has the entry `last` at its index. */
+/** Requests the entries from `first` on, provided that the peer's log contains the entry `last`. */
 export interface FrameRequest {
   readonly group: number
-  /** The replica that asks. */
+  /** The requesting replica. */
   readonly from: ReplicaId
   readonly to: ReplicaId
   readonly first: LogIndex
@@ -17,11 +17,15 @@ export interface FrameRequest {
 }
 
 /**
- * `busy`: too many requests. `absent`: the log there does not reach so far, or no longer. `damaged`: the entries cannot be read
- * there either. `differs`: the log there has another entry at the index of the last one.
+ * The response to a request for frames. `busy`: too many requests. `absent`: the peer does not have the entries yet, or
+ * has trimmed them. `damaged`: the peer cannot read them either. `differs`: the peer has a different entry at the last
+ * index.
  */
 export type FrameAnswer =
-  /** From the first one on, contiguous, at least one. Headers are verified; payloads are verified before they are stored. */
+  /**
+   * At least one frame, contiguous from the first requested index. Headers are verified; payloads are verified before
+   * they are stored.
+   */
   { readonly status: 'frames'; readonly frames: readonly Frame[] } | { readonly status: FrameRefusal }
 
 export type FrameRefusal = 'busy' | 'absent' | 'damaged' | 'differs'

@@ -1,6 +1,6 @@
 /**
- * A network of nodes in one process: transports that hand messages over by reference, with faults on every directed
- * link. Product code for brokers that run without other processes, and the network of tests and simulations.
+ * An in-process network: transports that pass messages by reference, with fault injection per directed link. Used by
+ * single-process brokers, tests and simulations.
  *
  * Never calls a handler from inside `send`. Without faults a link delivers in order; messages sent in one call arrive
  * in one call. All randomness comes from the given `randomInt`, and all time from the given `clock`.
@@ -14,13 +14,13 @@ import type { SnapshotCall, SnapshotCallEvents, SnapshotOffer } from './snapshot
 import type { StateAnswer, StateRequest } from './state-calls.ts'
 import type { GroupMessage, GroupPresence, QuietBeat, Transport, TransportHandler } from './transport.ts'
 
-/** The faults of a link. Absent: none. */
+/** Faults to inject into a network link. Each is off by default. */
 export interface LinkFaults {
-  /** Messages lost of 1,000. The transfer of a snapshot loses no single message: it breaks. */
+  /** Messages dropped per 1,000. A drop during a snapshot transfer breaks the whole transfer. */
   readonly dropPermille?: number
-  /** Messages of 1,000 that arrive twice. */
+  /** Messages duplicated per 1,000. */
   readonly duplicatePermille?: number
-  /** Each call of `send` is delayed by a uniform time up to this; unequal delays reorder. */
+  /** Each `send` is delayed by a uniformly random time up to this, which can reorder messages. */
   readonly delayMsMax?: number
 }
 
@@ -28,32 +28,35 @@ export interface MemoryNetworkOptions {
   readonly clock?: Clock
   /** Uniform integer in [0, bound). */
   readonly randomInt?: (bound: number) => number
-  /** Bytes of frames on the way to one peer; more is dropped. Default 64 MiB. */
+  /** Maximum bytes in flight to one peer; further messages are dropped. Default 64 MiB. */
   readonly queueBytesMax?: number
 }
 
 export interface MemoryNetwork {
-  /** The transport of a node. A new one after the first was closed counts as a new process. */
+  /** Creates a node's transport. Creating another after the first was closed simulates a restart. */
   transport(nodeId: number): Transport
   /** Cuts the link in one direction: messages are lost, and neither side sees a closed connection. */
   cut(from: number, to: number): void
   /** Cuts all links of a node, both ways. */
   isolate(nodeId: number): void
-  /** Undoes every cut. */
+  /** Restores all cut links. */
   heal(): void
-  /** Breaks the snapshot transfers from one node to another that are under way. @returns how many there were */
+  /**
+   * Breaks the snapshot transfers in progress from one node to another.
+   * @returns their number
+   */
   breakSnapshots(from: number, to: number): number
   /** Faults of all links; `{}` for none. */
   setFaults(faults: LinkFaults): void
-  /** Sees every message before it is queued, and may lose it by answering false. */
+  /** Sets a filter that sees every message before it is queued, and drops it by returning false. */
   setFilter(filter: ((from: number, to: number, message: GroupMessage) => boolean) | undefined): void
-  /** The same for the beats that stand for heartbeats of quiet groups. */
+  /** Like `setFilter`, for the node-level heartbeats of quiescent Raft groups. */
   setBeatFilter(filter: ((from: number, to: number, beat: QuietBeat) => boolean) | undefined): void
 }
 
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024
 const MESSAGE_BYTES = 64
-/** A request without an answer fails after this time. */
+/** Timeout of a unary request. */
 const ASK_MS = 1_000
 
 export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {
@@ -132,14 +135,14 @@ class Network implements MemoryNetwork {
     return out
   }
 
-  /** Runs `deliver` when the link has carried it. */
+  /** Runs `deliver` after the simulated network delay. */
   carry(deliver: () => void): void {
     const { delayMsMax = 0 } = this.#faults
     if (delayMsMax === 0) this.clock.nextTurn(deliver)
     else this.clock.setTimer(this.randomInt(delayMsMax + 1), deliver)
   }
 
-  /** The same for a beat. */
+  /** The copies of a node-level heartbeat that the link delivers: none, one or two. */
   survivingBeats(from: number, to: number, beat: QuietBeat): readonly QuietBeat[] {
     if (this.#cuts.has(`${from}>${to}`)) return []
     const { dropPermille = 0, duplicatePermille = 0 } = this.#faults
@@ -148,7 +151,7 @@ class Network implements MemoryNetwork {
     return duplicatePermille > 0 && this.randomInt(1_000) < duplicatePermille ? [beat, beat] : [beat]
   }
 
-  /** Informs both sides of every pair that `nodeId` belongs to now. */
+  /** Reports a connection between `nodeId` and every other running node, on both sides. */
   joined(nodeId: number): void {
     const end = this.ends.get(nodeId)!
     for (const [other, peer] of this.ends) {
@@ -161,7 +164,7 @@ class Network implements MemoryNetwork {
     }
   }
 
-  /** The process of `nodeId` is gone: its peers see closed connections and refused ones. */
+  /** Simulates a process exit: peers see `nodeId` as unreachable and gone. */
   left(nodeId: number): void {
     this.ends.delete(nodeId)
     for (const call of [...this.#calls]) if (call.from === nodeId || call.to === nodeId) call.break('a node is gone')
@@ -291,7 +294,7 @@ class MemoryTransport implements Transport {
 
   async close(): Promise<void> {
     this.handler = undefined
-    // If this one was closed before, the node may have a new transport by now, which must stay.
+    // On a repeated close, the node may already have a new transport, which must stay.
     if (this.#network.ends.get(this.#nodeId) === this) this.#network.left(this.#nodeId)
   }
 }

@@ -1,15 +1,15 @@
 /**
- * Snapshot calls of the network in one process: a pipe per call that delivers in order or breaks as a whole, with the
- * delays of the network.
+ * Snapshot calls on the in-process network: one pipe per call that delivers in order, with the network's delays, or
+ * breaks as a whole.
  */
 import type { IncomingSnapshot, SnapshotCall, SnapshotCallEvents, SnapshotOffer } from './snapshot-calls.ts'
 import type { TransportHandler } from './transport.ts'
 
-/** The functions of the network that a pipe uses. */
+/** The part of the in-process network that a snapshot call uses. */
 export interface PipeNetwork {
   /** The handler of a node; undefined while the node is down. */
   handlerOf(node: number): TransportHandler | undefined
-  /** The state of the link for what is sent now: `lost` goes unnoticed, `broken` is seen by both ends. */
+  /** Decides the outcome of sending a message now: `lost` goes unnoticed, `broken` is seen by both ends. */
   fate(from: number, to: number): 'arrives' | 'lost' | 'broken'
   carry(deliver: () => void): void
 }
@@ -20,7 +20,10 @@ export class MemorySnapshotCall implements SnapshotCall {
   readonly #network: PipeNetwork
   readonly #events: SnapshotCallEvents
   readonly #over: (call: MemorySnapshotCall) => void
-  /** Deliveries under way, oldest first. Every delivery of the network takes the oldest of its direction. */
+  /**
+   * Deliveries in flight in each direction. Each network callback runs the oldest, which keeps the order despite random
+   * delays.
+   */
   readonly #there: (() => void)[] = []
   readonly #back: (() => void)[] = []
   #incoming: IncomingSnapshot | undefined

@@ -1,25 +1,25 @@
 /**
- * Collects the messages of a turn for each peer, and hands them to the transport once, at the end of the turn's steps. An append
- * without entries only carries a new commit index: it waits a little, because the next append carries the same.
+ * Collects a turn's messages for each peer, and passes them to the transport once, after the turn's steps. An append
+ * without entries only carries a new commit index, so it is delayed briefly in case the next append makes it redundant.
  *
- * The core answers every input with messages of its own. Within a turn, appends of a group that continue each other
- * become one append, and the last of several acknowledgements or equal heartbeats replaces the others, so a turn with 64
- * proposals is one message and one answer per follower.
+ * The core emits messages for every input. Within a turn, consecutive appends of a Raft group are merged, and the last
+ * of several acknowledgements or equal heartbeats replaces the others. So a turn with 64 proposals costs one message
+ * and one response per follower.
  */
 import type { AppendRequest, AppendResponse, Entry, Heartbeat } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 import type { GroupMessage, Transport } from './transport.ts'
 
-/** Frames of one append; the core's own messages are not split. */
+/** Maximum frame bytes in a merged append. Larger appends from the core are not split. */
 const APPEND_BYTES_MAX = 1024 * 1024
 /** A frame of at least this size is sent alone: its receiver can keep it in the message that it came in, without a copy. */
 export const ALONE_BYTES_MIN: number = 192 * 1024
 
 interface PeerBox {
   messages: GroupMessage[]
-  /** At least one message is more than a new commit index. */
+  /** Whether any queued message is more than a commit index update, and so must be sent in this turn. */
   urgent: boolean
-  /** Entries of the last message, if it was merged here and may still grow. */
+  /** Entries of the last queued append, while further appends may be merged into it. */
   growing: Entry<Frame>[] | undefined
   growingBytes: number
 }
@@ -38,9 +38,9 @@ export class Outbox {
   }
 
   /**
-   * Sends urgent messages, together with those that waited for the same peer.
+   * Sends all queued messages to each peer that has an urgent one.
    *
-   * @returns whether news of commits waits
+   * @returns whether commit index updates remain queued
    */
   flush(transport: Transport): boolean {
     let waiting = false
@@ -51,7 +51,7 @@ export class Outbox {
     return waiting
   }
 
-  /** Sends everything. */
+  /** Sends all queued messages, including delayed commit index updates. */
   flushAll(transport: Transport): void {
     for (const [node, box] of this.#boxes) if (box.messages.length > 0) send(transport, node, box)
   }
@@ -78,7 +78,7 @@ function send(transport: Transport, node: number, box: PeerBox): void {
   transport.send(node, messages)
 }
 
-/** Merges two messages of a group into one where that means the same. */
+/** Merges two consecutive messages of a Raft group if one message has the same effect. */
 function merge(box: PeerBox, last: GroupMessage, next: GroupMessage): boolean {
   const a = last.message
   const b = next.message
@@ -94,7 +94,7 @@ function merge(box: PeerBox, last: GroupMessage, next: GroupMessage): boolean {
   return false
 }
 
-/** Whether two heartbeats are equal, as those of ticks that were stepped together. */
+/** Whether two heartbeats are identical, as when several ticks are stepped in one turn. */
 function sameHeartbeat(a: Heartbeat, b: Heartbeat): boolean {
   return a.term === b.term && a.to === b.to && a.context === b.context && a.commit === b.commit
 }
@@ -121,7 +121,7 @@ function mergeAppends(box: PeerBox, group: number, a: AppendRequest<Frame>, b: A
   return true
 }
 
-/** Whether one of the two is a single large frame. */
+/** Whether merging two appends would combine a single large frame, which is sent alone, with other entries. */
 function isAlone(a: AppendRequest<Frame>, b: AppendRequest<Frame>): boolean {
   const isLarge = ({ entries }: AppendRequest<Frame>): boolean =>
     entries.length === 1 && entries[0]!.size >= ALONE_BYTES_MIN

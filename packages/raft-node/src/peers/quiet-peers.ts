@@ -1,58 +1,67 @@
 /**
- * One beat per pair of nodes in place of the heartbeats of all groups that are quiet between them, and one answer.
+ * Replaces the heartbeats of all quiescent Raft groups between two nodes with one node-level heartbeat (a "beat") and
+ * its response.
  *
- * A leader and each of its followers agree, per group and by an ordinary heartbeat, that the group is quiet
- * (quietness.ts). From then on neither ticks it: the leader's node sends the others one beat every other tick,
- * however many groups there are. This class knows which groups are quiet towards which node, and how long that node has been
- * silent.
+ * A leader and each follower agree on quiescence per group, through an ordinary heartbeat (quiescence.ts). Then neither
+ * ticks the group, and the leader's node sends each peer one beat every other tick, however many groups there are. This
+ * class tracks which groups are quiescent towards which node, and how long that node has been silent.
  *
- * Both sides always agree again about which groups are quiet. Each lists the groups that are no longer quiet on it in every beat
- * or answer until the other has confirmed that; a session identifies the process, so that agreements with its
- * predecessor are void; and the silence of a node for {@link QuietPeersOptions.silentTicks} wakes all groups shared with it, well
- * before an election timeout. Beats are no messages of Raft: they carry no term, commit or lease.
+ * Both sides always converge on the set of quiescent groups. Each lists the groups that have woken in every beat or
+ * response until the other confirms them. A session id identifies the process, so a restart voids all agreements. And a
+ * node's silence for {@link QuietPeersOptions.silentTicks} wakes all groups shared with it, well before an election
+ * timeout. Beats are not Raft messages: they carry no term, commit index or lease.
  */
 import type { RandomInt } from '@millrace/raft-core'
 import type { QuietBeat } from './transport.ts'
 
-/** Ticks from one beat to the next. A follower that is no longer quiet reports that in its answer. */
+/** Maximum ticks between node-level heartbeats. A follower that has woken reports that in its node's response. */
 const BEAT_TICKS_MAX = 2
 
 export interface QuietPeersOptions {
   readonly randomInt: RandomInt
-  /** Ticks without a beat, or an answer, after which the groups are woken: 2 or more. Two beats fit into them, so one may be late. */
+  /**
+   * Ticks of silence from a node after which its quiescent Raft groups wake; at least 2. Spans two node-level
+   * heartbeats, so that one may be late.
+   */
   readonly silentTicks: number
   isConnected(node: number): boolean
   send(toNode: number, beat: QuietBeat): void
-  /** Ends the rest of this node's replica of the group. */
+  /** Wakes the local replica from quiescence. */
   wake(group: number): void
 }
 
-/** One direction of a pair. */
+/** Quiescence state towards one peer, for either the Raft groups that this node leads or those that it follows. */
 interface Side {
-  /** Quiet groups, each with the last beat that was sent before it became quiet: the answer to that one does not concern it. */
+  /**
+   * Quiescent Raft groups, each with the number of the last node-level heartbeat sent before it quiesced. Responses up
+   * to that number are stale for the group.
+   */
   readonly groups: Map<number, number>
-  /** Groups that are no longer quiet here, with the number of the first beat or answer that listed them; 0: not listed yet. */
+  /**
+   * Raft groups that have woken locally, each with the number of the first message that told the peer, or 0 if none has
+   * yet.
+   */
   readonly left: Map<number, number>
-  /** Session of the process at the other end; 0: unknown. */
+  /** Session id of the peer's process, or 0 if unknown. */
   session: number
-  /** Number of the newest beat, or answer, that has arrived. */
+  /** Sequence number of the newest node-level heartbeat or response received. */
   number: number
-  /** When that was, in ticks. */
+  /** The tick at which the peer was last heard from. */
   heardTick: number
 }
 
 interface Peer {
-  /** Groups that this node leads. */
+  /** Quiescent Raft groups that this node leads. */
   readonly led: Side
-  /** Groups that it follows. */
+  /** Quiescent Raft groups that the peer leads. */
   readonly followed: Side
   lastBeat: number
-  /** When that was, in ticks. */
+  /** The tick at which the last node-level heartbeat was sent. */
   beatTick: number
 }
 
 export class QuietPeers {
-  /** Of this process. */
+  /** This process's random session id. */
   readonly session: number
   readonly silentTicks: number
   readonly #options: QuietPeersOptions
@@ -67,16 +76,16 @@ export class QuietPeers {
     this.session = 1 + options.randomInt(2 ** 31)
   }
 
-  /** The leader of `group` is here, and offers its follower on `node` to be quiet. */
+  /** Records that the local leader of `group` offers quiescence to its follower on `node`. */
   cover(node: number, group: number): void {
     const { led, lastBeat } = this.#peer(node)
     this.#join(led, group, lastBeat)
   }
 
   /**
-   * The leader of `group` here is no longer quiet towards its follower on `node`, or no longer the leader.
+   * Ends quiescence between the local leader of `group` and its follower on `node`.
    *
-   * @returns ticks since the last answer from there
+   * @returns ticks since that node last responded
    */
   uncover(node: number, group: number): number {
     const { led } = this.#peer(node)
@@ -85,9 +94,9 @@ export class QuietPeers {
   }
 
   /**
-   * The follower of `group` is here and agrees with its leader on `node`, in that session of it.
+   * Records that the local follower of `group` accepts a quiescence offer from the given session of `node`.
    *
-   * @returns false when beats of another session arrive from there
+   * @returns false if that node is known under a different session
    */
   follow(node: number, group: number, session: number): boolean {
     const { followed } = this.#peer(node)
@@ -98,9 +107,9 @@ export class QuietPeers {
   }
 
   /**
-   * The follower of `group` here no longer rests.
+   * Ends the quiescence of the local follower of `group`.
    *
-   * @returns ticks since the last beat from there
+   * @returns ticks since the last node-level heartbeat from `node`
    */
   unfollow(node: number, group: number): number {
     const { followed } = this.#peer(node)
@@ -108,7 +117,7 @@ export class QuietPeers {
     return this.#silence(followed)
   }
 
-  /** One heartbeat interval is over. */
+  /** Call once per heartbeat interval. Sends node-level heartbeats, and wakes the Raft groups of silent peers. */
   tick(): void {
     this.#now += 1
     for (const [node, peer] of this.#peers) {
@@ -124,7 +133,7 @@ export class QuietPeers {
     else this.#beatReceived(node, peer.followed, beat)
   }
 
-  /** Beats that list a group leave with the next tick; empty ones are sent less often. */
+  /** A node-level heartbeat that lists woken Raft groups is due at the next tick; empty ones are sent less often. */
   #isDue({ led, beatTick }: Peer): boolean {
     return led.left.size > 0 || (led.groups.size > 0 && this.#now - beatTick >= this.#beatTicks)
   }
@@ -146,7 +155,8 @@ export class QuietPeers {
     if (!this.#isNew(followed, beat)) return
     confirm(followed, beat.heard)
     for (const group of beat.left) {
-      // The answer does not list the group: the leader ended this itself, and may have made another offer by then.
+      // Do not list the woken Raft group in the response: its leader ended quiescence itself, and may have offered it
+      // again by then.
       if (followed.groups.delete(group)) this.#options.wake(group)
     }
     const left = listedIn(followed, beat.number)
@@ -162,10 +172,10 @@ export class QuietPeers {
     }
   }
 
-  /** @returns false for a beat or answer that came late or twice */
+  /** @returns false for a late or duplicate node-level heartbeat or response */
   #isNew(side: Side, beat: QuietBeat): boolean {
     if (beat.session !== side.session) {
-      // That process does not know the agreements with its predecessor.
+      // The peer has restarted and lost all quiescence agreements.
       side.left.clear()
       if (side.session !== 0) this.#wakeAll(side)
       side.session = beat.session
@@ -190,7 +200,7 @@ export class QuietPeers {
   }
 
   #join(side: Side, group: number, since: number): void {
-    // Without quiet groups there are no beats: silence counts from the first group on.
+    // Node-level heartbeats are sent only while a Raft group is quiescent, so start timing silence with the first one.
     if (side.groups.size === 0) side.heardTick = this.#now
     side.groups.set(group, since)
     side.left.delete(group)
@@ -214,13 +224,13 @@ function leave(side: Side, group: number): void {
   if (side.groups.delete(group)) side.left.set(group, 0)
 }
 
-/** The groups to be listed in the beat or answer of that number. */
+/** The woken Raft groups to list in the node-level heartbeat or response with this sequence number. */
 function listedIn(side: Side, number: number): number[] {
   for (const [group, first] of side.left) if (first === 0) side.left.set(group, number)
   return [...side.left.keys()]
 }
 
-/** The other side has received the beat or answer of that number. */
+/** Stops listing the woken Raft groups that the peer has seen in messages up to this sequence number. */
 function confirm(side: Side, number: number): void {
   for (const [group, first] of side.left) if (first !== 0 && first <= number) side.left.delete(group)
 }

@@ -1,66 +1,66 @@
 /**
- * The messages of a snapshot's transfer: an offer, then chunks in one direction and answers in the other. The two ends
- * are `snapshot-sender.ts` and `snapshot-receiver.ts`; a transport only carries the messages.
+ * The messages of a snapshot transfer: an offer, then chunks in one direction and acknowledgements in the other. The
+ * two ends are `snapshot-sender.ts` and `snapshot-receiver.ts`; a transport only carries the messages.
  */
 import type { SnapshotInfo } from '@millrace/log-store'
 import type { ReplicaId, Term } from '@millrace/raft-core'
 
-/** Begins a call: names the snapshot, its sender and its receiver. */
+/** The first message of a snapshot transfer, which names the snapshot, its sender and its receiver. */
 export interface SnapshotOffer {
   readonly group: number
   readonly from: ReplicaId
   readonly to: ReplicaId
   /** The term in which `from` leads. */
   readonly term: Term
-  /** Equal for equal content: a transfer continues an earlier one of the same id that broke. */
+  /** Identifies the snapshot's content, so that a transfer can resume an interrupted one with the same id. */
   readonly snapshotId: string
   readonly info: SnapshotInfo
   /**
-   * The receiver has asked for the sender's state: the content replaces its own, and its log stays as it is. It does not matter
-   * which replica leads.
+   * Set if the receiver requested the sender's state, which replaces its own state but not its log. The sender need not
+   * be the leader.
    */
   readonly stateOnly?: boolean
 }
 
 export interface SnapshotChunk {
-  /** Position of the chunk in the content, in bytes. */
+  /** Byte offset of the chunk in the snapshot's content. */
   readonly offset: number
-  /** Belongs to the receiver. */
+  /** The chunk's bytes, owned by the receiver. */
   readonly data: Uint8Array
   /** CRC-32 of `data`. */
   readonly crc: number
-  /** The content ends here. */
+  /** Whether this is the last chunk. */
   readonly done: boolean
 }
 
 export interface SnapshotAnswer {
-  /** The receiver's term: above that of the offer where the sender no longer leads. */
+  /** The receiver's term. If it is above the offer's term, the sender no longer leads. */
   readonly term: Term
-  /** Bytes of the content that the receiver has. The first answer says where to begin. */
+  /** Bytes of the snapshot that the receiver has. In the first response, the offset at which to start. */
   readonly received: number
-  /** The receiver has all of it durably, or has no need of it. */
+  /** Whether the receiver has durably stored the whole snapshot, or does not need it. */
   readonly done: boolean
-  /** Why it is not taken; the call is over. */
+  /** Why the snapshot is refused, which ends the call. */
   readonly refused?: string
 }
 
-/** The sender's side of a call. */
+/** The sender's side of a snapshot transfer. */
 export interface SnapshotCall {
   send(chunk: SnapshotChunk): void
   /** Ends the call; no further events are reported. */
   close(): void
 }
 
-/** Events for the sender of a call, in order, never from inside `send`. */
+/** Events for the sender of a snapshot, delivered in order and never from inside `send`. */
 export interface SnapshotCallEvents {
   answered(answer: SnapshotAnswer): void
-  /** The call is over, and `close` was not the reason. Once; nothing follows. */
+  /** Called once if the call ends other than by `close`. No events follow. */
   ended(reason: string): void
 }
 
-/** The receiver's side of a call. */
+/** The receiver's side of a snapshot transfer. */
 export interface IncomingSnapshot {
   chunk(chunk: SnapshotChunk): void
-  /** The call is over. Called once, for any reason; nothing follows. */
+  /** Called once when the call ends for any reason. No events follow. */
   ended(): void
 }

@@ -1,20 +1,20 @@
 /**
- * Requests of a replica that has lost its state for that of another one. The answer tells whether it will be sent; the state
- * itself arrives as a snapshot call in the other direction (`SnapshotOffer.stateOnly`).
+ * The RPC with which a replica that has lost its state requests another replica's. The response says whether it will be
+ * sent; the state itself arrives as a snapshot call in the other direction (`SnapshotOffer.stateOnly`).
  */
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
 
 export interface StateRequest {
   readonly group: number
-  /** The replica that asks. */
+  /** The requesting replica. */
   readonly from: ReplicaId
   readonly to: ReplicaId
-  /** The state has to hold everything up to here. */
+  /** The minimum index that the requested state must cover. */
   readonly least: LogIndex
 }
 
 /**
- * `coming`: it will be sent. `behind`: it does not hold the entry `least`. `absent`: there is no such replica, its state is
- * missing too, or it has halted.
+ * The response to a state request. `coming`: the state will be sent. `behind`: the peer has not applied index `least`.
+ * `absent`: the peer's replica does not exist, has no state either, or has halted.
  */
 export type StateAnswer = 'coming' | 'behind' | 'absent'

@@ -1,7 +1,7 @@
 /**
- * The seam between nodes. A transport moves Raft messages of all groups between pairs of nodes, at most once, in order
- * per (pair, class) while a connection lasts, and does not report single losses: Raft repairs them. Queues to a peer
- * are bounded by bytes; messages that do not fit are dropped and reported by `unreachable`.
+ * The interface between nodes. A transport delivers the Raft messages of all groups at most once, in order per node
+ * pair and message class while a connection lasts. It does not report individual losses, which Raft tolerates. Send
+ * queues are bounded by bytes; messages that do not fit are dropped and reported through `unreachable`.
  */
 
 import type { Message } from '@millrace/raft-core'
@@ -16,122 +16,125 @@ import type {
 } from './snapshot-calls.ts'
 import type { StateAnswer, StateRequest } from './state-calls.ts'
 
-/** A Raft message of a group; `append` messages carry sealed frames as payloads. */
+/** A Raft message with its group id. `append` messages carry encoded frames as payloads. */
 export interface GroupMessage {
   readonly group: number
   readonly message: Message<Frame>
   /**
-   * On a refusing `appendResponse`: the append was refused unread, because its group is over its credit or the disk has no space
-   * for records. It is to be sent again after the next heartbeat.
+   * Set on a rejecting `appendResponse` if the append was refused unread, because the follower is out of inbound credit
+   * or disk space. The leader resends it after the next heartbeat.
    */
   readonly busy?: true
   /**
-   * On a heartbeat: the group is quiet, and from now on beats of this session of the sender (see {@link QuietBeat}) may
-   * replace its heartbeats. On the answer: agreed, and beats of this session of the answering node stand for its answers.
+   * The sender's session id. On a heartbeat it offers quiescence, in which node-level heartbeats ({@link QuietBeat})
+   * replace the Raft group's own. On the response it accepts the offer.
    */
   readonly quiet?: number
 }
 
 /**
- * Replaces the heartbeats of all groups that are quiet between two nodes; or the answer to one. It concerns no single group,
- * so it proves nothing to the algorithm; see quiet-peers.ts.
+ * A node-level heartbeat, or its response, which replaces the heartbeats of all quiescent Raft groups between two
+ * nodes. It belongs to no group, so it proves nothing to the Raft core; see quiet-peers.ts.
  */
 export interface QuietBeat {
   readonly answer: boolean
-  /** Random per start of the sending node, above 0: agreements with another session are void. */
+  /** A positive random id of the sending process. Quiescence agreed with another session is void. */
   readonly session: number
-  /** Of a beat: counts the beats to this peer. Of an answer: the beat that is answered. */
+  /** The node-level heartbeat's sequence number for this peer, which a response echoes. */
   readonly number: number
-  /** Of a beat: number of the newest answer that has arrived; 0: none. */
+  /** In a node-level heartbeat, the sequence number of the newest response received, or 0. */
   readonly heard: number
-  /** Groups that are no longer quiet at the sender; repeated until the other side has confirmed them. */
+  /** Raft groups that have woken from quiescence at the sender. Repeated until the peer confirms them. */
   readonly left: readonly number[]
 }
 
-/** What a node has of a group. */
+/** A node's bootstrap state for one Raft group. */
 export interface GroupPresence {
-  /** `founding`: it waits for the others. `born`: created, without a vote or an entry yet. `live`: anything else. */
-  readonly state: 'absent' | 'founding' | 'born' | 'live'
   /**
-   * Checksum of the initial record of the group; 0 where the node neither has the group nor founds it, or its log does not reach
-   * back to that record.
+   * `founding`: waiting for the other founding nodes. `born`: the replica exists, with no vote or entry yet. `live`:
+   * the replica is or was in use.
    */
+  readonly state: 'absent' | 'founding' | 'born' | 'live'
+  /** Checksum of the Raft group's initial record; 0 if the node does not know the group or has trimmed that record. */
   readonly birth: number
 }
 
 /** The feature level that a node supports. */
 export interface KnownLevel {
-  /** The highest feature level. */
+  /** The highest feature level that the node supports. */
   readonly known: number
   /** The node's configuration prevents the cluster from raising its level. */
   readonly holds: boolean
 }
 
-/** Called by a transport for everything that arrives. Set once, at `start`. */
+/** Receives a transport's messages, calls and connection events. Set once, at `start`. */
 export interface TransportHandler {
   receive(fromNode: number, messages: readonly GroupMessage[]): void
   beat(fromNode: number, beat: QuietBeat): void
   /** Messages to this peer were lost, or its connection is gone. */
   unreachable(node: number): void
   /**
-   * Evidence that the process which ran as `node` is gone: its connection closed *and* a new attempt was refused, or
-   * the handshake shows a new incarnation. At most once per loss.
+   * Reports evidence that the process of `node` has died: its connection closed *and* a new attempt was refused, or the
+   * handshake shows a new incarnation. Called at most once per outage.
    */
   gone(node: number): void
   connected(node: number): void
-  /** A peer asks what this node has of a group. */
+  /** Handles a peer's request for this node's bootstrap state of a Raft group. */
   describeGroup(group: number): GroupPresence
-  /** A peer asks for entries that it cannot read from its disk. Never rejects because of the content of the request. */
+  /**
+   * Handles a peer's request for entries that are damaged on its disk. Never rejects because of the request's content.
+   */
   framesAsked(fromNode: number, request: FrameRequest): Promise<FrameAnswer>
-  /** A peer asks for the state of a replica here. */
+  /** Handles a peer's request for a local replica's state. */
   stateAsked(fromNode: number, request: StateRequest): StateAnswer
-  /** A peer offers a snapshot. `answer` may be called until the call is over, and is without effect after that. */
+  /** Handles a peer's snapshot offer. `answer` may be called until the call ends, and has no effect afterwards. */
   snapshotOffered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot
 }
 
 export interface Transport {
   start(handler: TransportHandler): Promise<void>
-  /** Queues messages without waiting. Those of one call are sent together where their class allows it. */
+  /** Queues messages without waiting. Messages of the same class in one call are batched. */
   send(toNode: number, messages: readonly GroupMessage[]): void
-  /** Queues a beat, in order with the heartbeats, or their answers, of `send`. */
+  /** Queues a node-level heartbeat or response, in order with the Raft heartbeats or responses passed to `send`. */
   sendBeat(toNode: number, beat: QuietBeat): void
   /**
-   * Begins the transfer of a snapshot, separately from all messages: in order and complete until it ends. Its queue has no bound
-   * here; the sender leaves only a few chunks unanswered.
+   * Starts a snapshot transfer on a separate channel, which is ordered and lossless until it ends. Its queue is
+   * unbounded, so the sender must limit unacknowledged chunks.
    */
   offerSnapshot(toNode: number, offer: SnapshotOffer, events: SnapshotCallEvents): SnapshotCall
   /**
-   * Sets the address of another node that joined while this one ran, or has moved. Has no effect for the known address. Absent
-   * where every node is found by its id.
+   * Sets the address of a node that has joined or moved. Does nothing if the address is unchanged. Absent in transports
+   * that need no addresses.
    */
   addPeer?(node: number, address: string): void
   /**
-   * Asks a node what it has of a group.
+   * Requests a node's bootstrap state for a Raft group.
    *
-   * @throws Error where it cannot be asked, or does not answer within a second
+   * @throws Error if the node is unreachable or does not respond within a second
    */
   describeGroup(node: number, group: number): Promise<GroupPresence>
   /**
-   * Asks a node for entries that cannot be read here. One answer is at most about `request.bytesMax` long, or one frame.
+   * Requests locally damaged entries from a node. A response holds at most about `request.bytesMax` bytes, or one
+   * frame.
    *
-   * @throws Error where it cannot be asked, or does not answer in time
+   * @throws Error if the node is unreachable or does not respond in time
    */
   fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer>
   /**
-   * Asks a node to send the state of its replica, by a snapshot call.
+   * Requests that a node send its replica's state as a snapshot.
    *
-   * @throws Error where it cannot be asked, or does not answer in time
+   * @throws Error if the node is unreachable or does not respond in time
    */
   fetchState(node: number, request: StateRequest): Promise<StateAnswer>
   isConnected(node: number): boolean
   /**
-   * The level that the node has last reported; undefined: there was no contact since this process started. Absent where all
-   * nodes are in one process.
+   * The feature level that a node last reported, or undefined if there was no contact since this process started.
+   * Absent in in-process transports.
    */
   levelOf?(node: number): KnownLevel | undefined
-  /** The cluster is at this feature level from now on: nodes that know less are refused. */
+  /** Sets the cluster's feature level. Nodes that do not support it are refused from now on. */
   requireLevel?(level: number): void
-  /** Why there is no connection to the node, with its address; undefined where there is one, or nothing is known yet. */
+  /** A node's address and last connection error. Undefined if it is connected or no attempt has failed yet. */
   troubleWith?(node: number): string | undefined
   /** Bytes queued to a peer and not handed to the socket yet. */
   queuedBytes(node: number): number

@@ -1,8 +1,9 @@
 /**
- * Gives up entries that no replica can read or apply, on the order of an operator, and takes a replica past them.
+ * Abandons entries that no replica can read or apply, at an operator's request, and advances a replica past them.
  *
- * Never gives up what a replica could still provide, unless the operator has named its node as gone: each is asked again for the
- * entries, and for a state that is past them. Never passes over entries that no committed entry gives up.
+ * Never abandons entries that a replica could still provide, unless the operator has declared its node lost: every peer
+ * is asked again for the entries, and for a state that covers them. Entries are skipped only if a committed `lostRange`
+ * entry abandons them.
  */
 import type { GroupLog } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
@@ -13,10 +14,10 @@ import { encodeLostRange, findLostRange, isGivenUp, type Obstacle } from '../gro
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 
-/** Between two checks of whether the entry is committed and passed. */
+/** Polling interval while waiting for the abandonment to commit and take effect. */
 const POLL_MS = 20
 
-/** A replica that may still have the entries. */
+/** A replica that may still have the damaged entries. */
 export interface AskedPeer {
   readonly replica: number
   readonly node: number
@@ -26,33 +27,36 @@ export interface DamageAbandonmentOptions {
   readonly log: GroupLog
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly patienceMs: number
-  /** What keeps the next entry from being applied; undefined where nothing does. */
+  /** The unreadable or failing entries that block apply, if any. */
   readonly obstacle: () => Obstacle | undefined
   readonly commit: () => LogIndex
   readonly applied: () => LogIndex
   readonly leads: () => boolean
-  /** A configuration that is in force may be in a hole. */
+  /** Whether the current configuration may be in an unreadable log range. */
   readonly hidesConfiguration: () => boolean
   readonly peers: () => readonly AskedPeer[]
   readonly askFrames: (peer: AskedPeer, obstacle: Obstacle) => Promise<FrameAnswer['status']>
   readonly askState: (peer: AskedPeer, least: LogIndex) => Promise<StateAnswer>
-  /** @returns index of the entry, or why it is not taken */
+  /**
+   * Proposes a `lostRange` entry.
+   * @returns its index, or the reason for the refusal
+   */
   readonly propose: (payload: Uint8Array) => LogIndex | string
-  /** Counts the entries of the obstacle as applied: the entry at `givenUpAt` gives them up. */
+  /** Skips the blocking entries, which the entry at `givenUpAt` has abandoned. */
   readonly pass: (obstacle: Obstacle, givenUpAt: LogIndex) => void
 }
 
 export class DamageAbandonment {
   readonly #options: DamageAbandonmentOptions
   #searching = false
-  /** No entry up to `to` gives up the obstacle that begins at `first`. */
+  /** Search progress: no entry up to `to` abandons the blocking range that starts at `first`. */
   #searched = { first: 0, to: 0 }
 
   constructor(options: DamageAbandonmentOptions) {
     this.#options = options
   }
 
-  /** Takes this replica past the obstacle ahead if an entry of its log gives it up. */
+  /** Skips the entries that block apply, if a committed entry has abandoned them. */
   async passIfGivenUp(): Promise<void> {
     const { obstacle: obstacleNow, log, commit, applied, hidesConfiguration, pass } = this.#options
     const obstacle = obstacleNow()
@@ -64,7 +68,7 @@ export class DamageAbandonment {
       const from = this.#searched.first === first ? this.#searched.to + 1 : obstacle.last.index + 1
       const found = await findLostRange(log, obstacle, from, to)
       this.#searched = { first, to: found === undefined ? Math.max(to, from - 1) : found.header.index - 1 }
-      // Meanwhile the obstacle may have been repaired, or a state has come.
+      // During the search, the blocking entries may have been repaired or covered by a peer's state.
       const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
       if (found !== undefined && isSame) pass(obstacle, found.header.index)
     } finally {
@@ -73,10 +77,10 @@ export class DamageAbandonment {
   }
 
   /**
-   * Resolves with what would be given up, when all replicas have answered that they do not have it.
+   * Returns the range that would be abandoned, after all peers have confirmed that they cannot supply it.
    *
-   * @param without nodes that are gone for good
-   * @param includesApplied as for `GroupHandle.giveUpDamage`
+   * @param without permanently lost nodes, which are not asked
+   * @param includesApplied also considers damaged entries that were already applied
    * @throws MillraceError INVALID_ARGUMENT, NOT_LEADER, REPLICA_BEHIND
    */
   async examine(without: readonly number[], includesApplied = false): Promise<GivenUp> {
@@ -103,9 +107,9 @@ export class DamageAbandonment {
   }
 
   /**
-   * Gives up the obstacle. Resolves when the entry that does so is committed, and this replica is past them.
+   * Abandons the blocking entries. Resolves when that is committed and this replica has skipped them.
    *
-   * @throws as {@link examine}; MillraceError LEADERSHIP_LOST where the outcome of the entry is not known
+   * @throws the errors of {@link examine}; MillraceError LEADERSHIP_LOST if the outcome is unknown
    */
   async giveUp(without: readonly number[], includesApplied = false): Promise<GivenUp> {
     const range = await this.examine(without, includesApplied)
@@ -113,7 +117,7 @@ export class DamageAbandonment {
     const proposed = propose(encodeLostRange(range))
     if (typeof proposed === 'string') throw new MillraceError('NOT_LEADER', proposed)
     const deadlineMs = clock.monotonicMs() + patienceMs
-    // The next obstacle may lie before the entry.
+    // Further damage may block apply before the proposed entry. Then it suffices to pass the abandoned range.
     while (applied() < (obstacle() === undefined ? proposed : range.last)) {
       await new Promise<void>(resolve => void clock.setTimer(POLL_MS, resolve))
       await this.passIfGivenUp()
@@ -125,7 +129,7 @@ export class DamageAbandonment {
     return range
   }
 
-  /** The first hole among the applied entries that is not given up yet. */
+  /** The first unreadable range of applied entries that has not been abandoned yet. */
   async #appliedHole(): Promise<Obstacle | undefined> {
     const { log, applied } = this.#options
     const to = Math.min(applied(), log.end.index)

@@ -1,24 +1,24 @@
 /**
- * Answers replicas of other nodes that ask for entries which they cannot read from their disks.
+ * Serves entries to replicas that cannot read them from their own disks.
  *
- * Sends only entries that are durable and verified here, and that are committed or lead to the very entry at which the hole of
- * the other log ends: others could belong to a history that is about to be replaced. Few requests are served at a time;
- * the others are answered `busy`.
+ * Sends only entries that are durable and verified locally, and that are committed or lead to the exact entry at which
+ * the requester's hole ends. Other entries could belong to a history that is about to be replaced. Concurrency is
+ * limited; excess requests get the response `busy`.
  */
 import { type GroupLog, LogDamaged, LogError } from '@millrace/log-store'
 import type { ReplicaPlaces } from '../group/replica-places.ts'
 import { FETCH_PIECE_BYTES_MAX, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
 import type { RepairTraffic } from './repair-budget.ts'
 
-/** Requests that may read from the disk at a time. */
+/** Maximum concurrent disk reads for peers' repair requests. */
 const FRAME_READS_MAX = 4
 
-/** The replica that has to answer. */
+/** The local replica that serves a repair request. */
 export interface FrameHolder {
   readonly replicaId: number
   readonly halted: string | undefined
   readonly places: Pick<ReplicaPlaces, 'admits'>
-  /** Reads of it fail at once where it is damaged: two replicas that waited for repairs could wait for each other. */
+  /** The raw log, whose reads fail immediately on damage. Two replicas that waited for repairs could deadlock. */
   readonly storedLog: GroupLog
   readonly repair: { repairIfNeeded(): void }
   status(): { readonly commit: number }
@@ -32,7 +32,7 @@ export class FrameServer {
     this.#traffic = traffic
   }
 
-  /** @param replica this node's replica of the group */
+  /** @param replica the local replica of the requested Raft group, if any */
   async answer(fromNode: number, request: FrameRequest, replica: FrameHolder | undefined): Promise<FrameAnswer> {
     if (replica === undefined || replica.halted !== undefined || request.to !== replica.replicaId) {
       return { status: 'absent' }

@@ -1,36 +1,41 @@
 /**
- * Fetches the frames of a hole from one peer into the log.
+ * Repairs a hole in the log with frames from one peer.
  *
- * Frames must join the chain on both sides, or be known as committed. Memory holds one part of a hole at a time. For a long
- * hole the chain is first followed to the other side without keeping a frame, noting where the parts end. Then the frames are
- * fetched again and patched part by part, each up to a position that is known to be in the chain.
+ * The frames must match the checksum chain at both ends, or be known to be committed. Only one part of a hole is in
+ * memory at a time. For a long hole, a first pass verifies the chain and notes where the parts end, without keeping
+ * frames. A second pass fetches and patches each part, up to its verified end position.
  */
 import { frameMisfit, type GroupLog, type Hole, type LogPosition, positionAfter } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 import { FETCH_PIECE_BYTES_MAX, type FrameAnswer, type FrameRefusal, type FrameRequest } from '../peers/frame-calls.ts'
 
-/** Frames of a hole that are held in memory; a longer hole is repaired in parts. */
+/** Maximum repair bytes held in memory. A longer damaged range is repaired in parts. */
 const REPAIR_PART_BYTES_MAX = 16_777_216
 
 export interface HoleSource {
-  /** Asks the peer. @throws Error where it cannot be reached */
+  /**
+   * Requests frames from the peer.
+   * @throws Error if it is unreachable
+   */
   ask(request: Pick<FrameRequest, 'first' | 'last' | 'bytesMax'>): Promise<FrameAnswer>
 }
 
 export interface HoleFetchOptions {
   readonly log: GroupLog
   readonly source: HoleSource
-  /** Entries are durable and can be read. */
+  /** Called when repaired entries are durable and readable. */
   readonly patched: (frames: readonly Frame[]) => void
-  /** Default: {@link REPAIR_PART_BYTES_MAX} */
+  /** Maximum repair bytes held in memory. Default: {@link REPAIR_PART_BYTES_MAX}. */
   readonly partBytesMax?: number
 }
 
-/** `repaired`: the whole hole. `gone`: the hole has changed meanwhile. */
+/**
+ * The outcome of a repair: `repaired` completely, `gone` if the damaged range changed meanwhile, or the peer's refusal.
+ */
 export type FetchEnd = 'repaired' | 'gone' | FrameRefusal
 
-/** @throws Error where the peer cannot be reached; LogError */
+/** @throws Error if the peer is unreachable, or LogError if the local log fails */
 export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<FetchEnd> {
   const walk = await follow(options, hole)
   if (typeof walk === 'string') return walk
@@ -46,11 +51,12 @@ export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<
 }
 
 /**
- * Fills a hole up to `commit`. The rest may be uncommitted entries that no peer has, which the leader can replace only afterwards.
- * The source must be the leader: no chain proves these frames, but a leader's log has every committed entry.
+ * Repairs a hole up to `commit`. The remainder may be uncommitted entries that no peer has, which the leader can
+ * replace only afterwards. The source must be the leader: the chain cannot verify these frames, but a leader's log has
+ * every committed entry.
  *
- * @param commit the log as it is stored is committed up to this index
- * @throws as {@link fetchHole}
+ * @param commit the stored log is committed up to this index
+ * @throws the errors of {@link fetchHole}
  */
 export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
   if (commit >= hole.last.index) return
@@ -65,13 +71,16 @@ export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, 
 }
 
 interface Walk {
-  /** All frames if there is one part; otherwise none. */
+  /** The fetched frames if the repair fits in one part; otherwise empty. */
   readonly frames: readonly Frame[]
-  /** Where each part ends, the last at the end of the hole. */
+  /** The end position of each part of the repair. The last is the end of the damaged range. */
   readonly ends: readonly LogPosition[]
 }
 
-/** Follows the chain from one side of a hole to the other. `anchor`: an entry that the peer must have; default: the other side */
+/**
+ * Fetches a hole's frames and verifies their chain from start to end.
+ * @param anchor an entry that the peer must have; by default the hole's last
+ */
 async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last): Promise<Walk | FrameRefusal> {
   const { log, source, partBytesMax = REPAIR_PART_BYTES_MAX } = options
   const ends: LogPosition[] = []
@@ -90,7 +99,7 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
         ends.push(at)
         bytes = 0
       }
-      // Once there are several parts, they are fetched again one by one.
+      // If the repair needs several parts, keep no frames: each part is fetched again later.
       if (ends.length === 0) frames.push(frame)
       else frames = []
       bytes += frame.bytes.length
@@ -106,7 +115,7 @@ async function patch(
   frames: readonly Frame[],
   upTo: LogPosition,
 ): Promise<boolean> {
-  // The chain was followed to this entry: if there is another one now, these frames may not belong to the log.
+  // The frames were verified against the hole's last entry. If that was replaced since, they may not belong to the log.
   const stillThere = log.holes.some(({ last }) => isSame(last, hole.last))
   if (!stillThere || !(await log.patch(frames, upTo))) return false
   patched(frames)

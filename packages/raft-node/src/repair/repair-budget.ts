@@ -1,24 +1,26 @@
-/** Shared by all groups of a node that repair their logs: a limit of repairs at a time, a rate limit, and counters. */
+/**
+ * Shared by all Raft groups of a node that repair their logs: a limit of repairs at a time, a rate limit, and counters.
+ */
 import { Semaphore } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import { RateLimit } from '../base/rate-limit.ts'
 
-/** Groups that repair their logs at a time; each holds one part of a hole in memory. */
+/** Maximum concurrent log repairs on a node. Each holds a batch of fetched frames in memory. */
 const REPAIRS_RUNNING_MAX = 2
-/** Frames fetched per second, over all groups. */
+/** Node-wide rate limit for fetching frames to repair logs. */
 const REPAIR_BYTES_PER_SECOND_MAX = 67_108_864
 
-/** Totals since the start of the node. */
+/** Repair totals since the node started. */
 export interface RepairTraffic {
-  /** Entries that could not be read and can be again, and their bytes. */
+  /** Number of repaired entries, and their bytes. */
   framesRepaired: number
   bytesRepaired: number
-  /** Entries given to other nodes, for their repairs. */
+  /** Entries sent to other nodes for their repairs. */
   framesServed: number
-  /** States taken from other nodes, and the bytes received for them, including those that were not used. */
+  /** Number of state machine states restored from peers, and the bytes received, including unused transfers. */
   statesFetched: number
   stateBytesFetched: number
-  /** States given to other nodes. */
+  /** Number of state machine states sent to peers. */
   statesServed: number
 }
 
@@ -38,17 +40,17 @@ export class RepairBudget {
     this.#rate = new RateLimit(clock, REPAIR_BYTES_PER_SECOND_MAX)
   }
 
-  /** Groups that repair now, and those that wait for their turn. */
+  /** Number of running and queued repairs. */
   get running(): number {
     return this.#repairs.size
   }
 
-  /** Runs a repair when its turn has come. */
+  /** Runs a repair as soon as the concurrency limit allows. */
   run<T>(repair: () => Promise<T>): Promise<T> {
     return this.#repairs.run(repair)
   }
 
-  /** Resolves when so many bytes may be asked for. */
+  /** Resolves when the rate limit allows requesting `bytes`. */
   grant(bytes: number): Promise<void> {
     return new Promise(resolve => this.#rate.after(bytes, resolve))
   }

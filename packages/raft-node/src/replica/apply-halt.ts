@@ -1,7 +1,8 @@
 /**
- * What a replica does while its state machine cannot apply a committed entry. It goes on voting and storing, so that the
- * group keeps its majority, and it may be elected, so that an operator can give the entry up. It accepts no proposals, and
- * hands its leadership to any replica that is past the entry. It goes on when it has the state of such a replica.
+ * A replica's behaviour while its state machine cannot apply a committed entry. The replica continues to vote and store
+ * entries, so that the Raft group keeps its majority, and may be elected, so that an operator can abandon the entry. It
+ * accepts no proposals, and transfers leadership to any replica that has applied the entry. It resumes once it has
+ * fetched such a replica's state.
  */
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
@@ -11,14 +12,17 @@ import type { GroupReplica } from './group-replica.ts'
 
 export class ApplyHalt {
   readonly #replica: GroupReplica
-  /** The commit index at which no other replica could go on either. A later entry may have changed that. */
+  /**
+   * The commit index at which no other replica could apply the failed entry either. A later entry may have changed
+   * that.
+   */
   #everywhereAt: LogIndex | undefined
 
   constructor(replica: GroupReplica) {
     this.#replica = replica
   }
 
-  /** Undefined while entries are applied. */
+  /** The current apply failure, if any. */
   get status(): ApplyFailure | undefined {
     const { applier, stepper } = this.#replica
     if (applier.failure === undefined) return undefined
@@ -26,7 +30,7 @@ export class ApplyHalt {
     return { index: frame.header.index, reason, isEverywhere: this.#everywhereAt === stepper.commit }
   }
 
-  /** The answer to those who need an entry that is not applied; undefined while entries are applied. */
+  /** The error for callers that are blocked by the apply failure, if there is one. */
   get error(): MillraceError | undefined {
     const { status } = this
     if (status === undefined) return undefined
@@ -34,7 +38,7 @@ export class ApplyHalt {
     return new MillraceError(status.isEverywhere ? 'PARTITION_HALTED' : 'NO_LEADER', message)
   }
 
-  /** The state machine has just failed. */
+  /** Handles a failure of the state machine: fails proposals and reads, and tries to fetch a peer's state. */
   begin(): void {
     const { leadership, reads, observers, state } = this.#replica
     this.#everywhereAt = undefined
@@ -47,21 +51,23 @@ export class ApplyHalt {
     state.fetch.fetchIfNeeded()
   }
 
-  /** Another replica has applied the entry. */
+  /** Called when `peer` has applied the entry that failed here. Transfers any leadership to it. */
   passedBy(peer: ReplicaId): void {
     this.#everywhereAt = undefined
     if (this.#replica.applier.failure !== undefined) this.#replica.proposals.transferTo(peer)
   }
 
   /**
-   * @param answers of all connected replicas, which were asked for a state past the entry; undefined: the call failed
-   * @param commit index before they were asked
+   * Decides whether the entry fails on all replicas.
+   * @param answers each connected replica's response to a request for a state past the entry; undefined if the call
+   * failed
+   * @param commit the commit index before the requests
    */
   asked(answers: ReadonlyMap<ReplicaId, StateAnswer | undefined>, commit: LogIndex): void {
     const { applier, configuration, replicaId, observers } = this.#replica
     if (applier.failure === undefined) return
     const { voters } = configuration
-    // A replica that is cut off does not know what the others can do.
+    // A replica that cannot reach a majority must not conclude that the entry fails everywhere.
     const isMajority = voters.filter(id => id === replicaId || answers.has(id)).length * 2 > voters.length
     const before = this.#everywhereAt
     this.#everywhereAt = isMajority && [...answers.values()].every(answer => answer === 'absent') ? commit : undefined

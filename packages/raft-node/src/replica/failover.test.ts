@@ -152,7 +152,7 @@ test('a vote that is given in the turn of a campaign cancels the campaign: the c
     deliver?.({ group: 7, message: { type: 'vote', ...message, transfer: false } })
     deliver = undefined
   }
-  // Of what a node waits for only a campaign is due so soon; the vote comes after it is, and before the turn.
+  // Only the campaign timer is this short. The vote arrives after it fires and before the next turn.
   const setTimer: Clock['setTimer'] = (delayMs, run) =>
     clock.setTimer(delayMs, () => {
       run()

@@ -1,38 +1,41 @@
 /**
- * When one replica campaigns ahead of its election timeout: on evidence that the process of its leader is gone, and at
- * start, when a quorum is connected and no leader has sent a message.
+ * Makes a replica campaign before its election timeout: on evidence that the leader's process has died, and at startup
+ * when a quorum is connected and no leader has been heard from.
  *
- * It only ever asks for pre-votes earlier than the timeout would. Replicas that still hear from a leader refuse them, so wrong
- * evidence costs a few messages and changes nothing. Ranks keep the replicas of a group from asking at the same moment;
- * the first rank differs from group to group, so that the groups of a lost node do not all move to one.
+ * This only starts pre-votes early. Replicas that still hear from a leader refuse them, so wrong evidence costs a few
+ * messages and changes nothing. Replicas stagger their campaigns by rank. The first rank differs between Raft groups,
+ * so that a lost node's leaderships spread over the others.
  *
- * Every wait doubles with each term that was spent without a leader, and with each attempt. On a node that is so busy that
- * votes take longer than these waits, as with a thousand new groups, replicas would otherwise depose each other indefinitely.
+ * Every delay doubles with each leaderless term and each attempt. Otherwise, on nodes so busy that votes take longer
+ * than these delays, as with a thousand new groups, candidates would disrupt each other indefinitely.
  */
 import { NONE, type ReplicaId, type Term } from '@millrace/raft-core'
 import { BIRTH_TERM } from '../group/initial-record.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Refused pre-votes are asked for again after this time, and up to half as much by chance. */
+/** Initial backoff before retrying a pre-vote, plus up to 50% jitter. */
 const RETRY_MS = 50
-/** A candidate that has this replica's vote gets this time to win before the vote counts as split; each try takes a term. */
+/**
+ * Time that the candidate with this replica's vote gets to win before the vote counts as split. Each new attempt costs
+ * a term.
+ */
 const VOTE_MS = 200
 /**
- * Ranks are so many times further apart in the first election of an urgent group. Its nodes all run, and open it at slightly
- * different times: that should not decide which one leads a new cluster.
+ * Widens the stagger between candidates in the first election of a Raft group in `urgentGroups`. Its nodes open it at
+ * slightly different times, which should not decide who leads a new cluster.
  */
 const FOUNDING_RANKS = 10
 
 export class Failover {
   readonly #replica: GroupReplica
   #timer: { cancel(): void } | undefined
-  /** Terms of the last rounds: one round of evidence and one at start per term. */
+  /** The last term in which the leader's death triggered an early campaign, which happens at most once per term. */
   #evidenceTerm: Term = -1
   #goneNode = 0
-  /** The last term in which a vote was seen here, and when it was first seen. */
+  /** The last term in which this replica was seen to have voted, and when that was first noticed. */
   #votedTerm: Term
   #votedMs = Number.NEGATIVE_INFINITY
-  /** The last term with a leader, or that of the opening: the vote for it is spent, and terms after it went into elections. */
+  /** The last term with a known leader, or the term at startup. Later terms were spent on elections. */
   #ledTerm: Term
   #quorumTerm: Term = -1
   /** The term of the initial leader, until its first message arrives. */
@@ -46,19 +49,22 @@ export class Failover {
     this.#initialTerm = replica.initialLeaderNode === 0 ? -1 : term
   }
 
-  /** Whether evidence about the leader of the present term is news. */
+  /** Whether the leader's death has not been reported yet in the current term. */
   get takesEvidence(): boolean {
     return this.#evidenceTerm !== this.#term
   }
 
-  /** The process of the leader is gone; the replica forgets it in the next turn. */
+  /** Schedules an early campaign because the leader's process has died. */
   leaderGone(node: number): void {
     this.#evidenceTerm = this.#term
     this.#goneNode = node
     this.#start(voter => this.#replica.places.nodeOf(voter) !== node)
   }
 
-  /** Nodes have come, the group was opened, or its leader is lost: with a quorum there is no reason to wait. */
+  /**
+   * Schedules an early campaign if there is no leader and a quorum is connected. Call when the replica opens,
+   * connections change, or the leader is lost.
+   */
   connectivity(): void {
     const { leaderless, services, initialLeaderNode } = this.#replica
     const term = this.#term
@@ -70,14 +76,17 @@ export class Failover {
     this.#start(() => true)
   }
 
-  /** A leader is known. */
+  /** Cancels the early campaign once a live leader is known. */
   leaderKnown(): void {
     this.#ledTerm = this.#term
     this.#initialTerm = -1
     if (!this.#followsGoneLeader()) this.stop()
   }
 
-  /** Whether no other replica has this one's vote: it may have been given since the campaign was asked for. */
+  /**
+   * Whether a campaign would not disrupt a running election. This replica may have voted since the campaign was
+   * scheduled.
+   */
   get mayCampaign(): boolean {
     this.#noticeVote()
     if (this.#replica.stepper.awaitsVotes) return false
@@ -113,19 +122,22 @@ export class Failover {
     if (at < 0) return
     const { timing, randomInt, clock } = services
     const rankDelayMs = this.#doubled(timing.campaignRankDelayMs, this.#term - this.#ledTerm)
-    // While this log is damaged a replica with a whole one is the better leader.
+    // A replica with a damaged log campaigns last, because one with an intact log is a better leader.
     const rank = repair.isNeeded ? ranked.length : (at + group) % ranked.length
     const jitterMs = ranked.length === 1 ? 0 : randomInt(Math.ceil(rankDelayMs / 2))
     const spread = this.#term === BIRTH_TERM && services.urgentGroups.includes(group) ? FOUNDING_RANKS : 1
     this.#attemptAfter(rank * spread * rankDelayMs + jitterMs, clock.monotonicMs() + timing.electionTimeoutMinMs)
   }
 
-  /** `ms`, doubled so many times, and no more than an election timeout. */
+  /** Exponential backoff, capped at an election timeout. */
   #doubled(ms: number, times: number): number {
     return Math.min(ms * 2 ** Math.max(0, times), this.#replica.services.timing.electionTimeoutMinMs)
   }
 
-  /** The candidate may be this replica itself: by a transfer, or by an attempt before. */
+  /**
+   * Records when this replica's vote in a new term is first seen. The vote may be for itself, after a transfer or an
+   * earlier attempt.
+   */
   #noticeVote(): void {
     const term = this.#term
     if (term === this.#votedTerm || term === this.#ledTerm || this.#replica.status().vote === NONE) return
@@ -139,7 +151,7 @@ export class Failover {
     return leaderNode !== 0 && leaderNode === this.#goneNode && this.#term === this.#evidenceTerm
   }
 
-  /** Asks until there is a leader, or the ordinary election timeout has taken over. */
+  /** Retries campaigns with backoff until there is a leader, or the ordinary election timeout takes over. */
   #attemptAfter(delayMs: number, untilMs: number, attempts = 0): void {
     const { clock, randomInt } = this.#replica.services
     this.#timer = clock.setTimer(delayMs, () => {

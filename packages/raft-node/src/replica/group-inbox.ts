@@ -1,6 +1,6 @@
 /**
- * Holds what one replica handles in its next turn: messages of peers, responses that a finished write released, answers to
- * fetches and other inputs, and ticks. A message for another replica, or from a node that the sender does not live on, is refused.
+ * Queues one replica's work for its next turn: peer messages, responses released by completed writes, fetch results,
+ * other inputs, and ticks. Refuses messages for another replica, or from a node that does not host their sender.
  */
 import { type AppendRequest, type Input, type Message, NONE } from '@millrace/raft-core'
 import { type Frame, framePayload } from '@millrace/record'
@@ -9,10 +9,10 @@ import { busyAnswer } from '../peers/busy-answer.ts'
 import type { GroupReplica } from './group-replica.ts'
 import type { Responses } from './group-storage.ts'
 
-/** Messages of peers that one group handles in one turn; the others wait for the next. */
+/** Maximum peer messages that one Raft group handles per turn. */
 const MESSAGES_PER_TURN_MAX = 512
 
-/** Local to a replica, or not exchanged by this version: refused by name when a peer sends them. */
+/** Message types that peers must not send: they are local to a replica, or not exchanged by this version. */
 const REFUSED_TYPES: ReadonlySet<Message['type']> = new Set([
   'storageAppended',
   'storageApplied',
@@ -45,7 +45,7 @@ export class GroupInbox {
       this.#answerBusy(message)
       return undefined
     }
-    // An append does not say for which replica of the node it is.
+    // Appends carry no target replica id, so fill in this replica's.
     this.#add(this.#messages, message.to === NONE ? { ...message, to: replicaId } : message)
     return undefined
   }
@@ -82,14 +82,14 @@ export class GroupInbox {
     return taken
   }
 
-  /** Takes the oldest messages, a bounded number; the rest stays for another turn. */
+  /** Dequeues a bounded number of the oldest messages, and releases their inbound credit. */
   takeMessages(): readonly Message<Frame>[] {
     const taken = this.#takeMessages()
     for (const message of taken) if (message.type === 'append') this.#replica.credit.giveBack(entryBytes(message))
     return taken
   }
 
-  /** Drops everything that waits, and everything that is added later. */
+  /** Drops all queued input, and ignores any added later. */
   close(): void {
     this.#closed = true
     for (const message of this.#messages) {
@@ -100,7 +100,10 @@ export class GroupInbox {
     this.#released = []
   }
 
-  /** Takes credit for the entries if there is room: in the group's credit, and on the disk unless they may free space. */
+  /**
+   * Reserves inbound credit for an append. Returns false without enough credit or disk space; control entries need no
+   * disk space check, since they may free space.
+   */
   #hasRoomFor(append: AppendRequest<Frame>): boolean {
     const { credit, services } = this.#replica
     return (services.store.acceptsRecords || this.#isControl(append)) && credit.take(entryBytes(append))
@@ -116,7 +119,7 @@ export class GroupInbox {
   #answerBusy(append: AppendRequest<Frame>): void {
     const { group, replicaId, places, services } = this.#replica
     services.post(places.nodeOf(append.from), busyAnswer(group, replicaId, append))
-    // Posted messages leave at the end of a turn.
+    // Queued messages are sent only at the end of a turn.
     this.#replica.requestTurn()
   }
 

@@ -1,7 +1,7 @@
 /**
- * Takes the proposals of the layers above: whether one is accepted is answered at once, its outcome later.
+ * Handles proposals from the layers above. Acceptance is reported immediately, and the outcome later.
  *
- * Invariant: nothing is accepted before the first entry of the leader's term is applied, and nothing once the node stops.
+ * Invariant: nothing is accepted before the first entry of the leader's term is applied, or once the node is stopping.
  */
 import type { LogIndex, ReplicaId, StepResult, Term } from '@millrace/raft-core'
 import { type FrameBody, FrameKind, frameBytes, MillraceError } from '@millrace/record'
@@ -9,23 +9,23 @@ import { plainBody } from '../group/entry-frame.ts'
 import type { MemberChange, ProposalWaiter, ProposeResult } from '../group/group-handle.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Payload of one proposal; it has to fit in one message between peers. */
+/** Maximum payload of a proposal, which must fit in one peer message. */
 const PROPOSAL_BYTES_MAX = 8 * 1024 * 1024
 
 type Dropped = Extract<ProposeResult, { type: 'dropped' }>
 
 export class GroupProposals {
-  /** The node is stopping: nothing more is accepted. */
+  /** Set while the node is stopping, to refuse further proposals. */
   draining = false
   readonly #replica: GroupReplica
-  /** The term in which this leader has proposed to take its own vote away. */
+  /** The term in which this leader proposed its own removal or demotion. */
   #leavingTerm: Term = 0
 
   constructor(replica: GroupReplica) {
     this.#replica = replica
   }
 
-  /** @throws MillraceError RECORD_TOO_LARGE */
+  /** @throws MillraceError RECORD_TOO_LARGE for a payload above 8 MiB */
   propose(body: FrameBody, waiter: ProposalWaiter): ProposeResult {
     const refused = this.#refusal()
     if (refused !== undefined) return refused
@@ -46,7 +46,7 @@ export class GroupProposals {
     const expected = expectedIndex === undefined ? {} : { expectedIndex }
     const change = { steps, transition: 'auto', ...expected } as const
     const result = stepper.step({ type: 'proposeConfigChange', change })
-    // Before the entry is sealed, which is at the end of this replica's part in the next turn.
+    // Register the new replicas' nodes before the configuration entry is encoded in the next turn.
     if (result.type === 'accepted') {
       for (const place of joining) places.add(place)
       if (steps.some(step => step.id === replicaId && step.kind !== 'addVoter')) this.#leavingTerm = result.term
@@ -54,7 +54,10 @@ export class GroupProposals {
     return this.#answer(result, 0, waiter)
   }
 
-  /** Appends an entry without content, whose outcome nobody waits for. @returns whether it was accepted */
+  /**
+   * Proposes a no-op without waiting for its outcome.
+   * @returns whether it was accepted
+   */
   proposeNothing(): boolean {
     if (this.#refusal() !== undefined) return false
     const entry = { size: frameBytes(0), payload: plainBody(FrameKind.noop, new Uint8Array(0)) }
@@ -63,7 +66,7 @@ export class GroupProposals {
     return result.type === 'accepted'
   }
 
-  /** Starts to hand leadership over to that replica. */
+  /** Starts a leadership transfer to `target`. */
   transferTo(target: ReplicaId): StepResult {
     const { leadership, stepper } = this.#replica
     if (leadership.role !== 'leader') {
@@ -87,7 +90,7 @@ export class GroupProposals {
     const failure = this.#replica.applyHalt.status
     if (failure !== undefined) return dropped(failure.isEverywhere ? 'halted' : 'transferring', failure.reason)
     if (this.draining) return dropped('transferring', 'the node is stopping')
-    // It would not learn any more what became of entries that follow its own removal.
+    // A leader would never learn the outcome of entries that follow its own removal.
     if (this.#leavingTerm === leadership.term) return dropped('transferring', 'the leader is being removed')
     if (leadership.leading || leadership.role !== 'leader') return undefined
     return dropped('starting', 'the leader has not applied the first entry of its term yet')

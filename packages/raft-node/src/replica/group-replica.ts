@@ -1,10 +1,10 @@
 /**
- * One replica of one group. It builds its parts and gives each of them itself, so that they call each other directly; what
- * concerns several parts (a new leader, a new configuration, the end) is carried out here.
+ * One replica of one Raft group. It constructs its components and passes itself to each, so that they call each other
+ * directly. Events that concern several components (a new leader, a new configuration, shutdown) are handled here.
  *
- * Nothing reacts at once: what arrives waits in the inbox for the next turn, except proposals, which are answered at once
- * and take effect in the next turn too. A failure of the core halts this replica for good, and no other. So does one of the
- * state machine, unless that can pass over entries (apply-halt.ts).
+ * Input waits in the inbox for the next turn. Proposals are accepted or refused immediately, but also take effect in
+ * the next turn. A failure of the core permanently halts only this replica. So does a failure of the state machine,
+ * unless it supports skipping entries (apply-halt.ts).
  */
 import type { GroupLog } from '@millrace/log-store'
 import { type LogIndex, NONE, type ReplicaId, type SoftState, type StepResult, type Term } from '@millrace/raft-core'
@@ -40,7 +40,7 @@ import type { TurnLoop } from './turn-loop.ts'
 export interface GroupReplicaOptions {
   readonly services: HostServices
   readonly turns: TurnLoop
-  /** The replicas that get ticks: all whose group is not quiet. */
+  /** The replicas that get ticks: all that are not quiescent. */
   readonly ticking: Set<GroupReplica>
   readonly log: GroupLog
   readonly machine: StateMachine
@@ -51,9 +51,9 @@ export class GroupReplica {
   readonly group: number
   readonly replicaId: ReplicaId
   readonly services: HostServices
-  /** Reads of it fail at once where the disk is damaged. */
+  /** The raw log, whose reads of damaged entries fail immediately. */
   readonly storedLog: GroupLog
-  /** The same log, whose reads wait for repairs. */
+  /** The log, wrapped so that reads of damaged entries wait for their repair. */
   readonly log: GroupLog
   readonly places: ReplicaPlaces
   readonly credit: GroupCredit
@@ -70,9 +70,9 @@ export class GroupReplica {
   readonly failover: Failover
   readonly election: LimitedElection = new LimitedElection(this)
   readonly observers: Observers<Parameters<GroupObserver>[0]> = new Observers()
-  /** Node of the leader that all voters were created with, if this replica is new; otherwise 0. */
+  /** The node of the Raft group's initial leader if this replica was just created; otherwise 0. */
   readonly initialLeaderNode: number
-  /** Kept by the turn loop: this replica has a part in the next turn. */
+  /** Whether this replica is scheduled for the next turn. Maintained by the turn loop. */
   isInNextTurn = false
   readonly #machine: StateMachine
   readonly #turns: TurnLoop
@@ -84,7 +84,7 @@ export class GroupReplica {
   #halted: string | undefined
   #isClosed = false
 
-  /** Each part may use those that are built before it at once, and the others once this returns. */
+  /** Construction order matters: a component's constructor may use only the components created before it. */
   constructor({ services, turns, ticking, log, machine, opening }: GroupReplicaOptions) {
     this.services = services
     this.#machine = machine
@@ -122,12 +122,12 @@ export class GroupReplica {
       )
   }
 
-  /** Why the replica takes no part any more; undefined while it does. */
+  /** Why the replica has stopped. Undefined while it runs. */
   get halted(): string | undefined {
     return this.#halted
   }
 
-  /** It takes no part any more, and nothing has failed. */
+  /** Whether the replica was closed normally, rather than halted by a failure. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -136,45 +136,45 @@ export class GroupReplica {
     return this.#configuration
   }
 
-  /** Index of the entry since which it is in force. */
+  /** Log index at which the current configuration took effect. */
   get configurationIndex(): LogIndex {
     return this.#configurationIndex
   }
 
-  /** 0: no leader is known. */
+  /** The leader's node, or 0 if unknown. */
   get leaderNode(): number {
     return this.leadership.leader === NONE ? 0 : this.places.nodeOf(this.leadership.leader)
   }
 
-  /** What an entry brings to a disk that is nearly full. */
+  /** Classifies an entry for admission to a nearly full disk. */
   contentOf(entry: FrameBody): EntryContent {
     return this.#machine.contentOf?.(entry) ?? (entry.kind === FrameKind.records ? 'data' : 'control')
   }
 
-  /** Nothing of this group is on its way to the disk or to the state machine, and no proposal is waited for. */
+  /** Whether the replica has no pending writes, apply tasks or proposals. */
   get idle(): boolean {
     const pending = !this.stepper.idle || this.applier.hasWork || this.leadership.pendingProposals > 0
     return this.#halted !== undefined || !pending
   }
 
-  /** No leader is known, and this replica is none. */
+  /** Whether this running replica neither leads nor knows a leader. */
   get leaderless(): boolean {
     const { role, leader } = this.leadership
     return this.#halted === undefined && leader === NONE && role !== 'leader'
   }
 
-  /** Its leader may read under a lease. */
+  /** Whether the Raft group has lease reads enabled. */
   get leased(): boolean {
     return this.#configuration.leaseReads === true
   }
 
-  /** Nothing here needs ticks to end or to go on; a lease needs heartbeats. */
+  /** Whether the replica may quiesce: no pending work needs ticks, and no lease needs heartbeats. */
   get mayRest(): boolean {
     const waits = this.#campaignDue || !this.reads.idle || this.leadership.pendingProposals > 0
     return !waits && !this.repair.isNeeded && !this.leased
   }
 
-  /** The other replicas of the group that this one has ever heard of. */
+  /** The other replicas of the Raft group that this one has ever heard of. */
   get peers(): readonly ReplicaPlace[] {
     return this.places.known.filter(({ replica }) => replica !== this.replicaId)
   }
@@ -196,22 +196,23 @@ export class GroupReplica {
     this.services.report({ level, group: this.group, message })
   }
 
-  /** For conditions that last: reports each distinct message once. */
+  /** Logs each distinct message once, for persistent conditions. */
   reportOnce(level: NodeEvent['level'], message: string): void {
     this.#once.report({ level, group: this.group, message })
   }
 
-  /** Takes a message of a peer, for the next turn. */
+  /** Queues a peer's message for the next turn. */
   receive(fromNode: number, { message, busy, quiet }: GroupMessage): void {
     if (busy === true) {
-      // As if it had been lost: the leader probes, once per heartbeat, until the follower takes it.
+      // Treat a busy follower's refusal as a lost append: the leader probes once per heartbeat until it is accepted.
       if (this.places.admits(message.from, fromNode)) this.inbox.input({ type: 'unreachable', peer: message.from })
       return
     }
     // A replica without a configuration must not vote: it may have voted before, and have forgotten it.
     const asksForVote = message.type === 'vote' || message.type === 'preVote'
     if (asksForVote && this.#configuration.voters.length === 0) return
-    // It would take the leadership from a replica that can apply entries.
+    // A replica with an apply failure ignores TimeoutNow, so that it does not take leadership from one that can apply
+    // entries.
     if (message.type === 'timeoutNow' && this.applyHalt.status?.isEverywhere === false) return
     if (quiet !== undefined) this.stepper.quietness.marked(message, quiet)
     const refusal = this.inbox.receive(fromNode, message)
@@ -222,14 +223,14 @@ export class GroupReplica {
     this.inbox.tick(ticks)
   }
 
-  /** Ends the quiet of the group on this node. */
+  /** Wakes the local replica from quiescence. */
   wake(): void {
     const { quietness } = this.stepper
     if (quietness.rests) this.inbox.tick(1)
     else quietness.disturb()
   }
 
-  /** A node that may have a replica of this group is connected again. */
+  /** A node that may have a replica of this Raft group is connected again. */
   nodeConnected(node: number): void {
     if (!this.stepper.quietness.concerns(node) && this.places.replicasOn(node).length > 0) this.wake()
     this.repair.nodeConnected(node)
@@ -245,7 +246,7 @@ export class GroupReplica {
     for (const peer of this.places.replicasOn(node)) this.inbox.input({ type: 'unreachable', peer })
   }
 
-  /** The process that ran as `node` is gone. */
+  /** Handles the death of a node's process, with an early campaign if it was the leader. */
   nodeGone(node: number): void {
     if (this.#halted !== undefined || node === this.services.nodeId) return
     if (node === this.initialLeaderNode) this.failover.connectivity()
@@ -262,14 +263,16 @@ export class GroupReplica {
     return this.reads.readIndex()
   }
 
-  /** Campaigns in the next turn, if no leader is known then. `forget`: the replica first forgets the leader that it knows. */
+  /**
+   * Campaigns in the next turn if no leader is known then. With `forget`, the replica first forgets its current leader.
+   */
   campaign(forget: boolean): void {
     if (forget) this.inbox.input({ type: 'forgetLeader' })
     this.#campaignDue = true
     this.requestTurn()
   }
 
-  /** Takes this group's part in a turn: everything up to what is posted and stored. */
+  /** Runs this replica's share of a turn: steps its inbox, then queues the resulting messages and writes. */
   turn(): void {
     if (this.#halted !== undefined) return
     this.#guard('consensus failed', () => {
@@ -284,7 +287,7 @@ export class GroupReplica {
       if (ticks === 0) return
       this.leadership.expire(nowMs)
       this.reads.expire(nowMs)
-      // Only the leader of a new term can accept proposals again.
+      // After recovering from an apply failure, a leader needs a new term to accept proposals again.
       const needsNewTerm = this.leadership.isSpent && this.applier.failure === undefined
       if (needsNewTerm || this.repair.isStuck()) this.inbox.input({ type: 'stepDown' })
     })
@@ -304,7 +307,7 @@ export class GroupReplica {
       if (batch.frames.length > 0) this.#applied(batch.frames, batch.results)
       const { entries, responses } = batch.task
       for (const entry of entries) bytes += entry.size
-      // A state that came from elsewhere may hold the first entry of this leader's term.
+      // State restored from a peer may already cover the first entry of this leader's term.
       if (this.leadership.appliedTerm(entries.at(-1)?.term ?? 0, this.stepper.nextOffset)) this.#leaderNews()
       this.stepper.deliver(responses)
       if (this.stepper.hasOutput || this.applier.hasWork) this.requestTurn()
@@ -312,7 +315,7 @@ export class GroupReplica {
     return bytes
   }
 
-  /** Takes over what the core says of roles and terms. */
+  /** Handles a role or term change reported by the core. */
   leadershipChanged(soft: SoftState | undefined, term: Term): void {
     if (soft === undefined && term === this.leadership.term) return
     const { clock, timing } = this.services
@@ -326,23 +329,23 @@ export class GroupReplica {
     if (isNews) this.#leaderNews()
   }
 
-  /** The configuration of `index` is committed: it is in force, unless a later one is already. */
+  /** Adopts the configuration committed at `index`, unless a later one is already in force. */
   configurationCommitted(configuration: GroupConfiguration, index: LogIndex): void {
     this.snapshots.configured({ index, configuration })
-    // Entries that are applied again after a start may be older than the configuration that the log has in force.
+    // Configuration entries replayed after a restart may be older than the current configuration.
     if (index < this.#configurationIndex) return
     const before = this.#configuration
     this.#configuration = configuration
     this.#configurationIndex = index
-    // A replica that joined did not know what kind of group it is.
+    // A joining replica learns only from its first configuration that the Raft group uses lease reads.
     if (this.leased && before.leaseReads !== true) this.stepper.step({ type: 'leaseReads' })
     this.observers.notify({ type: 'configuration' })
     const { leader } = this.leadership
-    // A removed leader steps down when it learns of it: no need to wait until its heartbeats are missed.
+    // A removed leader steps down, so start failover without waiting for missed heartbeats.
     if (losesVote(leader, before, configuration)) this.nodeGone(this.leaderNode)
   }
 
-  /** The state and everything applied came from another replica. `configuration` is in force there since `index`. */
+  /** Called after another replica's state was installed. Its `configuration` took effect at `index`. */
   stateReplaced(configuration: GroupConfiguration, index: LogIndex): void {
     this.places.learn(configuration)
     this.configurationCommitted(configuration, index)
@@ -351,7 +354,7 @@ export class GroupReplica {
     this.requestTurn()
   }
 
-  /** Stops taking part for good, because of a failure. Other groups of the node go on. */
+  /** Permanently stops this replica because of a failure. The node's other Raft groups continue. */
   halt(reason: string): void {
     if (this.#halted !== undefined) return
     this.report('error', `replica halted: ${reason}`)
@@ -359,7 +362,7 @@ export class GroupReplica {
     this.observers.notify({ type: 'halted' })
   }
 
-  /** Ends the replica in good order. */
+  /** Stops the replica normally. */
   close(reason: string): void {
     if (this.#halted !== undefined) return
     this.#isClosed = true
@@ -367,7 +370,7 @@ export class GroupReplica {
     this.observers.notify({ type: 'closed' })
   }
 
-  /** Resolves when nothing is received or sent any more, and no file of it open. */
+  /** Stops snapshot and state transfers, and resolves when their files are closed. */
   async filesClosed(): Promise<void> {
     await Promise.all([this.snapshots.close(), this.state.close()])
   }
@@ -386,7 +389,7 @@ export class GroupReplica {
     this.reads.close(error)
   }
 
-  /** Campaigns if that is still called for after everything that arrived in this turn. */
+  /** Starts a scheduled campaign, unless this turn's messages have made it unnecessary. */
   #campaignIfDue(): void {
     if (!this.#campaignDue) return
     this.#campaignDue = false

@@ -1,8 +1,8 @@
 /**
- * Everything about snapshots of one replica: taking, sending, receiving, installing, and the trims of its log.
+ * Manages one replica's snapshots: taking, sending, receiving and installing them, and trimming the log.
  *
- * Invariant: the log's base never passes a state that is durable here. A snapshot that is installed is durable before the
- * log is discarded for it; a crash in between leaves a state that is ahead of its log, which an opening can deal with.
+ * Invariant: the log's base never passes the locally durable state. An installed snapshot is durable before the log is
+ * discarded. A crash in between leaves a state that is ahead of its log, which the next start tolerates.
  */
 import type { GroupLog, SnapshotHead, SnapshotInfo, SnapshotReader } from '@millrace/log-store'
 import type { InstallSnapshot, LogIndex, ReplicaId, SnapshotMeta } from '@millrace/raft-core'
@@ -25,13 +25,13 @@ import { SnapshotTaker } from './snapshot-taker.ts'
 
 export class GroupSnapshots {
   readonly #replica: GroupReplica
-  /** Undefined where the state machine has no snapshots. */
+  /** The state machine's snapshot support, if it has any. */
   readonly #machine: MachineSnapshots | undefined
   readonly #trail: ConfigurationTrail
   readonly #trimmer: LogTrimmer
   readonly #taker: SnapshotTaker | undefined
   readonly #receiver: SnapshotReceiver
-  /** By the replica that gets it. */
+  /** Outgoing snapshot transfers, by receiving replica. */
   readonly #sends = new Map<ReplicaId, SendHandle>()
   /** Snapshots that were received and may be installed, by index. */
   readonly #delivered = new Map<LogIndex, SnapshotInfo>()
@@ -76,7 +76,7 @@ export class GroupSnapshots {
     this.#offerNewest()
   }
 
-  /** The snapshots under way: those that are sent by the replica that gets them. */
+  /** Progress of the outgoing snapshot transfers, by receiver, and of the incoming one. */
   get progress(): { readonly sends: ReadonlyMap<ReplicaId, TransferProgress>; readonly receiving?: TransferProgress } {
     const sends = new Map<ReplicaId, TransferProgress>()
     for (const [replica, { progress }] of this.#sends) if (progress !== undefined) sends.set(replica, progress)
@@ -88,48 +88,51 @@ export class GroupSnapshots {
     this.#taker?.applied(frames)
   }
 
-  /** A configuration is in force. */
+  /** Records an applied configuration for later snapshots and trims. */
   configured(change: DatedConfiguration): void {
     this.#trail.applied(change)
   }
 
-  /** A state came from elsewhere, with the configuration in force there: changes that were not applied before are not known. */
+  /**
+   * Records the configuration of a state restored from a peer. Changes between `appliedBefore` and that configuration
+   * are unknown.
+   */
   restored(inForce: DatedConfiguration, appliedBefore: LogIndex): void {
     this.#trail.restored(inForce, appliedBefore)
   }
 
-  /** @throws Error where the state machine takes none */
+  /** @throws Error if the state machine does not take snapshots */
   async take(): Promise<SnapshotInfo> {
     if (this.#taker === undefined) throw new Error(`group ${this.#replica.group} takes no snapshots`)
     return await this.#taker.take()
   }
 
-  /** A snapshot is durable. `written`: it was not there before. */
+  /** Called when a snapshot is durable. `written` is false if it already existed. */
   taken(info: SnapshotInfo, written: boolean): void {
     const { snapshots } = this.#replica.services
     if (written) snapshots.traffic.taken += 1
     this.#offer(info)
-    // The state that the next start begins with may be another one than the snapshot: it has to be as far.
+    // A restart may begin from a checkpoint rather than this snapshot, so `trim` also waits for a checkpoint.
     this.trim(info.index - snapshots.limits.trailingEntriesMax).catch((error: unknown) => {
       this.#replica.report('warn', `the log was not trimmed: ${String(error)}`)
     })
   }
 
-  /** @see GroupHandle.trimLog */
+  /** Trims the log up to at most `index`, after writing a checkpoint if needed. */
   async trim(index: LogIndex): Promise<LogIndex> {
     const { applier } = this.#replica
     if (index > applier.checkpointed && !applier.restoring) await applier.checkpoint()
     return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed))
   }
 
-  /** The role or the term has changed. */
+  /** Aborts outgoing snapshots if this replica no longer leads. */
   leadershipChanged(): void {
     if (this.#leads) return
     for (const send of this.#sends.values()) send.abort('the leadership ended')
     this.#trimmer.unpin()
   }
 
-  /** Sends a follower the snapshot that the core has for it. */
+  /** Starts the transfer for a snapshot message from the core. */
   send(message: InstallSnapshot<EntryPayload>): void {
     const { services, places, inbox } = this.#replica
     const { to, snapshot } = message
@@ -143,7 +146,7 @@ export class GroupSnapshots {
         if (this.#sends.get(to) !== send) return
         this.#sends.delete(to)
         inbox.input({ type: 'snapshotStatus', peer: to, status: end.status })
-        // It is tried again with every heartbeat.
+        // Log a failed snapshot transfer only once, because it is retried with every heartbeat.
         if (end.status === 'failed') {
           this.#replica.reportOnce('warn', `a snapshot for replica ${to} was not sent: ${end.reason}`)
         }
@@ -157,19 +160,24 @@ export class GroupSnapshots {
     if (!this.#offerNewest()) this.#offer(this.#replica.log.base)
   }
 
-  /** @see TransportHandler.snapshotOffered */
   offered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot {
     return this.#receiver.offered(fromNode, offer, answer)
   }
 
-  /** Where the log will stand once that snapshot is installed. @throws Error where it was not received */
+  /**
+   * The log position after installing a snapshot.
+   * @throws Error if that snapshot was not received
+   */
   positionOf({ index, term }: Pick<SnapshotMeta, 'index' | 'term'>): SnapshotInfo {
     const info = this.#delivered.get(index)
     if (info?.term === term) return info
     throw new Error(`the snapshot at index ${index} of term ${term} was never received`)
   }
 
-  /** Replaces the state, durably, then the log. @throws Error when that fails; the replica has halted then */
+  /**
+   * Installs a snapshot: durably replaces the state, then resets the log.
+   * @throws Error on failure, after halting the replica
+   */
   async install(meta: SnapshotMeta<EntryPayload>): Promise<void> {
     const { applier, log } = this.#replica
     try {
@@ -187,13 +195,13 @@ export class GroupSnapshots {
     this.#replica.stateReplaced(configuration, index)
   }
 
-  /** Where the log stood at an applied index; undefined where this replica cannot know. */
+  /** The log position and configuration at an applied index. Undefined if that configuration is unknown. */
   async headAt(index: LogIndex): Promise<SnapshotHead | undefined> {
     const inForce = this.#trail.at(index)
     return inForce && (await baseAt(this.#replica.log, index, inForce))
   }
 
-  /** Stops everything. Resolves when no file is open any more. */
+  /** Stops all snapshot work, and resolves when its files are closed. */
   async close(): Promise<void> {
     for (const send of this.#sends.values()) send.abort('the replica takes no further part')
     await this.#receiver.close()
@@ -214,7 +222,10 @@ export class GroupSnapshots {
     this.#replica.report('info', `installed a snapshot at index ${info.index}`)
   }
 
-  /** Gives the core the newest snapshot that the log continues. @returns whether there is one */
+  /**
+   * Offers the core the newest snapshot, unless the log was trimmed past it.
+   * @returns whether one was offered
+   */
   #offerNewest(): boolean {
     const newest = this.#machine?.kind === 'applied' ? this.#machine.store.list()[0] : undefined
     if (newest === undefined || newest.index < this.#replica.log.base.index) return false
@@ -232,7 +243,7 @@ export class GroupSnapshots {
     snapshot,
   }: InstallSnapshot<EntryPayload>): Promise<{ offer: SnapshotOffer; reader: SnapshotReader }> {
     const { group, replicaId, log, leadership } = this.#replica
-    // A trim that was under way knew nothing of the pin: the log would not continue the snapshot that was asked for.
+    // A trim that started before the log was pinned may remove entries that follow the requested snapshot.
     await this.#trimmer.settled()
     if (log.base.index > snapshot.index) throw new Error('the log was being trimmed when it was asked for')
     if (!this.#leads || leadership.term !== term) throw new Error('the leadership ended')
@@ -241,7 +252,7 @@ export class GroupSnapshots {
     return { offer: { group, from: replicaId, to, term, snapshotId: snapshotId(info), info }, reader }
   }
 
-  /** Opens a snapshot that this log continues. */
+  /** Opens a snapshot at or above the log's base, creating one if needed. */
   async #reader(): Promise<SnapshotReader> {
     const { log, group } = this.#replica
     const machine = this.#machine
@@ -251,7 +262,7 @@ export class GroupSnapshots {
     const found = await this.#openSnapshot(machine)
     if (found !== undefined) return found
     if (isNew) return initialReader(log)
-    // The snapshots from before the trim are damaged or gone.
+    // The snapshots that covered the trimmed log are damaged or missing, so take a new one.
     await this.#taker?.take()
     const taken = await this.#openSnapshot(machine)
     if (taken !== undefined) return taken
@@ -313,10 +324,10 @@ async function prepareNewest(machine: MachineSnapshots): Promise<void> {
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array> {
-  // The state of a new group.
+  // A new Raft group's state is empty.
 }
 
-/** A snapshot of a new group: its state is empty, and everything else is in the log. */
+/** A snapshot of a new Raft group: its state is empty, and everything else is in the log. */
 function initialReader({ group, base }: GroupLog): SnapshotReader {
   if (base.index !== BIRTH_INDEX) throw new Error(`group ${group} has no snapshot that its log continues`)
   return {

@@ -1,8 +1,8 @@
 /**
- * Feeds the core of one replica what its inbox holds, and carries out what the core puts out.
+ * Feeds a replica's inbox to its Raft core, and executes the core's output.
  *
- * Invariant: what leaves in a message or goes into a write is sealed, and what a response promises is durable, because
- * responses travel inside the write that they depend on.
+ * Invariant: entries are encoded as frames before they are sent or written, and everything that a response acknowledges
+ * is durable, because responses are released by the write that they depend on.
  */
 import {
   type Input,
@@ -27,18 +27,18 @@ import type { GroupMessage } from '../peers/transport.ts'
 import type { GroupReplica } from './group-replica.ts'
 import { GroupStorage, type Responses } from './group-storage.ts'
 
-/** Outputs taken in a row; each can lead to another, through responses to itself. */
+/** Maximum core outputs processed consecutively. Each can cause another, through the replica's messages to itself. */
 const OUTPUTS_IN_A_ROW_MAX = 32
-/** What an empty entry counts for. */
+/** The size of an empty entry, for the core's byte limits. */
 const OWN_ENTRY_BYTES = frameBytes(0)
 
 /**
- * Durable entries that the core of each group keeps until they are applied. Others come from the log's cache, which has one
- * budget for all groups.
+ * Bytes of durable, unapplied entries that each Raft core keeps. Others come from the log's cache, which has one budget
+ * for all groups.
  */
 const CORE_CACHE_BYTES_MAX = 256 * 1024
 
-/** Trims are rare, and nothing waits for the core to learn of one. */
+/** Ticking turns between checks for a log trim. Trims are rare, and the core need not learn of them promptly. */
 const TRIM_CHECK_TURNS = 8
 
 export class GroupStepper {
@@ -87,22 +87,24 @@ export class GroupStepper {
     this.#storage = new GroupStorage(replica, opening, isLearner)
   }
 
-  /** No write of this group is under way. */
+  /** Whether this replica has no log write in flight. */
   get idle(): boolean {
     return this.#storage.idle
   }
 
-  /** An election may still wait for disks, which no timeout may end: the next one would wait as long. */
+  /**
+   * Whether an election may still be waiting for votes to be persisted. It must not time out, because the next would
+   * wait as long.
+   */
   get awaitsVotes(): boolean {
     return this.#storage.awaitsVotes
   }
 
-  /** The core has an output to be carried out. */
   get hasOutput(): boolean {
     return this.#core.hasOutput()
   }
 
-  /** The last commit index that the core has given out to be stored. */
+  /** The last commit index that the core has output for storage. */
   get commit(): LogIndex {
     return this.#storage.commit
   }
@@ -112,7 +114,7 @@ export class GroupStepper {
     return this.#tail.nextOffset
   }
 
-  /** This leader's lease runs at this very moment. */
+  /** Whether this leader's lease is valid right now. */
   holdsLease(): boolean {
     return this.#core.leaseValid(this.#replica.services.leaseClock.nowMs())
   }
@@ -126,7 +128,10 @@ export class GroupStepper {
     return this.#core.step(input)
   }
 
-  /** Steps everything that waits. @returns the ticks among it */
+  /**
+   * Steps all queued input.
+   * @returns the number of ticks dequeued
+   */
   stepInbox(): number {
     const { inbox, services } = this.#replica
     for (const responses of inbox.takeReleased()) this.deliver(responses)
@@ -147,7 +152,7 @@ export class GroupStepper {
     if (this.#turnsWithTicks % TRIM_CHECK_TURNS === 0) this.#noticeTrim()
   }
 
-  /** Logs are trimmed in the store; the core learns of it here, once its log is durable that far. */
+  /** Informs the core of a trim in the log store, once the core considers the log durable up to there. */
   #noticeTrim(): void {
     const { base } = this.#replica.storedLog
     if (base.index <= this.#storage.baseIndex || base.index > this.#core.status().durableIndex) return
@@ -155,7 +160,7 @@ export class GroupStepper {
     this.#core.step(trimmedTo(base))
   }
 
-  /** Carries out the outputs of the core until there are none, or the turn is long enough. */
+  /** Executes the core's outputs until none is left or the per-turn limit is reached. */
   drain(): void {
     for (let i = 0; this.#core.hasOutput(); i++) {
       if (i === OUTPUTS_IN_A_ROW_MAX) {
@@ -166,7 +171,7 @@ export class GroupStepper {
     }
   }
 
-  /** These entries can be read again: the tail learns what joins them at once, the core their content in the next turn. */
+  /** Handles repaired entries: updates the log tail's chains immediately, and informs the core in the next turn. */
   filled(frames: readonly Frame[]): void {
     const { inbox, places } = this.#replica
     this.#tail.fill(frames)
@@ -180,7 +185,7 @@ export class GroupStepper {
     inbox.input({ type: 'holeFilled', first, last, terms, configurations: entriesOfFrames(changes) })
   }
 
-  /** Delivers responses that may leave: those to this replica itself by `step`, others by the network. */
+  /** Delivers a completed task's responses: local ones through `step`, the others over the network. */
   deliver(responses: Responses): void {
     for (const message of responses) {
       if (message.to === this.#replica.replicaId) this.#core.step({ type: 'message', message })
@@ -201,13 +206,14 @@ export class GroupStepper {
       return
     }
     const fault = this.#tail.check(message.prevIndex, message.prevTerm, message.entries)
-    // Entries of a deposed leader may differ from what is committed: the core takes none, and answers with its term.
+    // A deposed leader's entries may differ from the committed ones. Pass them to the core, which rejects them and
+    // responds with its term.
     if (fault !== undefined && message.term >= this.#core.status().term) {
       this.#replica.report('error', `dropped an append of replica ${message.from}: ${fault}`)
       return
     }
     this.#core.step({ type: 'message', message })
-    // The next message may continue this one: the tail has to know what was accepted.
+    // Process accepted entries now, because the next append's chain is verified against them.
     this.drain()
   }
 
@@ -232,9 +238,9 @@ export class GroupStepper {
       if (message.type === 'snapshot') inbox.input({ type: 'snapshotStatus', peer: message.to, status: 'failed' })
       this.#replica.reportOnce('warn', `replica ${message.to} has no known node: its messages are dropped`)
     } else {
-      // Entries that leave were sealed when their append task was stored, earlier in this very turn or before.
+      // Outgoing entries are already frames: they were encoded when their append task was stored.
       const quiet = this.quietness.markFor(message)
-      // What is durable here may have been sent before, and be durable there.
+      // Time only appends sent during a local write. Older entries may be resends that the peer has already stored.
       const isNew = message.type === 'append' && message.entries.length > 0 && !this.#storage.idle
       if (isNew) services.disks.sent(node, group, message.entries.at(-1)!.index)
       services.post(node, { group, message, ...(quiet !== undefined && { quiet }) } as GroupMessage)

@@ -1,9 +1,9 @@
 /**
- * What one replica writes and reads: seals the entries that its leader made, hands writes to the log, and fetches what
- * the core no longer has in memory.
+ * One replica's log I/O: encodes a leader's new entries as frames, submits writes, and fetches entries that the core no
+ * longer has in memory.
  *
- * Invariant: frames enter the log in index order and joined by their chains; the responses of a task are released by
- * the completion of its write, or at once where it has nothing to write and no write of the group is under way.
+ * Invariant: frames enter the log in index order with a continuous chain. A task's responses are released when its
+ * write completes, or immediately if it has nothing to write and no write is in flight.
  */
 import { LogDamaged, LogError, type LogWrite } from '@millrace/log-store'
 import type {
@@ -25,7 +25,9 @@ import type { GroupReplica } from './group-replica.ts'
 
 export type Responses = readonly Message<EntryPayload>[]
 
-/** A learner that lacks no more bypasses the rate limit. It would otherwise always lag by the time that it waits there. */
+/**
+ * A learner that is at most this far behind bypasses the rate limit, whose delay would keep it from ever catching up.
+ */
 const CAUGHT_UP_BYTES_MAX = 256 * 1024
 
 export class GroupStorage {
@@ -34,21 +36,20 @@ export class GroupStorage {
   readonly #replica: GroupReplica
   readonly #tail: LogTail
   readonly #isLearner: (replica: ReplicaId) => boolean
-  /** As handed to the log, durable or not. */
+  /** The hard state last submitted to the log, which may not be durable yet. */
   #term: Term
   #vote: ReplicaId
   #commit: LogIndex
   #writesOutstanding = 0
-  /** Terms and votes that are not durable yet. */
+  /** Number of term and vote writes in flight. */
   #ballotsOutstanding = 0
-  /** Until then others may still be writing their votes. */
+  /** Estimated time until which other nodes may still be persisting their votes. */
   #votesUntilMs = Number.NEGATIVE_INFINITY
-  /** Bytes that peers have sent, of the frames of the write that is being put together. */
+  /** Bytes of frames received from peers in the write being assembled. */
   #inboundBytes = 0
-  /** Writes that wait for a snapshot to be installed, in order; undefined while none is. */
+  /** Writes queued behind a snapshot installation, in order. Undefined if none is in progress. */
   #held: (() => void)[] | undefined
 
-  /** @param isLearner whether a replica of the group has no vote */
   constructor(replica: GroupReplica, { tail, initial }: GroupOpening, isLearner: (replica: ReplicaId) => boolean) {
     this.#replica = replica
     this.#isLearner = isLearner
@@ -59,7 +60,7 @@ export class GroupStorage {
     this.#commit = initial.hardState.commit
   }
 
-  /** The last term that the core has given out to be stored. */
+  /** The last term that the core has output for storage. */
   get term(): Term {
     return this.#term
   }
@@ -72,7 +73,7 @@ export class GroupStorage {
     return this.#writesOutstanding === 0
   }
 
-  /** A term or a vote is being written, here or, as its write took so long here, probably on other nodes. */
+  /** Whether a term or vote is being written locally or, judging by the local write time, probably on other nodes. */
   get awaitsVotes(): boolean {
     return this.#ballotsOutstanding > 0 || this.#replica.services.clock.monotonicMs() < this.#votesUntilMs
   }
@@ -88,7 +89,8 @@ export class GroupStorage {
     const frames = this.#frames(task.entries)
     const { hardState } = task
     const voted = hardState !== undefined && (hardState.term !== this.#term || hardState.vote !== this.#vote)
-    // Until the log is the snapshot's, its commit index says nothing about what is there.
+    // Writes that precede a snapshot's log reset must use the old commit index, because the new one does not describe
+    // the old log.
     const commitBefore = this.#commit
     if (hardState !== undefined) {
       this.#term = hardState.term
@@ -108,12 +110,15 @@ export class GroupStorage {
     return []
   }
 
-  /** The end of the log has matched a leader's: the store forgets that it was uncertain, or every start would doubt it again. */
+  /**
+   * Durably clears the lost-tail flag once the log has matched a leader's. Otherwise every restart would suspend voting
+   * again.
+   */
   certain(): void {
     this.#write({ frames: [], commit: this.#commit, clearsUncertain: true }, [])
   }
 
-  /** Reads what the core asked for, from memory where it can. */
+  /** Serves the core's request for entries, from the cache if possible. */
   fetch(request: FetchRequest): void {
     const log = this.#replica.storedLog
     const bytesMax = Math.max(1, request.bytesMax)
@@ -172,7 +177,7 @@ export class GroupStorage {
     this.#votesUntilMs = nowMs + (nowMs - startedMs)
   }
 
-  /** Installs a snapshot when everything before is handed to the log; what comes after waits for it. */
+  /** Installs a snapshot after all earlier writes were submitted. Later writes wait for it. */
   #install(snapshot: SnapshotMeta<EntryPayload>, responses: Responses): void {
     this.#writesOutstanding += 1
     const run = (): void => {
@@ -185,7 +190,7 @@ export class GroupStorage {
           this.#replica.inbox.release(responses)
           this.#resume(held)
         },
-        // The replica has halted: what waits is never written, and its responses never leave.
+        // The installation failed and the replica has halted, so queued writes and their responses are dropped.
         () => undefined,
       )
     }
@@ -193,7 +198,7 @@ export class GroupStorage {
     else this.#held.push(run)
   }
 
-  /** Goes on with what waited, up to the next snapshot among it. */
+  /** Resumes the writes queued behind a snapshot, up to the next snapshot. */
   #resume(held: (() => void)[]): void {
     this.#held = undefined
     while (held.length > 0 && this.#held === undefined) held.shift()!()
@@ -203,7 +208,7 @@ export class GroupStorage {
   #fetched(request: FetchRequest, frames: readonly Frame[]): void {
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     const isBacklog = bytes > CAUGHT_UP_BYTES_MAX || frames.length < request.to - request.from
-    // A new replica may have to get a large log: what clients append must not wait behind that.
+    // Rate-limit a learner's backlog, which may be large, so that it does not delay client appends.
     if (isBacklog && request.purpose === 'send' && this.#isLearner(request.peer))
       this.#replica.services.snapshots.rate.after(bytes, () => this.#handOver(request, frames))
     else this.#handOver(request, frames)
@@ -220,7 +225,7 @@ export class GroupStorage {
   #fetchFailed(request: FetchRequest, error: unknown): void {
     const code = error instanceof LogError ? error.code : 'IO'
     const reason = code === 'COMPACTED' ? 'compacted' : code === 'DAMAGED' ? 'damaged' : 'io'
-    // Damage is reported once, by its repair.
+    // The repair logs the damage once, so it is not logged here.
     if (error instanceof LogDamaged) this.#replica.repair.missed()
     else {
       const message = `cannot read entries ${request.from}–${request.to - 1} to ${request.purpose} them: ${String(error)}`

@@ -1,8 +1,9 @@
 /**
- * Repairs the log of one replica from its peers, for as long as the log has holes.
+ * Repairs one replica's log from its peers, for as long as it has unreadable ranges (holes).
  *
- * Needs no leader: every other replica whose node is connected is asked in turn. Where none can help they are asked again, ever
- * more rarely, and at once when a node comes back. The log is changed only by patches, which restore the entries that it had.
+ * Needs no leader: every connected replica is tried in turn. If none can help, they are retried with exponential
+ * backoff, and immediately when a node reconnects. The log is changed only by patches, which restore its original
+ * entries.
  */
 import type { GroupLog, LogPosition } from '@millrace/log-store'
 import type { HoleRange, LogIndex, ReplicaId } from '@millrace/raft-core'
@@ -13,14 +14,14 @@ import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
 import { type FetchEnd, fetchCommittedPart, fetchHole } from '../repair/hole-fetch.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Pauses between two rounds of all peers. */
+/** Backoff range between repair attempts, each of which tries all peers. */
 const RETRY_MS_MIN = 200
 const RETRY_MS_MAX = 30_000
-/** A peer that is busy is asked again after this time. */
+/** Backoff after a peer responds `busy`. */
 const BUSY_MS = 50
-/** Of one peer, in a row. */
+/** Maximum consecutive `busy` responses from one peer before trying the next. */
 const BUSY_ANSWERS_MAX = 20
-/** Reads that wait for a repair; further ones fail at once. */
+/** Maximum reads waiting for a repair. Further ones fail immediately. */
 const REPAIR_WAITERS_MAX = 4_096
 
 interface Waiter {
@@ -31,17 +32,17 @@ interface Waiter {
 
 export class HoleRepair {
   readonly #replica: GroupReplica
-  /** As the core knows them. */
+  /** The unreadable ranges last reported to the core. */
   #holes: readonly HoleRange[]
   #running = false
   #closed = false
   #pause: { readonly timer: { cancel(): void }; readonly end: () => void } | undefined
   #waiters: Waiter[] = []
-  /** What each peer last answered instead of frames. */
+  /** Each peer's last reason for not supplying frames. */
   readonly #refusals = new Map<ReplicaId, FetchEnd>()
   #framesRepaired = 0
   #lastSource = 0
-  /** While a leader lacks an entry: since when, and when that was last so. */
+  /** When this leader first and most recently needed an unreadable entry. */
   #missed: { readonly sinceMs: number; lastMs: number } | undefined
 
   constructor(replica: GroupReplica) {
@@ -49,7 +50,7 @@ export class HoleRepair {
     this.#holes = rangesOf(replica.storedLog)
   }
 
-  /** Begins with what was found when the group was opened. */
+  /** Starts repairing the damage found when the Raft group was opened. */
   start(): void {
     for (const hole of this.#holes) this.#reportHole(hole)
     this.repairIfNeeded()
@@ -59,7 +60,7 @@ export class HoleRepair {
     return this.#holes.length > 0
   }
 
-  /** Undefined while nothing has ever been damaged. */
+  /** Repair progress. Undefined if the log has no damage and nothing was repaired. */
   get status(): GroupDamage | undefined {
     if (!this.isNeeded && this.#framesRepaired === 0) return undefined
     const entriesMissing = this.#holes.reduce((sum, { first, last }) => sum + last - first + 1, 0)
@@ -67,7 +68,7 @@ export class HoleRepair {
     return { holes: this.#holes, entriesMissing, ...repaired }
   }
 
-  /** Repairs what the log has found damaged since it was last asked. */
+  /** Checks the log for new damage, and starts or wakes the repair. */
   repairIfNeeded(): void {
     if (this.#closed) return
     this.#updateHoles()
@@ -76,12 +77,12 @@ export class HoleRepair {
     else this.#begin()
   }
 
-  /** A peer may be able to help that was not before. */
+  /** Retries the repair immediately if the reconnected node has a replica. */
   nodeConnected(node: number): void {
     if (this.isNeeded && this.#replica.peers.some(peer => peer.node === node)) this.#wake()
   }
 
-  /** Resolves when an entry can be read, or when it has been waited for long enough. */
+  /** Resolves with true when a damaged entry is readable again, or with false after at most an election timeout. */
   async whenReadable(index: LogIndex): Promise<boolean> {
     this.repairIfNeeded()
     if (!covers(this.#holes, index)) return true
@@ -98,7 +99,7 @@ export class HoleRepair {
     })
   }
 
-  /** An entry that is needed is in a hole. A leader that cannot get it from another replica steps down after a while. */
+  /** Called when a needed entry is unreadable. A leader that cannot fetch it from a peer eventually steps down. */
   missed(): void {
     this.repairIfNeeded()
     const { leadership, services } = this.#replica
@@ -125,7 +126,7 @@ export class HoleRepair {
     )
   }
 
-  /** The role or the term has changed: nothing has been missed in it. */
+  /** Resets the step-down timer for unreadable entries after a role or term change. */
   leadershipChanged(): void {
     this.#missed = undefined
   }
@@ -136,7 +137,7 @@ export class HoleRepair {
     for (const waiter of this.#waiters) waiter.settle(false)
   }
 
-  /** Gives the core the holes as they are now. */
+  /** Reports the log's current unreadable ranges to the core. */
   #updateHoles(): void {
     const holes = rangesOf(this.#replica.storedLog)
     const before = this.#holes
@@ -153,7 +154,7 @@ export class HoleRepair {
     const ended = (error?: unknown): void => {
       this.#running = false
       if (error !== undefined) this.#replica.report('error', `the repair ended: ${String(error)}`)
-      // Damage that was found while the last round ended.
+      // New damage may have been found while the repair was finishing.
       else if (this.isNeeded && !this.#closed) this.#begin()
     }
     this.#run().then(() => ended(), ended)
@@ -172,7 +173,10 @@ export class HoleRepair {
     }
   }
 
-  /** Asks every peer for every hole. @returns whether one was filled, or a part of it */
+  /**
+   * Tries every peer for every unreadable range.
+   * @returns whether any entry was repaired
+   */
   async #round(): Promise<boolean> {
     const repairedBefore = this.#framesRepaired
     for (const { before, last } of this.#replica.storedLog.holes) {
@@ -238,7 +242,9 @@ export class HoleRepair {
     this.#replica.report('info', `entries ${first} to ${last} are repaired from node ${node}`)
   }
 
-  /** An entry that the state holds already is not applied again, so its configuration has to be taken from the repair. */
+  /**
+   * Adopts the configuration of a repaired entry that the state already covers, because it will not be applied again.
+   */
   #takeConfiguration(frame: Frame): void {
     const { kind, index } = frame.header
     if (kind !== FrameKind.configuration || index > this.#replica.applier.applied) return

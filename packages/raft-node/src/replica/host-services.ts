@@ -1,4 +1,4 @@
-/** What a group may ask of the node that it runs on. */
+/** The node-wide services that a replica uses. */
 import type { LogStore } from '@millrace/log-store'
 import type { InitialState, RaftConfig, RaftGroup, RandomInt } from '@millrace/raft-core'
 import type { Clock } from '../base/clock.ts'
@@ -21,38 +21,36 @@ export interface HostServices {
   readonly nodeId: number
   readonly clock: Clock
   readonly leaseClock: LeaseClock
-  /** What the entries of one write are stamped with where this replica leads. */
+  /** The timestamp and feature level for a leader's new entries. */
   readonly entryTime: () => EntryTime
   readonly randomInt: RandomInt
   readonly timing: Required<NodeTiming>
   readonly snapshots: SnapshotSends
   readonly repairs: RepairBudget
-  /** Of all groups, since the start of the node. */
+  /** Election counts of all Raft groups since the node started. */
   readonly elections: { started: number; won: number }
   readonly electionPlaces: ElectionPlaces
-  /** @see NodeOptions.urgentGroups */
+  /** Raft groups exempt from the limit on concurrent elections. */
   readonly urgentGroups: readonly number[]
-  /** @see Transport.fetchFrames */
   fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer>
-  /** @see Transport.fetchState */
   fetchState(node: number, request: StateRequest): Promise<StateAnswer>
   readonly store: LogStore
   readonly disks: DiskSpeeds
   readonly createCore?: CreateCore | undefined
   readonly inbound: InboundCredit
-  /** Undefined: the timing leaves no room for quiet groups. */
+  /** Node-level heartbeats. Undefined if the election timeout is too short for quiescence. */
   readonly quiet: QuietPeers | undefined
-  /** Peers reach a node at this address. */
+  /** Registers a node's peer address with the transport. */
   reach(node: number, address: string): void
   isConnected(node: number): boolean
-  /** The process that ran as `node` is gone, and no other has connected as that node since. */
+  /** Whether the process of `node` has died, and the node has not reconnected since. */
   isGone(node: number): boolean
-  /** Into the outbox of this turn. */
+  /** Queues a message to be sent at the end of this turn. */
   post(toNode: number, message: GroupMessage): void
   report(event: NodeEvent): void
 }
 
-/** Makes the core of a group's replica. */
+/** Creates the Raft core of a replica. */
 export type CreateCore = (
   group: number,
   config: RaftConfig,

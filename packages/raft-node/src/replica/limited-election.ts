@@ -1,19 +1,20 @@
 /**
- * Keeps the election of one replica within the limit of its node (election-places.ts). Granted pre-votes wait here until there is
- * a place, and the core becomes a candidate only when it gets them. To the core this is a network that delays or loses
- * messages, so the limit cannot harm safety. A transfer of leadership has no pre-votes, and never waits.
+ * Subjects one replica's election to the node's limit on concurrent elections (election-slots.ts). Granted pre-votes
+ * are held here until a slot is free, and the core becomes a candidate only when it gets them. To the core this looks
+ * like delayed or lost messages, so the limit cannot harm safety. A leadership transfer has no pre-votes, and never
+ * waits.
  *
- * The place is kept until the first entry of the new term is applied, since that entry is most of the work for the disks.
+ * The slot is held until the first entry of the new term is applied, since that entry causes most of the disk work.
  */
 import type { ReplicaId, VoteResponse } from '@millrace/raft-core'
 import type { ElectionPlace } from '../consensus/election-places.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Election timeouts for which a granted pre-vote is kept. A replica that waits asks again within two. */
+/** Election timeouts for which a granted pre-vote is kept. A waiting pre-candidate requests new ones within two. */
 const GRANT_TIMEOUTS = 3
-/** Election timeouts after which a place is given back, once only the disks of other nodes are awaited. */
+/** Election timeouts after which an election releases its slot, if it waits only for other nodes' disks. */
 const PLACE_TIMEOUTS = 2
-/** An election that needs at most this part of an election timeout is quick. */
+/** An election counts as fast if it takes at most this fraction of an election timeout. */
 const QUICK_SHARE = 1 / 4
 
 type State =
@@ -30,7 +31,9 @@ export class LimitedElection {
     this.#replica = replica
   }
 
-  /** @returns whether the answer to a pre-vote is kept here, and must not reach the core now */
+  /**
+   * @returns whether the pre-vote response is held back until an election slot is free, and must not reach the core now
+   */
   keeps(message: VoteResponse): boolean {
     const { group, services } = this.#replica
     if (!message.granted || services.urgentGroups.includes(group)) return false
@@ -38,20 +41,20 @@ export class LimitedElection {
     return true
   }
 
-  /** Must be called in each turn, when the outputs of the core are carried out. */
+  /** Acquires or releases the election slot. Call in each turn, after executing the core's outputs. */
   advance(): void {
     if (this.#state.type === 'none' && this.#grants.size === 0) return
     if (this.#state.type === 'running' && this.#isOver(this.#state.sinceMs)) this.end()
     this.#forgetOldGrants()
     if (this.#state.type === 'running') return
     const [first] = this.#grants.keys()
-    // Its own vote would wait behind its writes, and keep a place for nothing.
+    // A replica with pending writes gets no election slot, because its own vote would queue behind them.
     if (first === undefined || !this.#replica.stepper.idle) this.end()
     else if (this.#state.type === 'none') this.#ask(this.#replica.places.nodeOf(first))
     if (this.#state.type === 'granted') this.#begin(this.#state.place)
   }
 
-  /** Gives the place back, or stops waiting for one. */
+  /** Releases the election slot, or cancels the wait for one. */
   end(): void {
     const state = this.#state
     if (state.type === 'none') return
@@ -96,7 +99,7 @@ export class LimitedElection {
     for (const { message } of this.#grants.values()) stepper.step({ type: 'message', message })
     this.#grants.clear()
     stepper.drain()
-    // In a larger group these may not have been a quorum yet.
+    // In a larger Raft group, the pre-votes delivered so far may not be a quorum yet.
     if (leadership.role === 'candidate') this.#state = { type: 'running', place, sinceMs: services.clock.monotonicMs() }
     else this.end()
   }

@@ -1,4 +1,4 @@
-/** The face of one replica towards the layers above. */
+/** Implements `GroupHandle` for one replica. */
 import type { GroupLog, SnapshotInfo } from '@millrace/log-store'
 import type { FrameBody } from '@millrace/record'
 import { MillraceError } from '@millrace/record'
@@ -109,12 +109,12 @@ export class RaftGroupHandle implements GroupHandle {
     await this.waitApplied(this.replica.status().commit)
     this.#checkLease(term)
     const value = read()
-    // The process may have stood still in between.
+    // Check the lease again, because the process may have stalled during the read.
     this.#checkLease(term)
     return value
   }
 
-  /** @throws MillraceError where this replica does not lead under a lease, in that term */
+  /** @throws MillraceError unless this replica leads `term` with a valid lease */
   #checkLease(term: number): void {
     const { replica, group } = this
     if (replica.halted !== undefined) {
@@ -134,7 +134,7 @@ export class RaftGroupHandle implements GroupHandle {
       return Promise.reject(haltedError(this.group, halted))
     }
     if (applier.failure !== undefined && index > applier.applied) return Promise.reject(this.replica.applyHalt.error)
-    // A missing state holds no entry, not even those below the log's base.
+    // A replica that lost its state has applied nothing, not even the entries below the log's base.
     return reads.waitApplied(index, applier.missing ? NOTHING_APPLIED : applier.applied)
   }
 

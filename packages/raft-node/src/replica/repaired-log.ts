@@ -1,6 +1,6 @@
 /**
- * The log of a replica as the layers above read it: where a read runs into damage it waits for the repair, for an election
- * timeout, and only then fails. Everything else is the log itself.
+ * Wraps a replica's log for the layers above: a read that hits damage waits up to an election timeout for the repair
+ * before it fails. Other calls pass through.
  */
 import {
   type BaseRecord,
@@ -13,10 +13,10 @@ import {
 import type { Frame } from '@millrace/record'
 import type { HoleRepair } from './hole-repair.ts'
 
-/** Of one read. */
+/** Maximum attempts of one read that keeps hitting damage. */
 const ATTEMPTS_MAX = 16
 
-// The second type makes the compiler require the optional members too.
+// `Record<keyof GroupLog, unknown>` makes the compiler require the optional members too.
 export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
   readonly #log: GroupLog
   readonly #repair: HoleRepair
@@ -106,7 +106,7 @@ export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
     return this.#log.patch(frames, upTo)
   }
 
-  /** Tries again as long as repairs make a difference: there may be another hole where the next attempt leads. */
+  /** Retries an operation after each successful repair, since the next attempt may hit further damage. */
   async #repaired<T>(run: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {

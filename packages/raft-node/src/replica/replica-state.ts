@@ -1,6 +1,6 @@
 /**
- * Replaces the state of a replica by that of another one, where it cannot be made from its own disk, and passes over entries
- * that an operator has given up.
+ * Replaces a replica's state with a peer's if it cannot be rebuilt from the local disk, and skips entries that an
+ * operator has abandoned.
  */
 import {
   positionAfter,
@@ -22,7 +22,7 @@ import type { GroupReplica } from './group-replica.ts'
 import { StateFetch } from './state-fetch.ts'
 import { StateServer } from './state-server.ts'
 
-/** How long an operator waits until the entry that gives up others is committed. */
+/** How long an operator's request to abandon entries waits for the commit. */
 const ABANDON_MS = 20_000
 
 export class ReplicaState {
@@ -31,7 +31,7 @@ export class ReplicaState {
   readonly abandonment: DamageAbandonment
   readonly #replica: GroupReplica
   readonly #machine: StateMachine
-  /** Holds what is received, until the state is made of it. */
+  /** Buffers a peer's state in memory until it is restored. */
   readonly #held = new HeldSnapshots()
   #unrepairable: readonly HoleRange[] = []
 
@@ -63,26 +63,26 @@ export class ReplicaState {
     })
   }
 
-  /** Fetches the state if it is missing from the start. */
+  /** Fetches a peer's state if the local one is missing at startup. */
   start(): void {
     this.fetch.fetchIfNeeded()
   }
 
-  /** No replica that could be asked has the entries of these holes. */
+  /** Called when no reachable replica can supply these damaged entries. */
   holesUnrepairable(holes: readonly HoleRange[]): void {
     this.#unrepairable = holes
     this.fetch.fetchIfNeeded()
     void this.passIfGivenUp()
   }
 
-  /** Passes over what keeps the next entry from being applied, if an operator has given it up. Never rejects. */
+  /** Skips the entries that block apply, if an operator has abandoned them. Never rejects. */
   passIfGivenUp(): Promise<void> {
     return this.abandonment.passIfGivenUp().catch((error: unknown) => {
       this.#replica.report('warn', `the log was not searched for what is given up: ${String(error)}`)
     })
   }
 
-  /** Index that the state of another replica has to hold to be of use here; undefined: none is needed. */
+  /** The minimum index that a peer's state must cover to be useful. Undefined if no state is needed. */
   get least(): LogIndex | undefined {
     const { applier, leadership, halted, storedLog } = this.#replica
     if (halted !== undefined || this.#machine.snapshots === undefined || applier.replacing) return undefined
@@ -97,14 +97,18 @@ export class ReplicaState {
     return isUnrepairable ? hole.last.index : undefined
   }
 
-  /** Where a state is kept while it is received. */
+  /** The store that receives a peer's state. */
   get receivingStore(): SnapshotStore {
-    // The snapshots on disk of the other kind are of the log's base, and followers are sent the newest of them.
+    // With snapshots of kind `base`, the disk store must hold only snapshots of the log's base, because followers are
+    // sent its newest.
     const { snapshots } = this.#machine
     return snapshots?.kind === 'applied' ? snapshots.store : this.#held
   }
 
-  /** Replaces the state by one that was received. @throws what the state machine throws */
+  /**
+   * Replaces the state with one received from a peer.
+   * @throws the state machine's error
+   */
   async restore(wanted: SnapshotInfo): Promise<void> {
     const { applier } = this.#replica
     const appliedBefore = applier.applied
@@ -126,7 +130,7 @@ export class ReplicaState {
         async () => undefined,
       )
     } catch (error) {
-      // As a leader it would never accept a proposal, and keep others from leading.
+      // A leader without state would never accept a proposal, and would keep other replicas from leading.
       if (!applier.replacing) this.#replica.inbox.input({ type: 'stateLost' })
       throw error
     } finally {
@@ -159,7 +163,7 @@ export class ReplicaState {
     this.#replica.stateReplaced(configuration, configurationIndex)
   }
 
-  /** The next entry if it cannot be applied, or the hole that it is in, if all of that is committed. */
+  /** The entries that block apply: one that the state machine fails on, or a fully committed unreadable range. */
   #obstacle(): Obstacle | undefined {
     const { applier, halted, storedLog, stepper } = this.#replica
     if (halted !== undefined || this.#machine.passLost === undefined || applier.restoring) return undefined

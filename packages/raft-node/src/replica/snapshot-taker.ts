@@ -1,9 +1,9 @@
 /**
- * Takes the snapshots of a replica: after so many entries or bytes, and on request. One at a time, from a view that does not
- * change while entries are applied.
+ * Takes a replica's snapshots, on request or when an entry or byte threshold is reached. One at a time, from a view
+ * that does not change while entries are applied.
  *
- * A request that comes while a snapshot is being written is not lost: the counters go on, and the next one begins as soon as
- * this one has ended.
+ * The counters keep running while a snapshot is written, and if another is due, it starts as soon as the current one
+ * ends.
  */
 import type { SnapshotInfo } from '@millrace/log-store'
 import type { Frame } from '@millrace/record'
@@ -11,7 +11,7 @@ import type { MachineSnapshots } from '../group/machine-snapshots.ts'
 import { writeSnapshot } from '../snapshots/snapshot-content.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** After one that failed, perhaps because there was no space. */
+/** Backoff after a failed snapshot, for example on a full disk. */
 const RETRY_MS = 10_000
 
 export class SnapshotTaker {
@@ -28,7 +28,7 @@ export class SnapshotTaker {
     this.#machine = machine
   }
 
-  /** Entries were applied. */
+  /** Counts applied entries, and takes a snapshot if a threshold is reached. */
   applied(frames: readonly Frame[]): void {
     this.#entries += frames.length
     for (const frame of frames) this.#bytes += frame.bytes.length
@@ -36,17 +36,17 @@ export class SnapshotTaker {
   }
 
   /**
-   * Takes a snapshot of everything that is applied now.
+   * Takes a snapshot of the applied state.
    *
-   * @returns it, or one that holds as much
-   * @throws Error where this replica cannot, or the store fails
+   * @returns the new snapshot, or an existing one that is as recent
+   * @throws Error if the state or its configuration is unavailable, or the store fails
    */
   async take(): Promise<SnapshotInfo> {
     while (this.#building !== undefined) await this.#building.catch(() => undefined)
     return await this.#build()
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Stops taking snapshots, and resolves when none is being written. */
   async close(): Promise<void> {
     this.#closed = true
     await this.#building?.catch(() => undefined)
@@ -87,7 +87,7 @@ export class SnapshotTaker {
     return building
   }
 
-  /** `written`: the snapshot was not there before. */
+  /** Writes a snapshot. `written` is false if an equally recent one already existed. */
   async #write(): Promise<{ info: SnapshotInfo; written: boolean }> {
     const { applier, snapshots } = this.#replica
     const { store } = this.#machine

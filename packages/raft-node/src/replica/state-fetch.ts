@@ -1,10 +1,9 @@
 /**
- * Fetches the state of another replica, outside Raft, for as long as this one needs it: because its own is lost while its
- * log is whole, or because it cannot get or cannot apply the next entry, and another replica is past it.
+ * Fetches another replica's state, outside Raft, for as long as it is needed: because the local state is lost while the
+ * log is intact, or because the next entry cannot be read or applied and a peer is past it.
  *
- * Needs no leader: every other replica whose node is connected is asked in turn, and sends its state. A state is taken
- * only when it is whole, holds what is needed, is newer than the one here, and does not contradict the log here. The log is
- * never changed for it.
+ * Needs no leader: every connected replica is tried in turn. A state is accepted only if it is complete, covers the
+ * needed index, is newer than the local one, and does not contradict the local log. The log is never changed.
  */
 import { type GroupLog, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
@@ -15,12 +14,15 @@ import { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts'
 import type { GroupReplica } from './group-replica.ts'
 import type { ReplicaState } from './replica-state.ts'
 
-/** Pauses between two rounds of all peers. */
+/** Backoff range between attempts to fetch a state, each of which tries all peers. */
 const RETRY_MS_MIN = 200
 const RETRY_MS_MAX = 30_000
-/** While an entry cannot be applied: what clients are told depends on the answers. */
+/**
+ * A shorter maximum backoff during an apply failure, because the error that clients get depends on the peers'
+ * responses.
+ */
 const HALTED_RETRY_MS_MAX = 1_000
-/** After so long without data the next peer is asked instead of the one that is sending its state. */
+/** A state transfer without progress for this long is abandoned for the next peer. */
 const SILENCE_MS_MAX = 10_000
 
 export class StateFetch {
@@ -32,9 +34,9 @@ export class StateFetch {
   #wasNeeded = false
   #restored = 0
   #lastSource = 0
-  /** Ends the pause between two rounds. */
+  /** Cuts the current backoff short. */
   #retryNow: (() => void) | undefined
-  /** Ends the wait for a transfer. */
+  /** Ends the wait for the current state transfer. */
   #transferEnded: (() => void) | undefined
   #installing = false
 
@@ -46,7 +48,7 @@ export class StateFetch {
       clock: services.clock,
       replica: replicaId,
       store: state.receivingStore,
-      // Who leads, and what is committed here, does not matter: the log stays as it is.
+      // A state-only transfer leaves the log unchanged, so the term and commit checks are disabled.
       term: () => 0,
       commit: () => 0,
       admits: (from, node) => places.admits(from, node),
@@ -58,7 +60,7 @@ export class StateFetch {
     })
   }
 
-  /** Undefined while no state was ever needed from elsewhere. */
+  /** Progress of the state repair. Undefined if no peer's state was ever needed. */
   get status(): StateRepair | undefined {
     if (!this.#wasNeeded) return undefined
     const { least } = this.#state
@@ -70,7 +72,7 @@ export class StateFetch {
     return this.#receiver.progress
   }
 
-  /** Begins to fetch a state if one is needed. */
+  /** Starts fetching a peer's state if one is needed. */
   fetchIfNeeded(): void {
     const { least } = this.#state
     if (this.#closed || this.#running || least === undefined) return
@@ -87,17 +89,17 @@ export class StateFetch {
     this.#run().then(() => ended(), ended)
   }
 
-  /** A peer may be able to help that was not before. */
+  /** Retries the fetch immediately if the reconnected node has a replica. */
   nodeConnected(node: number): void {
     if (this.#running && this.#replica.peers.some(peer => peer.node === node)) this.#retryNow?.()
   }
 
-  /** @see TransportHandler.snapshotOffered */
+  /** Handles a peer's state-only snapshot offer. */
   offered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot {
     const refused = this.#refusal(offer.info)
     const answered = (given: SnapshotAnswer): void => {
       answer(given)
-      // A refused transfer is over: another peer may have a newer state.
+      // Stop waiting for a refused transfer: another peer may have a newer state.
       if (given.refused !== undefined) this.#transferEnded?.()
     }
     if (refused === undefined) return this.#receiver.offered(fromNode, offer, answered)
@@ -105,7 +107,7 @@ export class StateFetch {
     return { chunk: () => undefined, ended: () => undefined }
   }
 
-  /** A state is here as a whole, and durable where the state machine's snapshots are. */
+  /** Installs a peer's state once it has been completely received and stored. */
   #arrived(node: number, info: SnapshotInfo): void {
     if (this.#installing || this.#closed) return
     this.#installing = true
@@ -127,7 +129,7 @@ export class StateFetch {
   }
 
   async #run(): Promise<void> {
-    // A follower that fails at one entry after the other must not keep the others busy with their states.
+    // Back off, so that a follower that fails on one entry after another does not keep its peers busy sending states.
     if (this.#isHalted && this.#restored > 0 && this.#replica.leadership.role !== 'leader')
       await this.#pause(HALTED_RETRY_MS_MAX)
     for (let delayMs = RETRY_MS_MIN; this.#isNeeded(); ) {
@@ -176,7 +178,10 @@ export class StateFetch {
     applyHalt.asked(answers, commit)
   }
 
-  /** @returns undefined without an answer */
+  /**
+   * Requests a peer's state.
+   * @returns undefined if the peer does not respond
+   */
   async #ask(replica: ReplicaId, node: number): Promise<StateAnswer | undefined> {
     const { group, replicaId, services } = this.#replica
     const { least } = this.#state
@@ -195,7 +200,7 @@ export class StateFetch {
     }
   }
 
-  /** Resolves when the transfer has ended, or brings nothing more. */
+  /** Resolves when the state transfer ends or stalls. */
   async #waitForTransfer(): Promise<void> {
     let received = -1
     do {
@@ -204,7 +209,7 @@ export class StateFetch {
         this.#transferEnded = end
       })
       if (isWoken) return
-      // Installing a state may take longer.
+      // Installing a state may take longer than the silence timeout.
     } while (this.#isNeeded() && (this.#installing || (this.progress?.bytes ?? -1) > received))
   }
 
@@ -250,7 +255,10 @@ export class StateFetch {
   }
 }
 
-/** Compares the last entry of a state with that of this log, where it has that entry and can read it. */
+/**
+ * Describes a mismatch between a received state's last entry and the local log, if the log has that entry and can read
+ * it.
+ */
 async function contradictionTo(log: GroupLog, info: SnapshotInfo): Promise<string | undefined> {
   const own = await positionAt(log, info.index)
   if (own === undefined || (own.term === info.term && own.chain === info.chain)) return undefined

@@ -1,8 +1,9 @@
 /**
- * Sends the state of a replica to another one of its group that has lost its own: the snapshot of its applied index, as it
- * is now. Outside Raft: any replica does it, leader or not.
+ * Sends a replica's current applied state to a peer that has lost its own. This happens outside Raft, on leaders and
+ * followers alike.
  *
- * Never sends a state whose last entry it cannot name by its own log, or whose configuration it does not know for certain.
+ * Never sends a state unless its last entry can be identified in the local log and its configuration is known for
+ * certain.
  */
 import type { SnapshotReader, SnapshotStore } from '@millrace/log-store'
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
@@ -17,7 +18,7 @@ import type { GroupReplica } from './group-replica.ts'
 export class StateServer {
   readonly #replica: GroupReplica
   readonly #machine: MachineSnapshots | undefined
-  /** By the replica that gets it. */
+  /** Outgoing state transfers, by receiving replica. */
   readonly #sends = new Map<ReplicaId, SendHandle>()
   #closed = false
 
@@ -26,7 +27,7 @@ export class StateServer {
     this.#machine = machine
   }
 
-  /** @see TransportHandler.stateAsked */
+  /** Handles a peer's request for this replica's state. */
   asked(fromNode: number, { from, to, least }: StateRequest): StateAnswer {
     const { replicaId, places, applier } = this.#replica
     const isHere = to === replicaId && !this.#closed && places.admits(from, fromNode)
@@ -41,7 +42,7 @@ export class StateServer {
     for (const send of this.#sends.values()) send.abort('the replica takes no further part')
   }
 
-  /** There is no state that could be sent: it is being replaced, or may hold a part of an entry. */
+  /** Whether the state cannot be sent, because it is being replaced or may contain a partly applied entry. */
   get #hasNoState(): boolean {
     const { applier, halted } = this.#replica
     return applier.restoring || applier.failure !== undefined || halted !== undefined
@@ -78,7 +79,7 @@ export class StateServer {
     this.#sends.set(to, send)
   }
 
-  /** The state as it is. In memory, as the state itself is; on the disk it would be in the place of those of the log's base. */
+  /** Snapshots the current state in memory. On disk it would displace the snapshots of the log's base. */
   async #viewed({ view }: MachineSnapshots): Promise<SnapshotReader> {
     const { group, snapshots } = this.#replica
     if (this.#hasNoState) throw new Error('there is no whole state any more')

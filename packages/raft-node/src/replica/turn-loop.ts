@@ -1,9 +1,9 @@
 /**
- * The turns of a node: every group that something happened to takes its part, then each peer gets one send, then
+ * A node's Raft loop. In each turn, every Raft group with input is stepped, then each peer gets one send, then
  * committed entries are applied.
  *
- * A turn runs to its end and is bounded; what does not fit joins the next one. Appends leave before the applies of the
- * same turn and while the writes of the same turn are under way.
+ * A turn runs to completion and is bounded; excess work moves to the next turn. Appends are sent before the turn's
+ * entries are applied, and in parallel with its writes.
  */
 
 import type { Clock } from '../base/clock.ts'
@@ -11,12 +11,12 @@ import type { Outbox } from '../peers/outbox.ts'
 import type { Transport } from '../peers/transport.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Bytes of entries applied in one turn; the groups that are left over go first in the next. */
+/** Maximum bytes of entries applied per turn. The remaining Raft groups continue in the next turn. */
 const APPLY_BYTES_PER_TURN_MAX = 16 * 1024 * 1024
 
 /**
- * How long news of a commit waits for an append that carries it. Nothing that a client waits for depends on it, except
- * reads from followers. Without it every append that is alone costs each follower two messages and two answers.
+ * How long a commit index update waits to piggyback on an append. Only follower reads depend on it. Without the delay,
+ * every lone append would cost each follower two messages and two responses.
  */
 const COMMIT_NEWS_DELAY_MS = 2
 
@@ -24,7 +24,7 @@ export class TurnLoop {
   readonly #clock: Clock
   readonly #outbox: Outbox
   readonly #transport: Transport
-  /** Those with a part in the next turn. */
+  /** Replicas scheduled for the next turn. */
   #next: GroupReplica[] = []
   #scheduled = false
   #stopped = false
@@ -36,7 +36,7 @@ export class TurnLoop {
     this.#transport = transport
   }
 
-  /** Gives a group a part in the next turn. */
+  /** Schedules a replica for the next turn. */
   request(replica: GroupReplica): void {
     if (replica.isInNextTurn || this.#stopped) return
     replica.isInNextTurn = true

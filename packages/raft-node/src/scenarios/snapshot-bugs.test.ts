@@ -68,7 +68,7 @@ test('a partial snapshot is never loaded, and is continued in the same process',
   await c.kill(2)
   const next = await c.startNode(2)
   expect([next.fsm.restores, next.fsm.keys, log(next)]).toEqual([0, [], { base: 1, last: 1 }])
-  // Of a part nothing is left.
+  // The partial snapshot was discarded.
   expect((await one.offer(2, 3, made)).answers[0]).toMatchObject({ received: 0, done: false })
 })
 

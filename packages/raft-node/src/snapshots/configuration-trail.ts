@@ -1,8 +1,8 @@
 /**
- * Remembers which configuration was in force at which index: the base of a trimmed log, and a snapshot, contain it.
+ * Tracks which configuration was in force at each index, for snapshots and for the base record of a trimmed log.
  *
- * After a start, configurations between the log's base and the applied index are not read again, except the newest. The trail
- * does not guess across that gap, or across damage.
+ * After a restart, configurations between the log's base and the applied index are not read again, except the newest.
+ * Across that gap, or across damage, the configuration is reported as unknown.
  */
 import type { SnapshotHead } from '@millrace/log-store'
 import type { HoleRange, LogIndex } from '@millrace/raft-core'
@@ -10,7 +10,7 @@ import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 
 export interface DatedConfiguration {
-  /** Index at which it took effect. */
+  /** Log index at which the configuration took effect. */
   readonly index: LogIndex
   readonly configuration: GroupConfiguration
 }
@@ -21,21 +21,21 @@ export function configurationAt(head: SnapshotHead): DatedConfiguration {
 
 export interface TrailStart {
   readonly baseIndex: LogIndex
-  /** In force at the base. */
+  /** The configuration at the log's base. */
   readonly base: DatedConfiguration
-  /** The newest that is known to be committed. */
+  /** The newest configuration known to be committed. */
   readonly newest: DatedConfiguration
-  /** Applied index of the state at the start. */
+  /** The state machine's applied index at startup. */
   readonly applied: LogIndex
   /** The damaged ranges that may hold a configuration which the replica has not read. Default: none. */
   readonly unread?: () => readonly HoleRange[]
 }
 
 export class ConfigurationTrail {
-  /** Rising by index. */
+  /** Known configurations, sorted by index. */
   #known: DatedConfiguration[]
   #baseIndex: LogIndex
-  /** From here on nothing is missing. */
+  /** All configuration changes from this index on are known. */
   #completeFrom: LogIndex
   readonly #unread: () => readonly HoleRange[]
 
@@ -46,19 +46,22 @@ export class ConfigurationTrail {
     this.#completeFrom = base.index === newest.index || applied <= baseIndex ? baseIndex : newest.index
   }
 
-  /** A change has been applied. */
+  /** Records an applied configuration change. */
   applied(change: DatedConfiguration): void {
     const at = this.#known.findLastIndex(known => known.index <= change.index)
     if (this.#known[at]?.index !== change.index) this.#known.splice(at + 1, 0, change)
   }
 
-  /** A state came from elsewhere: between what was applied here before and its configuration there may be others. */
+  /**
+   * Records the configuration of a state restored from a peer. Changes between `appliedBefore` and that configuration
+   * are unknown.
+   */
   restored(change: DatedConfiguration, appliedBefore: LogIndex): void {
     this.applied(change)
     if (change.index > appliedBefore) this.#completeFrom = Math.max(this.#completeFrom, change.index)
   }
 
-  /** The configuration in force at an applied index; undefined where it is not known, or the log does not reach back. */
+  /** The configuration in force at an applied index. Undefined if it is unknown or the index was trimmed. */
   at(index: LogIndex): DatedConfiguration | undefined {
     if (index < this.#completeFrom && index !== this.#baseIndex) return undefined
     const newest = this.#known.findLast(known => known.index <= index)
@@ -66,7 +69,7 @@ export class ConfigurationTrail {
     return mayBeReplaced ? undefined : newest
   }
 
-  /** The log begins after `index` now, where `configuration` was in force. */
+  /** Records that the log's base has moved to `index`, where `configuration` is in force. */
   restart(index: LogIndex, configuration: DatedConfiguration): void {
     this.#known = [configuration, ...this.#known.filter(known => known.index > Math.max(index, configuration.index))]
     this.#baseIndex = index

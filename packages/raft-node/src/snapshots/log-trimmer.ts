@@ -14,27 +14,27 @@ export interface LogTrimmerOptions {
   readonly trail: ConfigurationTrail
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly pinMs: number
-  /** The last entry that a follower is known to have; undefined where nothing is known, or it is no follower. */
+  /** A follower's match index. Undefined if this replica does not track that follower. */
   readonly matchOf: (follower: ReplicaId) => LogIndex | undefined
-  /** The log begins there now. */
+  /** Called with the log's new base after a trim. */
   readonly trimmed: (base: BaseRecord) => void
 }
 
 /** Keeps everything after an index in the log for one follower. */
 export interface Pin {
   /**
-   * The transfer has succeeded or failed: the follower has `pinMs` to continue from the snapshot, and as long again whenever it has
-   * come nearer to the index that the log would be trimmed to. For one that does not come nearer the log is not kept.
+   * Called when the snapshot transfer ends. The log stays pinned for `pinMs`, renewed whenever the follower gets closer
+   * to the desired trim index.
    */
   release(): void
 }
 
 interface PinState {
-  /** The last entry that the follower has: entries after it stay. */
+  /** The follower's last entry. Later entries must not be trimmed. */
   index: LogIndex
-  /** Infinity until it is released. */
+  /** When the follower's pin on the log expires. Infinity while its snapshot is being sent. */
   untilMs: number
-  /** Entries between `index` and the index that the last trim asked for. */
+  /** How many entries the follower was behind the last requested trim index. */
   behind: number
 }
 
@@ -56,7 +56,7 @@ export class LogTrimmer {
     this.#options = options
   }
 
-  /** Replaces an earlier pin of that follower. */
+  /** Keeps the entries after `index` for a follower, replacing its earlier pin. */
   pin(follower: ReplicaId, index: LogIndex): Pin {
     const { clock, pinMs } = this.#options
     const pin: PinState = { index, untilMs: Number.POSITIVE_INFINITY, behind: 0 }
@@ -68,20 +68,21 @@ export class LogTrimmer {
     }
   }
 
-  /** Resolves when earlier trims, which may have missed a new pin, are over. */
+  /** Resolves when all trims started so far, which may have missed a new pin, have ended. */
   async settled(): Promise<void> {
     await this.#trimming
   }
 
-  /** Drops all pins, because another replica leads. */
+  /** Stops retaining entries for followers, because this replica no longer leads. */
   unpin(): void {
     this.#pins.clear()
   }
 
   /**
-   * Drops entries up to `index`, or fewer where they are pinned or have to be read first. All of them must be in a durable state.
+   * Trims up to `index`, or less if followers need entries or the configuration there is not known yet. A durable state
+   * must cover `index`.
    *
-   * @returns index of the log's base afterwards
+   * @returns the log's new base index
    */
   trimTo(index: LogIndex): Promise<LogIndex> {
     const next = this.#trimming.then(() => this.#trim(index))
@@ -103,7 +104,7 @@ export class LogTrimmer {
     return log.base.index
   }
 
-  /** Reads the configurations that the trail lacks. The result is below `to` if the log is long or damaged. */
+  /** Scans the log for the configuration in force at `to`. Stops short of `to` if the log is long or damaged. */
   async #readUpTo(to: LogIndex): Promise<TrimPoint> {
     const { log } = this.#options
     let { index } = log.base
@@ -117,13 +118,16 @@ export class LogTrimmer {
         }
       }
     } catch (error) {
-      // The damaged range may hold a configuration, and the log has reported it for repair.
+      // Stop at a damaged range, which may hold a configuration. The log has already reported it for repair.
       if (!(error instanceof LogDamaged)) throw error
     }
     return { index, inForce }
   }
 
-  /** @param wanted index that the log would be trimmed to */
+  /**
+   * The lowest index pinned by a follower.
+   * @param wanted the requested trim index
+   */
   #pinnedAt(wanted: LogIndex): LogIndex {
     let least = Number.POSITIVE_INFINITY
     for (const [follower, pin] of this.#pins) {
@@ -146,7 +150,10 @@ export class LogTrimmer {
   }
 }
 
-/** The base record of a log that begins after `index`, which is an entry of it or its base. @throws LogError */
+/**
+ * Builds the base record for trimming the log at `index`, which must be one of its entries or its base.
+ * @throws LogError
+ */
 export async function baseAt(log: GroupLog, index: LogIndex, inForce: DatedConfiguration): Promise<BaseRecord> {
   if (index === log.base.index) return log.base
   const [frame] = await log.read(index, index + 1, 1)

@@ -1,4 +1,4 @@
-/** A snapshot's content as a stream, and a stream as a snapshot: one piece in memory at a time. */
+/** Streams a snapshot's content out of and into a store, one chunk at a time. */
 import type { SnapshotHead, SnapshotInfo, SnapshotReader, SnapshotStore } from '@millrace/log-store'
 
 const READ_BYTES = 256 * 1024
@@ -13,9 +13,9 @@ export async function* contentOf(reader: SnapshotReader): AsyncGenerator<Uint8Ar
 }
 
 /**
- * Writes and commits a snapshot. If that fails, the written part is removed.
+ * Writes and commits a snapshot. On failure the partial snapshot is removed.
  *
- * @throws what the content or the store throws
+ * @throws the error of the content stream or the store
  */
 export async function writeSnapshot(
   store: SnapshotStore,
@@ -32,7 +32,7 @@ export async function writeSnapshot(
   }
 }
 
-/** Equal for equal content of equal position. */
+/** An id that is equal for snapshots with the same position and content. */
 export function snapshotId({ index, term, contentBytes, contentChecksum }: SnapshotInfo): string {
   return [index, term, contentBytes, contentChecksum].map(part => part.toString(16)).join('-')
 }

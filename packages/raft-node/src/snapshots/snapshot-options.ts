@@ -1,21 +1,21 @@
 /** When snapshots are taken, how much of the log is kept behind them, and how fast they are sent. */
 
 export interface SnapshotOptions {
-  /** Entries applied since the last snapshot of a group that call for another one. Default 100,000. */
+  /** A snapshot is taken after this many applied entries. Default 100,000. */
   readonly snapshotEntries?: number
-  /** Bytes of frames applied since the last snapshot of a group that call for another one. Default 64 MiB. */
+  /** A snapshot is taken after this many bytes of applied frames. Default 64 MiB. */
   readonly snapshotBytes?: number
   /** Entries before a snapshot that stay in the log, for followers that are a little behind. Default 10,000. */
   readonly trailingEntriesMax?: number
-  /** Content in one chunk of a transfer, in bytes. Default 256 KiB, at most 8 MiB. */
+  /** Chunk size of snapshot transfers, in bytes. Default 256 KiB, at most 8 MiB. */
   readonly snapshotChunkBytes?: number
-  /** Content sent to all peers together. Default 64 MiB per second. */
+  /** Rate limit for snapshots sent to all peers together. Default 64 MiB per second. */
   readonly snapshotBytesPerSecondMax?: number
-  /** Transfers to all peers together; to one peer there is one at a time. Others wait. Default 4. */
+  /** Maximum concurrent outgoing snapshot transfers, at most one per peer. Others wait. Default 4. */
   readonly snapshotSendsMax?: number
   /**
-   * How long after a transfer the log keeps the entries that its receiver still needs; as long again whenever the receiver has
-   * come nearer to the index that the log is to be trimmed to. Default 60 s.
+   * How long after a snapshot transfer the log keeps the entries that the receiver still needs. Renewed whenever the
+   * receiver gets closer to the desired trim index. Default 60 s.
    */
   readonly snapshotPinMs?: number
 }
@@ -33,7 +33,10 @@ const DEFAULTS: Required<SnapshotOptions> = {
 const CHUNK_BYTES_MAX = 8 * 1024 * 1024
 const MAY_BE_ZERO: ReadonlySet<string> = new Set(['trailingEntriesMax', 'snapshotPinMs'])
 
-/** @throws RangeError for what cannot work */
+/**
+ * Fills in the snapshot defaults.
+ * @throws RangeError for a value out of range
+ */
 export function resolveSnapshotOptions(options: SnapshotOptions = {}): Required<SnapshotOptions> {
   const resolved = { ...DEFAULTS, ...options }
   for (const [name, value] of Object.entries(resolved)) {

@@ -12,7 +12,7 @@ import type { TransferProgress } from '../group/group-handle.ts'
 import { BIRTH_INDEX } from '../group/initial-record.ts'
 import type { IncomingSnapshot, SnapshotAnswer, SnapshotChunk, SnapshotOffer } from '../peers/snapshot-calls.ts'
 
-/** Chunks that have arrived and are not written yet; a sender leaves fewer unanswered. */
+/** Maximum received chunks waiting to be written. A sender's window is smaller. */
 const QUEUED_CHUNKS_MAX = 16
 /** How long a partial snapshot is kept without a call that continues it. */
 const PART_KEPT_MS = 10 * 60_000
@@ -20,15 +20,18 @@ const PART_KEPT_MS = 10 * 60_000
 export interface SnapshotReceiverOptions {
   readonly replica: ReplicaId
   readonly clock: Pick<Clock, 'setTimer'>
-  /** Undefined where the state machine has no snapshots: then only the empty one of a new group is accepted. */
+  /**
+   * The snapshot store. Undefined if the state machine has no snapshots; then only a new Raft group's empty snapshot is
+   * accepted.
+   */
   readonly store: SnapshotStore | undefined
   term(): Term
   commit(): LogIndex
-  /** Whether messages of that replica may come from that node. */
+  /** Whether messages of `replica` may come from `fromNode`. */
   admits(replica: ReplicaId, fromNode: number): boolean
-  /** Precedes the delivery of a stored snapshot. A rejection refuses it. */
+  /** Runs before a stored snapshot is delivered. A rejection refuses the snapshot. */
   readonly prepare?: (() => Promise<void>) | undefined
-  /** A snapshot that is durable, or that is not needed here any more. */
+  /** Called when the offered snapshot is durable, or is not needed any more. */
   deliver(offer: SnapshotOffer): void
   received(bytes: number): void
 }
@@ -46,7 +49,7 @@ export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions
   #part: Part | undefined
   #call: ReceivingCall | undefined
-  /** Settles when all file operations that were begun are over. */
+  /** Serializes file operations; settles when all queued ones have ended. */
   #work: Promise<void> = Promise.resolve()
   #expiry: { cancel(): void } | undefined
   #closed = false
@@ -62,7 +65,7 @@ export class SnapshotReceiver {
     return { index: info.index, bytes: received, bytesTotal: info.contentBytes }
   }
 
-  /** @see TransportHandler.snapshotOffered */
+  /** Accepts or refuses a peer's snapshot offer. */
   offered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot {
     const call = new ReceivingCall(offer, answer, () => this.#options.term())
     const reason = this.#refusal(fromNode, offer)
@@ -70,7 +73,7 @@ export class SnapshotReceiver {
       call.refuse(reason)
       return { chunk: () => undefined, ended: () => undefined }
     }
-    // Of two calls the newer one counts: the older one has broken without being noticed.
+    // A new transfer replaces the previous one, which must have broken unnoticed.
     this.#call?.refuse('another transfer to this replica has begun')
     this.#call = call
     this.#expiry?.cancel()
@@ -164,7 +167,10 @@ export class SnapshotReceiver {
     this.#deliver(call)
   }
 
-  /** @throws Error when the content is not what was announced */
+  /**
+   * Commits a received snapshot.
+   * @throws Error if its length or checksum differs from the offer
+   */
   async #finish(part: Part): Promise<void> {
     const { info, sink, received, checksum } = part
     const whole = received === info.contentBytes && checksum === info.contentChecksum
@@ -183,14 +189,14 @@ export class SnapshotReceiver {
     call.done()
   }
 
-  /** Runs after everything that was begun before, unless the call is over by then. */
+  /** Queues an operation behind earlier ones, and skips it if the call has ended by then. */
   #later(call: ReceivingCall, run: () => void | Promise<void>): void {
     this.#work = this.#work.then(async () => {
       if (call.over || this.#closed) return
       try {
         await run()
       } catch (error) {
-        // A faulty part would stay faulty: the next transfer begins again.
+        // Discard the partial snapshot, which may be corrupt, so that the next transfer starts over.
         await this.#drop()
         call.refuse(error instanceof Error ? error.message : String(error))
       }
@@ -200,15 +206,15 @@ export class SnapshotReceiver {
   async #drop(): Promise<void> {
     const part = this.#part
     this.#part = undefined
-    // If it cannot be removed now, the next start removes it; it is never read.
+    // A partial snapshot that cannot be removed now is never read, and the next start removes it.
     await part?.sink.abort().catch(() => undefined)
   }
 }
 
-/** One call and its answers. */
+/** The receiver's state for one snapshot call. */
 class ReceivingCall {
   readonly offer: SnapshotOffer
-  /** Of the next chunk. */
+  /** Expected byte offset of the next chunk. */
   expected = 0
   queued = 0
   over = false
@@ -221,7 +227,7 @@ class ReceivingCall {
     this.#term = term
   }
 
-  /** Why nothing more is taken of it, if its leader was deposed meanwhile. */
+  /** The reason to refuse further chunks if the sender was deposed; otherwise false. */
   get isStale(): string | false {
     return this.offer.term < this.#term() && 'its sender no longer leads'
   }
@@ -250,7 +256,7 @@ async function holds(store: SnapshotStore, info: SnapshotInfo): Promise<boolean>
   return listed()
 }
 
-/** Whether this is the snapshot of a new group, whose state is empty. */
+/** Whether this is the snapshot of a new Raft group, whose state is empty. */
 export function isInitial({ index, contentBytes }: SnapshotInfo): boolean {
   return index === BIRTH_INDEX && contentBytes === 0
 }

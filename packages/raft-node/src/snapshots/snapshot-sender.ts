@@ -1,8 +1,8 @@
 /**
- * The sending end of one snapshot's transfer to one replica: call after call until the receiver has all of it, each continuing
- * where the last one broke. The snapshot stays open, and so readable, until then.
+ * Sends one snapshot to one replica. A broken call is retried from where it stopped, until the receiver has everything.
+ * The snapshot stays open, and so readable, until then.
  *
- * Holds at most a window of chunks that are not answered, and only while its replica leads the term it began in.
+ * At most one window of chunks is unacknowledged. A leader's transfer is aborted when its leadership ends.
  */
 import type { SnapshotReader } from '@millrace/log-store'
 import { crc32 } from '@millrace/record'
@@ -10,13 +10,13 @@ import type { Clock } from '../base/clock.ts'
 import type { RateLimit } from '../base/rate-limit.ts'
 import type { SnapshotAnswer, SnapshotCall, SnapshotCallEvents, SnapshotOffer } from '../peers/snapshot-calls.ts'
 
-/** Chunks that are sent and not answered. */
+/** Maximum unacknowledged snapshot chunks. */
 const WINDOW_CHUNKS = 4
-/** Calls in a row without progress; then the transfer fails, and the core asks for it again. */
+/** Consecutive calls without progress before a snapshot transfer fails. The core then requests it again. */
 const FRUITLESS_CALLS_MAX = 6
 const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 1_000
-/** A call without an answer for so long counts as broken. The last answer waits for an fsync. */
+/** A snapshot call counts as broken after this long without a response. The final response waits for an fsync. */
 const SILENCE_MS_MAX = 30_000
 
 export interface SnapshotSenderOptions {
@@ -34,14 +34,14 @@ export type TransferEnd = { readonly status: 'finished' } | { readonly status: '
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions
   readonly #resolve: (end: TransferEnd) => void
-  /** How it ended. Never rejects. */
+  /** Resolves with the transfer's outcome. Never rejects. */
   readonly ended: Promise<TransferEnd>
   #over = false
   #call: SnapshotCall | undefined
-  /** Number of the present call; events of older ones are ignored. */
+  /** Number of the current call attempt. Events from older ones are ignored. */
   #attempt = 0
   #fruitless = 0
-  /** Bytes that the receiver has confirmed: in the present call, and the most in any call. */
+  /** Bytes that the receiver has acknowledged in the current call, and the maximum over all calls. */
   #received = 0
   #receivedMax = 0
   /** Position of the next chunk to be read. */
@@ -62,7 +62,7 @@ export class SnapshotSender {
     this.#connect()
   }
 
-  /** Bytes that the receiver has. */
+  /** Bytes of the snapshot that the receiver has acknowledged. */
   get bytesReceived(): number {
     return this.#receivedMax
   }
@@ -109,7 +109,7 @@ export class SnapshotSender {
     this.#pump()
   }
 
-  /** Sends the next chunk, if the window has room. One is read at a time. */
+  /** Reads and sends the next chunk unless the window is full. Only one read runs at a time. */
   #pump(): void {
     const { chunkBytes, reader, rate } = this.#options
     const inFlight = Math.ceil((this.#next - this.#received) / chunkBytes)

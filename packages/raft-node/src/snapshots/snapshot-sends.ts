@@ -13,18 +13,21 @@ import { SnapshotSender, type TransferEnd } from './snapshot-sender.ts'
 /** A snapshot to be sent. */
 export interface Transfer {
   readonly toNode: number
-  /** Opens the snapshot when its turn has come. @throws Error when there is nothing to send any more */
+  /**
+   * Opens the snapshot when the transfer is about to start.
+   * @throws Error if there is nothing to send any more
+   */
   open(): Promise<{ readonly offer: SnapshotOffer; readonly reader: SnapshotReader }>
-  /** The transfer is over, and its snapshot closed. Once. */
+  /** Called once, after the transfer has ended and its snapshot is closed. */
   ended(end: TransferEnd): void
 }
 
-/** Totals since the start of the node. */
+/** Snapshot totals since the node started. */
 export interface SnapshotTraffic {
-  /** Content sent, including what was sent twice. */
+  /** Snapshot bytes sent, including retransmissions. */
   bytesSent: number
   bytesReceived: number
-  /** Transfers that reached their end, at either side. */
+  /** Number of snapshots sent completely. */
   sent: number
   installed: number
   taken: number
@@ -36,15 +39,15 @@ export interface SnapshotSendsOptions {
   call(toNode: number, offer: SnapshotOffer, events: SnapshotCallEvents): SnapshotCall
 }
 
-/** A transfer to another node that is under way. */
+/** An outgoing snapshot transfer in progress. */
 export interface RunningTransfer extends TransferProgress {
   readonly toNode: number
   readonly group: number
 }
 
-/** A transfer that was asked for. */
+/** A queued or running snapshot transfer. */
 export interface SendHandle {
-  /** Undefined until its turn has come. */
+  /** The transfer's progress. Undefined while it is queued. */
   readonly progress: TransferProgress | undefined
   abort(reason: string): void
 }
@@ -53,7 +56,7 @@ export class SnapshotSends {
   readonly traffic: SnapshotTraffic = { bytesSent: 0, bytesReceived: 0, sent: 0, installed: 0, taken: 0 }
   readonly limits: Required<SnapshotOptions>
   readonly #options: SnapshotSendsOptions
-  /** Of snapshots, and of old entries for replicas that catch up without a vote. */
+  /** The rate limit shared by snapshots and learners' catch-up traffic. */
   readonly rate: RateLimit
   #waiting: Send[] = []
   readonly #running = new Map<number, Send>()
@@ -68,7 +71,7 @@ export class SnapshotSends {
     return this.#running.size
   }
 
-  /** The transfers under way, one per node. */
+  /** The snapshot transfers in progress, at most one per node. */
   get transfers(): readonly RunningTransfer[] {
     return [...this.#running.values()].flatMap(send => send.running ?? [])
   }
@@ -84,7 +87,7 @@ export class SnapshotSends {
     return send
   }
 
-  /** Starts the transfers that may run now. */
+  /** Starts queued transfers as far as the concurrency limits allow. */
   #next(): void {
     for (const send of this.#waiting) {
       const { toNode } = send.transfer

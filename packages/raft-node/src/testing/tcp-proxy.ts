@@ -22,7 +22,7 @@ export class TcpProxy {
   #state: LinkState = 'open'
   /** Connections that were made so far. */
   accepted = 0
-  /** Of connections that have ended. */
+  /** Bytes sent on connections that have ended. */
   #bytesSent = 0
 
   private constructor(server: Server, port: number) {

@@ -1,36 +1,38 @@
 /**
- * Lets tasks wait for something that others bring about: records, room, an answer.
+ * A condition variable: lets tasks wait for records, free capacity, a response, and the like.
  *
  *     await arrived.until(() => queue.length > 0, { signal })
  *     // and where the queue grows:
  *     arrived.notify()
  *
- * What is already there is not waited for. Each wait ends once, with what it waits for, its time or its signal, and leaves no
- * timer and no listener behind. A wait that has nothing to wait for gives others a turn of the event loop, so a loop that
- * makes no progress does not stop the process. Where a turn is too much, ask before you wait.
+ * Each wait ends once, on its condition, timeout or signal, and leaves no timer or listener behind. A wait whose
+ * condition
+ * already holds still yields to the event loop, so that a loop without progress cannot block the process. If that is
+ * too
+ * slow, check the condition before waiting.
  */
 import { clearTimeout, nextTurn, setTimeout } from './real-timers.ts'
 
 export interface WaitLimits {
-  /** Default: no limit. */
+  /** Timeout in milliseconds. Default: none. */
   readonly ms?: number
   readonly signal?: AbortSignal | undefined
 }
 
 export class Condition {
-  /** For each wait, what looks whether it is over. */
+  /** One callback per waiter, which rechecks its condition. */
   readonly #waiting = new Set<() => void>()
 
-  /** Tells those who wait that what they wait for may be there. Costs next to nothing while nobody waits. */
+  /** Makes all waiters recheck their conditions. Nearly free without waiters. */
   readonly notify = (): void => {
     for (const look of this.#waiting) look()
   }
 
   /**
-   * Resolves when `holds()`, which is asked at each `notify`, or when a limit is reached.
+   * Resolves when `holds()` is true, which is checked at each `notify`, or on timeout or abort.
    *
-   * @param holds quick, and without effect
-   * @returns whether it holds
+   * @param holds must be fast and free of side effects
+   * @returns whether the condition holds
    */
   until(holds: () => boolean, { ms, signal }: WaitLimits = {}): Promise<boolean> {
     if (holds() || signal?.aborted === true) return nextTurn().then(holds)

@@ -1,4 +1,7 @@
-/** What each error code means, for the reference. Apart from the table of codes, so that browsers do not load it. */
+/**
+ * The description of each error code, for the reference docs. Separate from the table of codes, so that browsers do not
+ * load it.
+ */
 import type { ErrorCode } from './errors.ts'
 
 export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {

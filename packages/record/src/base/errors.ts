@@ -3,7 +3,7 @@
  * What each code means is in error-meanings.ts. docs/reference/errors.md has a row for each, and a test compares them.
  */
 
-/** What is known about a failed write: it was not stored and never will be, or it is unknown whether it was stored. */
+/** The outcome of a failed write: it was not stored and never will be, or it may have been stored. */
 export type Outcome = 'not_stored' | 'unknown'
 
 export interface ErrorRow {
@@ -11,11 +11,11 @@ export interface ErrorRow {
   readonly outcome: Outcome
   /** Whether the same call, a write included, can succeed later or on another node. */
   readonly retryable: boolean
-  /** Whether the reason is the node that was asked, or the way to it, so that another node may answer. */
+  /** Whether the cause lies in the contacted node or the connection to it, so that another node may succeed. */
   readonly otherNodeMayHelp: boolean
-  /** HTTP status of the plain routes. */
+  /** The status code on plain HTTP routes. */
   readonly status: number
-  /** Name of the Connect code. */
+  /** The name of the matching Connect RPC status code. */
   readonly connect: string
 }
 
@@ -422,7 +422,7 @@ export interface MillraceErrorOptions {
   readonly cause?: unknown
   /** Replaces the outcome that the code implies, if more is known. */
   readonly outcome?: Outcome
-  /** The same for whether a retry can help. */
+  /** Overrides the error code's default for whether a retry can help. */
   readonly retryable?: boolean
   /** Machine-readable details, such as limits, valid ranges or the leader's address. */
   readonly details?: Readonly<Record<string, string | number | boolean>>
@@ -451,12 +451,12 @@ export class MillraceError extends Error {
 }
 
 /**
- * How Node prints it: what went wrong, where, and the code, in a few lines. `cause` has the rest: messages repeat what
- * matters of it.
+ * Makes Node print the message, stack and code compactly. `cause` is omitted, because messages repeat its relevant
+ * part.
  */
 Object.defineProperty(MillraceError.prototype, Symbol.for('nodejs.util.inspect.custom'), {
   value(this: MillraceError, _depth: number, options: object, inspect: (value: unknown, options: object) => string) {
-    // `results` of many appends are counted in the details.
+    // Omit the `results` of a bulk append; `details` has their counts.
     const { name, results: _results, details, ...members } = this as MillraceError & { readonly results?: unknown }
     const shown = { ...members, ...(Object.keys(details).length > 0 && { details }) }
     const stack = (this.stack ?? this.message).replace(/^(Uncaught )?\w*Error\b/, name)
@@ -464,7 +464,7 @@ Object.defineProperty(MillraceError.prototype, Symbol.for('nodejs.util.inspect.c
   },
 })
 
-/** Whether a string from outside is one of these codes. */
+/** Whether an untrusted string is a Millrace error code. */
 export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(ERRORS, code)
 }

@@ -1,25 +1,29 @@
 /**
- * Which errors of handlers have the same reason. Most numbers in an error name a record (`no customer 17`), so a reason has
- * `#` in their place. Codes (`HTTP 404`, `exit code 3`, SMTP's `450 mailbox unavailable`) say what went wrong, and stay.
+ * Groups handler errors by reason. Most numbers in an error identify a record (`no customer 17`), so a reason replaces
+ * them with `#`. Status codes (`HTTP 404`, `exit code 3`, SMTP's `450 mailbox unavailable`) describe the failure, and
+ * are kept.
  */
 
-/** A number that follows a word for a code. */
+/** Matches a number after a word such as "status", "code" or "errno". */
 const NAMED_CODE = /(?<=(?:\bhttp(?:\/[\d#.]{1,3})?|smtp|status|code|\berr(?:or|no)|sqlstate)[\s:="'(]{1,4})\d+/
-/** An error reply of SMTP, HTTP or FTP, which begins with its code. It may follow the words of a library, as in `failed: 450 …`. */
+/**
+ * Matches the leading code of an SMTP, HTTP or FTP error reply, possibly after a library's prefix, as in `failed: 450
+ * …`.
+ */
 const REPLY_CODE = /(?<=^|: )[45]\d\d(?=[ -]\S)/
-/** A code, or any other number, or the `#` that stands for one. */
+/** Matches a status code (captured), any other number, or the placeholder `#`. */
 const NUMBERS = new RegExp(`(${NAMED_CODE.source}|${REPLY_CODE.source})|\\d+|#`, 'gi')
 const ANY_NUMBER = /\d+|#/g
 
-/** The reason under which an error is listed. */
+/** Normalizes an error message for grouping, by replacing all numbers except status codes with `#`. */
 export function reasonOf(error: string): string {
   return error.replaceAll(NUMBERS, (_, code: string | undefined) => code ?? '#')
 }
 
 /**
- * @param reason an error, or a listed reason; `#` in it stands for any number. Empty: every error matches
- * @param counted which numbers of `reason` must be the same in the error: all of them where records are lost otherwise
- * @returns whether an error has this reason
+ * @param reason an error message or listed reason, in which `#` matches any number. An empty one matches every error
+ * @param counted which numbers must match exactly: only status codes, or all, for operations that discard records
+ * @returns a predicate on error messages
  */
 export function reasonMatcher(reason: string, counted: 'codes' | 'numbers'): (error: string) => boolean {
   if (reason === '') return () => true

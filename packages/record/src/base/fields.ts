@@ -1,31 +1,31 @@
 /**
- * Tables of what users set and see of a topic, a consumer group, an identity or a node. The SDK, the HTTP routes, the
- * command, messages and the reference follow from their rows, so a new field is a row beside its stored form. What each
- * field means is in a table of its own, which browsers do not load.
+ * Tables of the user-visible settings of topics, consumer groups, identities and nodes. The SDK, HTTP routes, CLI,
+ * error messages and reference docs derive from them, so a new setting needs only a row and a stored form. Descriptions
+ * are in separate tables, which browsers do not load.
  */
 export type Field = NumberField | ChoiceField | TextField
 
 export interface NumberField {
-  /** Sizes are bytes and durations milliseconds, which people may write as `10GiB` and `7d`. */
+  /** Sizes are in bytes and durations in milliseconds. Users may write them as `10GiB` and `7d`. */
   readonly kind: 'number' | 'size' | 'duration'
-  /** Both ends belong to the range. */
+  /** The range from `min` to `max` is inclusive. */
   readonly min: number
   readonly max: number
   readonly fallback: number
-  /** Fractions are accepted. */
+  /** Whether non-integer values are accepted. */
   readonly fractions?: true
 }
 
 export interface ChoiceField {
   readonly kind: 'choice'
   readonly choices: readonly (string | boolean)[]
-  /** Absent: none of them. */
+  /** The default choice. If absent, the setting is unset by default. */
   readonly fallback?: string | boolean
 }
 
 export interface TextField {
   readonly kind: 'text'
-  /** What the text is, for the help of the command: `URL`. */
+  /** The value's placeholder in CLI help, such as `URL`. */
   readonly form: string
   readonly fallback: string
 }
@@ -38,19 +38,19 @@ export type ValueOf<F extends Field> = F extends ChoiceField
     ? string
     : number
 
-/** Values of the fields in a table. Absent: the default, or unchanged. */
+/** Values for a settings table. An absent value means the default, or no change. */
 export type ValuesOf<F extends Fields> = { readonly [name in keyof F]?: ValueOf<F[name]> | undefined }
 
 export type NumbersOf<F extends Fields> = {
   readonly [name in keyof F as F[name] extends NumberField ? name : never]: F[name]
 }
 
-/** The rows for numbers. */
+/** The numeric settings of a table. */
 export function numbersOf<F extends Fields>(fields: F): NumbersOf<F> {
   return Object.fromEntries(Object.entries(fields).filter(([, field]) => 'max' in field)) as NumbersOf<F>
 }
 
-/** One value for each row. */
+/** Builds an object with one computed value per setting. */
 export function mapFields<F extends Fields, Value>(
   fields: F,
   toValue: (name: keyof F & string) => Value,
@@ -62,7 +62,7 @@ export function defaultsOf<F extends Fields>(fields: F): { readonly [name in key
   return mapFields(fields, name => fields[name]!.fallback) as ReturnType<typeof defaultsOf<F>>
 }
 
-/** What an object, such as a message, says about the fields of a table. */
+/** Picks a table's settings from an object such as a protobuf message, omitting undefined ones. */
 export function fieldsIn<F extends Fields, Values extends ValuesOf<F>>(
   fields: F,
   values: Values,
@@ -70,20 +70,22 @@ export function fieldsIn<F extends Fields, Values extends ValuesOf<F>>(
   return definedOnly(mapFields(fields, name => values[name])) as typeof values
 }
 
-/** Without the names of absent values: callers without exact optional properties pass `undefined`. */
+/** Removes undefined properties, which callers without `exactOptionalPropertyTypes` may pass. */
 export function definedOnly<Values extends object>(
   values: Values,
 ): { [name in keyof Values]?: Exclude<Values[name], undefined> } {
   return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as typeof values
 }
 
-/** All fields of a message, as users see them: with plain numbers, and without those that are absent. */
+/** Converts a protobuf message to a plain object, with numbers instead of bigints and without unset fields. */
 export function plainFields(message: object): object {
   const fields = Object.entries(message).filter(([name, value]) => value !== undefined && !name.startsWith('$'))
   return Object.fromEntries(fields.map(([name, value]) => [name, typeof value === 'bigint' ? Number(value) : value]))
 }
 
-/** The fields that `wanted` names and `found` has otherwise, for a message: `partitions 3, not 6`. '' if there are none. */
+/**
+ * Describes the settings in which `found` differs from `wanted`, as in `partitions 3, not 6`. Empty if there are none.
+ */
 export function otherValues<F extends Fields>(fields: F, wanted: ValuesOf<F>, found: ValuesOf<F>): string {
   return Object.keys(fields)
     .filter(name => wanted[name] !== undefined && wanted[name] !== found[name])

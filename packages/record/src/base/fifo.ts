@@ -1,9 +1,9 @@
-/** Empty places at the front from which on they are removed, once they are half of all. */
+/** The array is compacted once this many leading slots are empty, and they are at least half of it. */
 const COMPACT_AT = 1_024
 
-/** First in, first out, in constant time. Never keeps an item that was taken: it may hold megabytes. */
+/** A FIFO queue with amortized constant-time operations. Never retains a dequeued item, which may hold megabytes. */
 export class Fifo<T> {
-  /** The places before `#head` are empty. */
+  /** The slots before `#head` are empty. */
   #items: (T | undefined)[] = []
   #head = 0
 
@@ -39,12 +39,12 @@ export class Fifo<T> {
     this.#head = 0
   }
 
-  /** @param index from the first item on */
+  /** @param index counted from the front of the queue */
   at(index: number): T | undefined {
     return this.#items[this.#head + index]
   }
 
-  /** Puts an item before those that are after it. Most items come last, so it looks from the end. */
+  /** Inserts an item in sorted order, searching from the end, where most items belong. */
   insert(item: T, isAfter: (other: T) => boolean): void {
     let at = this.#items.length
     while (at > this.#head && isAfter(this.#items[at - 1]!)) at--
@@ -52,7 +52,7 @@ export class Fifo<T> {
   }
 }
 
-/** The last item that passes the test, which all items before it must pass as well. */
+/** Binary search for the last item that satisfies `passes`, which must be true for a prefix of the queue. */
 export function lastWhere<T>(fifo: Fifo<T>, passes: (item: T) => boolean): T | undefined {
   let from = 0
   for (let to = fifo.length; from < to; ) {

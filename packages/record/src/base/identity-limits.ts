@@ -1,4 +1,4 @@
-/** The limits of an identity. Each node counts for itself; 0 is none. */
+/** The quotas of an identity. Each node enforces them separately; 0 means no limit. */
 
 export const IDENTITY_LIMITS = {
   bytesPerSecond: { kind: 'size', min: 0, max: 9_007_199_254_740_991, fallback: 0 },

@@ -1,19 +1,19 @@
 /**
- * Options that a call does not have are refused by name: misspelled or misplaced ones would have no effect. An option whose
+ * Rejects unknown options by name, because misspelled or misplaced ones would silently have no effect. An option whose
  * value is `undefined` counts as absent.
  */
 import { MillraceError } from './errors.ts'
 
-/** The compiler refuses a list that lacks one of the options. */
+/** A list of option names that fails to compile unless it is complete. */
 type AllNames<Options, Name> = readonly Name[] &
   ([Exclude<keyof Options, Name>] extends [never] ? unknown : { readonly missing: Exclude<keyof Options, Name> })
 
 /**
- * Takes no memory where all is well, since each append is checked.
+ * Checks for unknown options. Allocates nothing on success, because it runs for every append.
  *
- * @param call as its callers write it
- * @param passed members that are no options and no mistake: those of a result that is passed on
- * @returns INVALID_ARGUMENT; undefined: all options are known
+ * @param call the API name for the error message
+ * @param passed extra properties to tolerate, such as those of a result object reused as options
+ * @returns an INVALID_ARGUMENT error, or undefined if all options are known
  */
 export function optionsError<Options, const Name extends string>(
   call: string,
@@ -23,7 +23,7 @@ export function optionsError<Options, const Name extends string>(
 ): MillraceError | undefined {
   if (options === undefined) return undefined
   if (typeof options !== 'object' || options === null) {
-    // Text is not shown: it may be a token in the wrong place.
+    // Never echo a string, which may be a token passed as the wrong argument.
     const given = typeof options === 'string' ? 'text' : typeof options === 'function' ? 'a function' : String(options)
     return new MillraceError('INVALID_ARGUMENT', `the options of ${call} are an object, not ${given}`)
   }
@@ -37,7 +37,7 @@ export function optionsError<Options, const Name extends string>(
   return undefined
 }
 
-/** @throws MillraceError, as {@link optionsError} */
+/** @throws MillraceError INVALID_ARGUMENT for an unknown option */
 export function checkOptions<Options, const Name extends string>(
   call: string,
   options: Options,

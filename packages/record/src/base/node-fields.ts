@@ -1,4 +1,4 @@
-/** What operators set and see of a node. */
+/** The node settings that operators can see and change. */
 
 export const NODE_FIELDS = {
   clientUrl: { kind: 'text', form: 'URL', fallback: '' },

@@ -1,7 +1,7 @@
 /**
- * The range of every number that a call or an option takes, by its name. The SDK, the HTTP routes, the services and the
- * command check by this table before they use a number; a test compares it with docs/reference/limits.md. The settings of
- * a node have their ranges in the table of settings.
+ * The valid range of every numeric argument and option, by name. The SDK, HTTP routes, services and CLI validate
+ * against this table; a test compares it with docs/reference/limits.md. Node settings have their ranges in the broker's
+ * settings table.
  */
 import { MillraceError } from './errors.ts'
 import { type Field, type NumbersOf, numbersOf } from './fields.ts'
@@ -49,7 +49,7 @@ export type NumberName =
   | 'waitMs'
   | 'leaseMs'
 
-/** Both ends belong to it. */
+/** An inclusive range of valid values. */
 export interface NumberRange {
   readonly min: number
   readonly max: number
@@ -57,12 +57,11 @@ export interface NumberRange {
   readonly fractions?: boolean
 }
 
-/** What messages and the log hold of most numbers. As milliseconds 49.7 days. */
+/** The largest value of most numeric fields in messages and the log. In milliseconds, 49.7 days. */
 const UINT32_MAX = 0xffff_ffff
-/** Above it numbers are not exact any more. */
 const EXACT_MAX = Number.MAX_SAFE_INTEGER
 
-/** Times and sizes that only this program counts: `Infinity` is one, too. */
+/** The range of durations and sizes that never leave this process, and so may be `Infinity`. */
 const ABOVE_ZERO: NumberRange = { min: Number.MIN_VALUE, max: Number.POSITIVE_INFINITY, fractions: true }
 
 export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
@@ -75,13 +74,13 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   topicAgeMaxMs: ABOVE_ZERO,
   closeTimeoutMs: ABOVE_ZERO,
   stallMs: ABOVE_ZERO,
-  // Positions.
+  // Positions in a topic or stream.
   partition: { min: 0, max: UINT32_MAX },
   offset: { min: 0, max: EXACT_MAX },
   time: { min: 0, max: EXACT_MAX },
   last: { min: 1, max: EXACT_MAX },
   streamLast: { min: 1, max: LIMITS.streamLastMax },
-  // Reading.
+  // Options of reads.
   readBatchBytesMax: { min: 0, max: UINT32_MAX },
   windowCount: { min: 1, max: Number.POSITIVE_INFINITY, fractions: true },
   windowBytes: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
@@ -89,13 +88,13 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   concurrency: { min: 1, max: EXACT_MAX },
   timeoutMs: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
   ...numbersOf(TOPIC_FIELDS),
-  // Records with ids, and for later.
+  // Record deduplication and scheduling.
   idWindowMs: { min: 1, max: LIMITS.idWindowMsMax },
   scheduleDelayMs: { min: 0, max: LIMITS.scheduleMsMax, fractions: true },
   everyMs: { min: LIMITS.everyMsMin, max: LIMITS.scheduleMsMax },
   times: { min: 1, max: UINT32_MAX },
   until: { min: 0, max: NEVER_DUE_MS },
-  // Consumer groups.
+  // Options of consumer groups.
   ...numbersOf(GROUP_FIELDS),
   delayMs: { min: 0, max: UINT32_MAX, fractions: true },
   window: { min: 1, max: UINT32_MAX },
@@ -111,7 +110,7 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   leaseMs: { min: 1_000, max: UINT32_MAX },
 }
 
-/** Whether a value is a number in the range of this name. */
+/** Whether `value` is a number in the valid range for `name`. */
 export function isInRange(name: NumberName, value: unknown): value is number {
   const { min, max, fractions = false } = NUMBER_RANGES[name]
   return typeof value === 'number' && value >= min && value <= max && (fractions || Number.isSafeInteger(value))
@@ -126,18 +125,24 @@ export function rangeText(name: NumberName): string {
   return `${whole}number from ${min} ${max < EXACT_MAX ? `to ${max}${days}` : 'on'}`
 }
 
-/** The error INVALID_ARGUMENT that names the number and its range. @param shown how the caller knows the number */
+/**
+ * Builds an INVALID_ARGUMENT error that names an option and its range.
+ * @param shown the option's name as the user wrote it
+ */
 export function outOfRange(name: NumberName, value: unknown, shown: string = name): MillraceError {
   return new MillraceError('INVALID_ARGUMENT', `${shown}: ${String(value)} is no ${rangeText(name)}`)
 }
 
-/** @throws MillraceError, as {@link outOfRange} */
+/** @throws MillraceError INVALID_ARGUMENT if the value is out of range */
 export function checkNumber(name: NumberName, value: unknown, shown?: string): number {
   if (isInRange(name, value)) return value
   throw outOfRange(name, value, shown)
 }
 
-/** Checks the value of a field. @throws MillraceError INVALID_ARGUMENT that names the field, and what it may be */
+/**
+ * Validates a setting.
+ * @throws MillraceError INVALID_ARGUMENT naming the setting and its allowed values
+ */
 export function checkField(name: string, field: Field, value: unknown): void {
   if ('max' in field) checkNumber(name as NumberName, value)
   else if ('choices' in field && !field.choices.includes(value as never)) {

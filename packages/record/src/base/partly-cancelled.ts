@@ -1,7 +1,7 @@
-/** The error of a call that cancels waiting records in portions. */
+/** The error of a call that fails partway through cancelling scheduled records in batches. */
 import { MillraceError } from './errors.ts'
 
-/** @param records that were cancelled before the portion that has failed */
+/** @param records the number of records cancelled before the failure */
 export function partlyCancelled(error: MillraceError, records: number): MillraceError {
   if (records === 0) return error
   const message = `${error.message} (cancelled until then: ${records}; call again for the others)`

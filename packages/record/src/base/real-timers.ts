@@ -1,16 +1,16 @@
 /**
- * The timers and clocks of the process, saved when this module is loaded. Applications replace the global ones in tests
+ * The process's timers and clocks, captured when this module loads. Applications replace the global ones in tests
  * (`vi.useFakeTimers()`, `jest.useFakeTimers()`), while Millrace must continue to work in the same process.
  *
- * These timers accept every delay, `Infinity` too. Those of Node and browsers end at once where it is above 24.8 days:
+ * These timers accept any delay, including `Infinity`. Native timers fire immediately for a delay above 24.8 days:
  * https://nodejs.org/api/timers.html#settimeoutcallback-delay-args
  */
 const { setTimeout: startTimeout, setInterval: startInterval, clearInterval: stopInterval } = globalThis
 
-/** Browsers have numbers for timers. */
+/** A timer handle: an object in Node, a number in browsers. */
 type Timer = ReturnType<typeof globalThis.setTimeout>
 
-/** The longest delay that a timer of the process accepts. */
+/** The longest delay that a native timer accepts. */
 export const TIMER_MS_MAX = 0x7fff_ffff
 
 export function setTimeout(run: () => void, delayMs = 0): Timer {
@@ -53,7 +53,7 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   })
 }
 
-/** Lets everything else that is due run first. */
+/** Yields to the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise(resolve => {
     if (setImmediate === undefined) setTimeout(resolve)
@@ -64,9 +64,9 @@ export function nextTurn(): Promise<void> {
 export const clearTimeout: typeof globalThis.clearTimeout = globalThis.clearTimeout
 export const clearInterval: typeof globalThis.clearInterval = globalThis.clearInterval
 export const queueMicrotask: typeof globalThis.queueMicrotask = globalThis.queueMicrotask
-/** Undefined in browsers. */
+/** The native `setImmediate`, which is undefined in browsers. */
 export const setImmediate: typeof globalThis.setImmediate = globalThis.setImmediate
-/** Only the clock of `performance`. */
+/** The native `performance` object, exposing only its clock. */
 export const performance: { now(): number } = globalThis.performance
 /** Wall clock, milliseconds since 1970. */
 export const wallMs: () => number = Date.now

@@ -1,6 +1,6 @@
 import { Fifo } from './fifo.ts'
 
-/** Lets a bounded number of tasks run at a time. The others wait, and go on in the order in which they came. */
+/** Limits the number of concurrent tasks. Waiting tasks run in FIFO order. */
 export class Semaphore {
   #free: number
   readonly #max: number
@@ -16,15 +16,15 @@ export class Semaphore {
     return this.#free === 0
   }
 
-  /** Tasks that run, and those that wait. */
+  /** Number of running and waiting tasks. */
   get size(): number {
     return this.#max - this.#free + this.#waiting.length
   }
 
-  /** Resolves when it is the caller's turn. The caller must call `release` once. */
+  /** Acquires a permit. The caller must call `release` once. */
   async take(): Promise<void> {
     if (this.#free > 0) this.#free--
-    // Whoever ends passes the place on: nobody who comes meanwhile gets it.
+    // `release` passes its permit directly to the next waiter, so that a newcomer cannot take it.
     else await new Promise<void>(resolve => this.#waiting.push(resolve))
   }
 
@@ -34,7 +34,7 @@ export class Semaphore {
     else next()
   }
 
-  /** Runs a task when it is its turn: at once where there is a place. */
+  /** Runs a task with a permit, starting it synchronously if one is free. */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.isFull) await this.take()
     else this.#free--

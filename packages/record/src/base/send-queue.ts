@@ -1,8 +1,8 @@
-/** Items that wait to be sent. Those of one turn of the event loop share a message. */
+/** A send queue that batches the items of one event loop iteration into one message. */
 import { Fifo } from './fifo.ts'
 import { nextTurn } from './real-timers.ts'
 
-/** A message is full at either of these. */
+/** A batched message is full at this many items or bytes. */
 const MESSAGE_ITEMS_MAX = 256
 const MESSAGE_BYTES = 262_144
 
@@ -16,13 +16,16 @@ export class SendQueue<T> {
     this.#wake?.()
   }
 
-  /** `take` returns what is left, and then nothing. */
+  /** Ends the queue: `take` returns the remaining items, and then empty batches. */
   end(): void {
     this.#isEnded = true
     this.#wake?.()
   }
 
-  /** Only one call at a time. @returns the items of the next message; none after the end */
+  /**
+   * Waits for the next batch. One caller at a time.
+   * @returns an empty array once the queue has ended and is drained
+   */
   async take(): Promise<T[]> {
     if (this.#items.length === 0 && !this.#isEnded) {
       await new Promise<void>(resolve => {

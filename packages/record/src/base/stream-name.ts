@@ -4,7 +4,6 @@ import { LIMITS } from './limits.ts'
 
 const utf8 = new TextEncoder()
 
-/** @throws MillraceError INVALID_NAME */
 export function validateStreamName(name: string): void {
   const problem = problemOf(name)
   if (problem === undefined) return

@@ -38,7 +38,7 @@ export type TopicSettings = ValuesOf<typeof TOPIC_FIELDS>
 type Numbers<Value> = Readonly<Record<keyof NumbersOf<typeof TOPIC_FIELDS>, Value>>
 type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs' | 'eraseWithinMs'
 
-/** The values of the settings that a topic leaves out while they have their defaults. */
+/** The defaults of the settings that a topic's description omits unless they were changed. */
 export const OMITTED_SETTINGS = {
   keys: false,
   cleanupPolicy: 'delete',
@@ -48,7 +48,10 @@ export const OMITTED_SETTINGS = {
   eraseWithinMs: TOPIC_FIELDS.eraseWithinMs.fallback as number,
 } as const
 
-/** Settings in a message or the catalogue. `untilConsumed` is the stored form of `retention: 'consumed'`. */
+/**
+ * Topic settings as stored in a message or the catalogue. `untilConsumed` is the stored form of `retention:
+ * 'consumed'`.
+ */
 interface StoredSettings extends Partial<Numbers<number | bigint | undefined>> {
   readonly untilConsumed?: boolean
   readonly keys?: boolean | undefined
@@ -56,7 +59,7 @@ interface StoredSettings extends Partial<Numbers<number | bigint | undefined>> {
   readonly keep?: string | undefined
 }
 
-/** The settings of a topic that exists. See {@link OMITTED_SETTINGS}. */
+/** An existing topic's settings as shown to users, without the defaults in {@link OMITTED_SETTINGS}. */
 interface ShownSettings extends Omit<Numbers<number>, CompactionTime>, Partial<Pick<Numbers<number>, CompactionTime>> {
   readonly keep?: 'latest'
   readonly retention?: 'consumed'
@@ -64,7 +67,7 @@ interface ShownSettings extends Omit<Numbers<number>, CompactionTime>, Partial<P
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
 }
 
-/** The settings that a message or the catalogue has, as users see them. */
+/** Converts stored topic settings to their user-facing form. */
 export function topicSettings(stored: StoredSettings): ShownSettings {
   const { untilConsumed, keys, cleanupPolicy, keep } = stored
   const { tombstoneRetentionMs, compactionLagMs, eraseWithinMs, ...numbers } = mapFields(
@@ -83,7 +86,7 @@ export function topicSettings(stored: StoredSettings): ShownSettings {
   }
 }
 
-/** The limits of age and size that count, where 0 is none. With `compact`, neither counts. */
+/** The effective retention limits, where 0 means unlimited. With `cleanupPolicy: 'compact'` neither applies. */
 export function retentionLimits(stored: StoredSettings): Pick<Numbers<number>, 'retentionMs' | 'retentionBytes'> {
   const { retentionMs = 0, retentionBytes = 0 } = stored.cleanupPolicy === 'compact' ? {} : stored
   return { retentionMs: Number(retentionMs), retentionBytes: Number(retentionBytes) }
@@ -98,9 +101,9 @@ export function topicConfigJson({ retention, ...others }: TopicSettings): TopicC
   return { ...definedOnly(others), ...(retention === 'consumed' && { untilConsumed: true }) }
 }
 
-/** What to tell somebody who wanted these settings of a topic that exists with others; undefined if it has them. */
+/** Explains how an existing topic's settings differ from the requested ones. Undefined if they match. */
 export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
-  // Both limits are 0 in such a topic, and its records go all the same.
+  // With `retention: 'consumed'` both limits are 0, but records are still removed, so it matches no requested limit.
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
   const others =
     otherValues(TOPIC_FIELDS, wanted, { ...OMITTED_SETTINGS, ...found }) || (isConsumed && 'retention consumed')
@@ -110,10 +113,10 @@ export function otherTopicSettings(name: string, wanted: TopicSettings, found: T
 }
 
 /**
- * The answer to a call that creates or changes a topic. Older nodes silently leave out the settings that they do not
- * know, and then refuse a change that names nothing else.
+ * Awaits a call that creates or alters a topic, and checks that newer settings took effect. Older nodes silently drop
+ * unknown settings, and then refuse a change that has no others.
  *
- * @throws MillraceError UNSUPPORTED where that has happened; what `answer` throws
+ * @throws MillraceError UNSUPPORTED if a setting was dropped, or the call's own error
  */
 export async function withKnownSettings<Answer extends TopicAnswer>(
   { name, ifNotExists = false }: { readonly name: string; readonly ifNotExists?: boolean },

@@ -27,13 +27,16 @@ export function validateGroupName(name: string): void {
     throw invalidName('group', name, GROUP_NAME_RULE)
 }
 
-/** As {@link validateTopicName}, for a group that is made by a client of Millrace. */
+/**
+ * Checks the name of a consumer group created by a Millrace client, which must follow the stricter rule for topic
+ * names.
+ */
 export function validateNewGroupName(name: string): void {
   if (name.length > LIMITS.groupNameBytesMax || !TOPIC_NAME.test(name))
     throw invalidName('group', name, TOPIC_NAME_RULE)
 }
 
-/** Of a name that is too long. */
+/** Characters of an overlong name that its error message shows. */
 const SHOWN_CHARACTERS = 140
 
 function invalidName(what: string, name: string, rule: string): MillraceError {

@@ -10,7 +10,7 @@ import type { EncodedRecordSet } from './record-set-builder.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 import { ByteSink, readSigned, WireReader, zigzag } from './wire.ts'
 
-/** No entry of a log has index 0, and no record set begins with a zero byte. */
+/** Recognizes a frame written by compaction. No log entry has index 0, and no record set begins with a zero byte. */
 export function isSparse(frame: Frame): boolean {
   return frame.header.index === 0 && framePayload(frame)[0] === 0
 }
@@ -20,11 +20,11 @@ export interface SparseRecords {
   /** The frame covers the offsets [first, end). */
   readonly first: number
   readonly end: number
-  /** Dates the offsets after the last record. */
+  /** The timestamp for offsets after the frame's last record. */
   readonly timestamp: number
   readonly offsets: readonly number[]
   readonly timestamps: readonly number[]
-  /** Undefined if the range has no records. */
+  /** The records that compaction kept. Undefined if the range has none. */
   readonly set: EncodedRecordSet | undefined
 }
 
@@ -47,12 +47,12 @@ export function sealSparseFrame({ group, first, end, timestamp, offsets, timesta
     },
     { group, index: 0, term: 0, baseOffset: first, timestamp, previousChain: 0 },
   )
-  // The frame has a copy, so the next one can reuse this memory.
+  // The frame has copied the payload, so the next frame can reuse its buffer.
   payload.clear()
   return frame
 }
 
-/** In all methods, `i` is the index of a record in {@link set}. */
+/** A frame's records with their offsets and timestamps. In all methods, `i` is a record's index in {@link set}. */
 export class FrameRecords {
   readonly count: number
   /** The frame covers the offsets [first, end). */
@@ -80,7 +80,7 @@ export class FrameRecords {
     this.setBytes = this.setBytes.subarray(reader.at)
   }
 
-  /** @throws MillraceError CORRUPT_BATCH, also if `count` is 0 */
+  /** @throws MillraceError CORRUPT_BATCH if the record set is malformed or the frame has no records */
   get set(): RecordSetReader {
     this.#set ??= new RecordSetReader(this.setBytes)
     return this.#set
@@ -95,14 +95,14 @@ export class FrameRecords {
     return this.#timestamps?.[i] ?? this.#timestamp
   }
 
-  /** The first record at or after `offset`, or `count` if there is none. */
+  /** Index of the first record at or after `offset`, or `count` if there is none. */
   indexFrom(offset: number): number {
     const offsets = this.#offsets
     if (offsets === undefined) return Math.min(this.count, Math.max(0, offset - this.first))
     return firstWhere(0, this.count, i => offsets[i]! >= offset)
   }
 
-  /** The record at `offset`, or −1. */
+  /** Index of the record at `offset`, or −1. */
   indexOf(offset: number): number {
     const i = this.indexFrom(offset)
     return i < this.count && this.offset(i) === offset ? i : -1

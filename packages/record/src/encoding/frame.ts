@@ -31,7 +31,7 @@ export const FrameKind = {
   command: 4,
   /** Moves the log start of a partition. */
   logStart: 5,
-  /** Replaces a range that no replica could read any more and that an operator has given up. */
+  /** Marks an earlier range of unreadable or unappliable entries as abandoned by an operator. */
   lostRange: 6,
   /** A consumer group claims or commits its cursor. */
   cursor: 7,
@@ -58,7 +58,10 @@ export interface FrameHeader {
   readonly payloadLength: number
   /** Number of offsets that this frame uses. Only frames of kind `records` use any. */
   readonly recordCount: number
-  /** Feature level of the cluster when the entry was made, which decides what the entry means. 0: below 8. */
+  /**
+   * The cluster's feature level when the entry was created, which determines how it is applied. Levels below 8 are
+   * stored as 0.
+   */
   readonly level: number
   readonly group: number
   readonly index: number
@@ -89,7 +92,7 @@ export function frameBytes(payloadLength: number): number {
   return (FRAME_HEADER_BYTES + payloadLength + 7) & ~7
 }
 
-/** The part of a frame that is known before it is sealed. */
+/** A frame's content, which is known before its log position is. */
 export interface FrameBody {
   readonly kind: FrameKind
   readonly codec: FrameCodec
@@ -100,7 +103,7 @@ export interface FrameBody {
   readonly payload: Uint8Array
   /** Checksum of `payload`, if it is already known. */
   readonly payloadCrc?: number
-  /** Allows the frame to use the memory around `payload`. With enough room, no copy is needed. */
+  /** Allows the frame to overwrite the memory around `payload`. With enough space there, no copy is needed. */
   readonly payloadOwned?: boolean
 }
 
@@ -118,13 +121,13 @@ export interface FramePosition {
   readonly level?: number
 }
 
-/** Below this feature level, frames do not hold it. */
+/** The first feature level that is recorded in frame headers. */
 const LEVEL_IN_FRAMES = 8
 
 /** 16 zero bytes: the producer id of frames without a producer. */
 export const NO_PRODUCER: Uint8Array = new Uint8Array(16)
 
-/** The room before and after a payload that is sufficient to build its frame in place. */
+/** The space needed before and after a payload to build its frame in place. */
 export const FRAME_ROOM: { readonly before: number; readonly behind: number } = {
   before: FRAME_HEADER_BYTES,
   behind: 7,
@@ -136,7 +139,7 @@ export function isSealedInPlace({ payload, payloadOwned }: Pick<FrameBody, 'payl
   return payload.byteOffset - FRAME_HEADER_BYTES + frameBytes(payload.length) <= payload.buffer.byteLength
 }
 
-/** Memory for the whole frame, with the payload in its place and zeroes around it. */
+/** Returns the buffer for a whole frame, with the payload in position and zeroes around it. */
 function frameAround(body: FrameBody): Uint8Array {
   const { payload } = body
   const length = frameBytes(payload.length)

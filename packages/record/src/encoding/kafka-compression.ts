@@ -8,7 +8,8 @@ const TAG = (16 << 3) | WireType.varint
 const FIELD_BYTES = 3
 
 /**
- * @param set as the builder has made it. Without a content type, its size leaves room for the field
+ * Appends the Kafka compression type to a record set.
+ * @param set the builder's output, which has space for this field within the size limit if it has no content type
  * @param compression 1 to 7
  */
 export function withKafkaCompression(set: Uint8Array, compression: number): Uint8Array {
@@ -19,7 +20,7 @@ export function withKafkaCompression(set: Uint8Array, compression: number): Uint
 }
 
 /**
- * @returns 0 if the set has no such field. A set that was made by hand may have any number
+ * @returns the record set's Kafka compression type, or 0 if it has none. The value is not validated
  * @throws CORRUPT_BATCH
  */
 export function kafkaCompressionOf(set: Uint8Array): number {

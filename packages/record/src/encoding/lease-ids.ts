@@ -1,4 +1,4 @@
-/** The field `ids` of a renewal of leases. Nodes pass it on without decoding it. */
+/** Encodes the `ids` field of a lease renewal, which nodes forward without decoding. */
 
 export const LEASE_ID_BYTES = 8
 

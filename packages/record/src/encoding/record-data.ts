@@ -10,7 +10,7 @@ import { validateTopicName } from '../base/topic-name.ts'
 export interface RecordHeader {
   readonly name: string
   readonly value: Uint8Array
-  /** The header has no value, which only Kafka's clients tell from an empty one. */
+  /** Whether the header's value is null, which only Kafka clients distinguish from empty. */
   readonly isNull?: true
 }
 
@@ -24,13 +24,13 @@ export interface RecordData {
   readonly contentType: string
   /** Time of the record according to its producer, milliseconds since 1970. */
   readonly createTime: number
-  /** When a record that was scheduled was due, milliseconds since 1970; undefined: it was appended at once. */
+  /** A scheduled record's due time, in milliseconds since 1970. Undefined if the record was not scheduled. */
   readonly scheduledFor?: number
-  /** A tombstone that says what has happened to a stream. Readers of the topic leave it out unless they are asked for it. */
+  /** Marks a control record: a tombstone that records a stream's lifecycle event. Topic readers skip it by default. */
   readonly isControl?: true
 }
 
-/** A flow is named after its last record. */
+/** Identifies a flow by the topic and id of its last record. */
 export interface FlowName {
   readonly topic: string
   readonly id: string
@@ -39,25 +39,28 @@ export interface FlowName {
 /** A record to encode. Its bytes are copied, so the caller may reuse its arrays immediately. */
 export interface RecordInput {
   readonly key?: Uint8Array | null | undefined
-  /** A string is encoded as UTF-8. */
+  /** The record's value. A string is encoded as UTF-8, and null is a tombstone. */
   readonly value: Uint8Array | string | null
   readonly headers?: readonly RecordHeader[] | undefined
   readonly contentType?: string | undefined
   readonly createTime: number
-  /** Within a while only the first record with this id and key is stored. 1 to `recordIdBytesMax` bytes. */
+  /**
+   * Deduplication id, 1 to `recordIdBytesMax` bytes. Within `idWindowMs`, only the first record with this id and key is
+   * stored.
+   */
   readonly id?: string | undefined
-  /** How long the id is remembered, at least. */
+  /** Minimum time for which the record's id is remembered for deduplication. */
   readonly idWindowMs?: number | undefined
-  /** As in {@link RecordData}. */
+  /** A scheduled record's due time, in milliseconds since 1970. */
   readonly scheduledFor?: number | undefined
-  /** The flow of which the record is a job. */
+  /** The flow that this record belongs to as a job. */
   readonly partOf?: FlowName | undefined
 }
 
-/** How long ids are remembered where nobody says it. */
+/** The default deduplication window for record ids. */
 export const ID_WINDOW_MS = 300_000
 
-/** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
+/** @throws INVALID_ARGUMENT if the id is not a non-empty string, RECORD_TOO_LARGE if it is too long */
 export function checkRecordId(id: string): void {
   if (typeof id !== 'string' || id === '')
     throw new MillraceError('INVALID_ARGUMENT', `id: ${JSON.stringify(id)} is no text, or empty`)
@@ -65,13 +68,15 @@ export function checkRecordId(id: string): void {
   if (bytes > LIMITS.recordIdBytesMax) throw tooLarge('id bytes', bytes, 'recordIdBytesMax')
 }
 
-/** An empty prefix is refused: it would mean all records, and most often is a variable that is not set. @throws INVALID_ARGUMENT */
+/**
+ * Refuses an empty id prefix, which would match all records and usually comes from an unset variable.
+ * @throws INVALID_ARGUMENT
+ */
 export function checkIdPrefix(prefix: string): void {
   if (typeof prefix !== 'string' || prefix === '')
     throw new MillraceError('INVALID_ARGUMENT', `prefix: ${JSON.stringify(prefix)} is no text, or empty`)
 }
 
-/** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
 function checkFlowName(flow: FlowName): void {
   if (typeof flow?.topic !== 'string' || typeof flow.id !== 'string')
     throw new MillraceError('INVALID_ARGUMENT', 'partOf: needs { topic, id } of the last record of the flow')
@@ -112,7 +117,7 @@ export function checkRecordParts(record: RecordInput): number {
   return checkHeaders(headers)
 }
 
-/** The last valid content type. Producers send the same one again and again. */
+/** Caches the last validated content type, because producers usually repeat it. */
 let lastContentType = ''
 
 function checkContentType(contentType: string): void {

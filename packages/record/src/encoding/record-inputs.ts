@@ -1,10 +1,10 @@
-/** The records of a set as they were put into it, so that they can be put into another one. */
+/** Decodes a record set back into builder inputs, so that its records can be added to another set. */
 import type { RecordInput } from './record-data.ts'
 import { recordSetFlows } from './record-set-flows.ts'
 import { recordSetNotes } from './record-set-notes.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 
-/** @throws CORRUPT_BATCH */
+/** @throws CORRUPT_BATCH if the record set is malformed */
 export function recordInputs(bytes: Uint8Array): readonly RecordInput[] {
   const set = new RecordSetReader(bytes)
   const { ids = [], idWindowMs } = (set.index.hasNotes && recordSetNotes(bytes)) || { idWindowMs: 0 }

@@ -23,7 +23,7 @@ import { ByteSink, varintBytes, WireType, writeVarint, zigzag } from './wire.ts'
 /** How to compress values. `zstd` is replaced by `none` if it does not make them smaller. */
 export type Compression = 'none' | 'zstd'
 
-/** The bits of a record in `flags`. */
+/** The per-record bits in a record set's `flags` column. */
 export const RecordFlag = { hasKey: 1, tombstone: 2 } as const
 
 /** A finished record set, which becomes the payload of one frame. */
@@ -41,7 +41,7 @@ export interface RecordSetBuilderOptions {
    */
   readonly bytesMax?: number
   /**
-   * Whether records of one set may be further apart in time than 24 days. Software below feature level 7 cannot read such
+   * Whether consecutive records may be more than 24 days apart in time. Software below feature level 7 cannot read such
    * a set.
    */
   readonly anyTimes?: boolean
@@ -52,16 +52,16 @@ const FIXED_BYTES_MAX = 160
 /** Upper bound for what one record adds to all columns. */
 const COLUMN_BYTES_MAX = 36
 const INT32_MAX = 0x7fff_ffff
-/** Larger steps between two times are no safe integers when they are encoded. */
+/** The largest timestamp delta whose zigzag encoding is a safe integer. */
 const TIME_STEP_MAX = 2 ** 52 - 1
 
 export class RecordSetBuilder {
   readonly #codec: Compression
   readonly #bytesMax: number
   readonly #timeStepMax: number
-  /** The longest one of its records. */
+  /** The longest deduplication window among the set's records. */
   #idWindowMs = 0
-  /** Numbers of the waiting records that this set releases, one for each record. */
+  /** The numbers of the scheduled records that this set releases, one per record. */
   readonly #released = new ByteSink()
   readonly #streamStates = new ByteSink()
   /** The number of each flow in `#flowNames`. */
@@ -162,12 +162,15 @@ export class RecordSetBuilder {
     return true
   }
 
-  /** Whether the time is close enough to that of the previous record. */
+  /** Whether `createTime` is close enough to the previous record's to be delta-encoded. */
   takesTime(createTime: number): boolean {
     return this.#count === 0 || Math.abs(createTime - this.#lastTime) <= this.#timeStepMax
   }
 
-  /** Adds a record that has waited in the partition; as {@link add}. @param number under which it waits */
+  /**
+   * Like {@link add}, for a scheduled record that is being released.
+   * @param number its number in the partition's schedule
+   */
   release(record: RecordInput, number: number): boolean {
     if (!this.add(record)) return false
     this.#released.varint(number)
@@ -176,7 +179,7 @@ export class RecordSetBuilder {
   }
 
   /**
-   * Adds a record of a stream. A set has only such records, or none. The caller has to make sure that it fits.
+   * Adds a stream record. A set has only stream records, or none. The caller must ensure that the record fits.
    *
    * @param state an encoded `StreamState`
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
@@ -238,7 +241,7 @@ export class RecordSetBuilder {
     return value.length
   }
 
-  /** A column that is first needed now must be filled for all earlier records. */
+  /** Whether a record fits in the set, counting the backfill of any column that it is the first to need. */
   #fits(record: RecordInput, key: Uint8Array | null, contentBytes: number, delta: number): boolean {
     const count = this.#count
     let growth = COLUMN_BYTES_MAX + contentBytes + (key?.length ?? 0) + (record.contentType?.length ?? 0) * 3
@@ -410,7 +413,7 @@ export function encodeRecordSet(
   return builder.build()
 }
 
-/** For a caller whose records must fit into one set, after `add` has returned false for `refused`. */
+/** The error for records that must fit into one set, after `add` has returned false for `refused`. */
 export function fullSetError(builder: RecordSetBuilder, refused?: RecordInput): MillraceError {
   const { count, byteLength } = builder
   if (refused !== undefined && !builder.takesTime(refused.createTime)) {

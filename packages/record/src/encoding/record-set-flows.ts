@@ -1,4 +1,6 @@
-/** The flows of which the records of a set are jobs. Partitions look for them in every set, so nothing else is read. */
+/**
+ * Reads the flow that each record of a set belongs to. Partitions do this for every set, so no other field is decoded.
+ */
 import { LIMITS } from '../base/limits.ts'
 import type { FlowName } from './record-data.ts'
 import { corruptBatch, readPacked, readText, WireReader, WireType } from './wire.ts'
@@ -8,8 +10,8 @@ const NAMES = (18 << 3) | WireType.bytes
 const INDEXES = (19 << 3) | WireType.bytes
 
 /**
- * @param bytes a whole message `RecordSet`
- * @returns one item for each record, and the same object for all jobs of a flow; undefined: no record is part of a flow
+ * @param bytes an encoded `RecordSet`
+ * @returns each record's flow, with one shared object per flow; undefined if no record is in a flow
  * @throws CORRUPT_BATCH
  */
 export function recordSetFlows(bytes: Uint8Array): readonly (FlowName | undefined)[] | undefined {

@@ -37,11 +37,11 @@ export class RecordSetIndex {
   readonly codec: FrameCodec
   /** Size of the value block before compression. */
   readonly blockLength: number
-  /** Content type of all values without their own. */
+  /** The content type of records that do not specify their own. */
   readonly contentType: string
   /** The value block as it was received, compressed with `codec`. */
   readonly block: Uint8Array
-  /** All keys in sequence. */
+  /** The concatenated keys of all records. */
   readonly keys: Uint8Array
   /** The hash of each record's key, or null if no record has a key. */
   readonly keyHashes: Uint32Array | null
@@ -52,9 +52,9 @@ export class RecordSetIndex {
   readonly #createTime: number
   readonly #dueTimes: readonly number[] | null
   readonly #streamStates: readonly Uint8Array[] | null
-  /** Whether the set says more to the partition that stores it: see `recordSetNotes`. */
+  /** Whether the set has deduplication ids or releases scheduled records: see `recordSetNotes`. */
   readonly hasNotes: boolean
-  /** Whether records are jobs of flows: see `recordSetFlows`. */
+  /** Whether any record belongs to a flow: see `recordSetFlows`. */
   readonly hasFlows: boolean
 
   /** Call {@link recordSetIndex} instead. */
@@ -91,49 +91,49 @@ export class RecordSetIndex {
     return this.keys.subarray(this.#keyStarts[i]!, this.#keyStarts[i + 1]!)
   }
 
-  /** Calls `visit` for each record with a key, with the place of that in `keys`. Allocates nothing. */
+  /** Calls `visit` for each keyed record with its key's byte range in `keys`. Allocates nothing. */
   eachKey(visit: (i: number, from: number, to: number) => void): void {
     const starts = this.#keyStarts
     if (starts === null) return
     for (let i = 0; i < this.count; i++) if (this.hasKey(i)) visit(i, starts[i]!, starts[i + 1]!)
   }
 
-  /** Milliseconds since 1970. */
+  /** The producer's timestamp of record `i`, in milliseconds since 1970. */
   createTime(i: number): number {
     return this.#createTimes === null ? this.#createTime : this.#createTimes[i]!
   }
 
-  /** Whether a record was scheduled. */
+  /** Whether any record in the set was scheduled. */
   get wasScheduled(): boolean {
     return this.#dueTimes !== null
   }
 
-  /** When the record was due; undefined: it was not scheduled. */
+  /** The due time of record `i`, or undefined if it was not scheduled. */
   scheduledFor(i: number): number | undefined {
     return this.#dueTimes?.[i] || undefined
   }
 
-  /** Whether the records belong to streams. Then all of them do. */
+  /** Whether the set's records belong to streams. Either all do, or none. */
   get hasStreams(): boolean {
     return this.#streamStates !== null
   }
 
-  /** The encoded `StreamState` of a record, as a view; undefined: it belongs to no stream. */
+  /** A view of the encoded `StreamState` of record `i`, or undefined if it is not a stream record. */
   streamState(i: number): Uint8Array | undefined {
     return this.#streamStates?.[i]
   }
 
-  /** Whether a record says what has happened to a stream, and has none of its data. */
+  /** Whether record `i` is a stream's lifecycle event rather than data. */
   isControl(i: number): boolean {
     return this.#streamStates !== null && this.isTombstone(i)
   }
 }
 
 /**
- * Reads the index part.
+ * Decodes a record set's metadata and keys, without its values.
  *
- * @param bytes a whole message `RecordSet`, such as the payload of a frame
- * @throws CORRUPT_BATCH with the name of the field; UNSUPPORTED for a codec of a later version
+ * @param bytes an encoded `RecordSet`, such as a frame's payload
+ * @throws CORRUPT_BATCH naming the field, also for an unknown codec
  */
 export function recordSetIndex(bytes: Uint8Array): RecordSetIndex {
   if (bytes.length > LIMITS.recordSetBytesMax) {
@@ -160,14 +160,17 @@ interface RawFields {
   block: Uint8Array
 }
 
-/** append_ids and released. */
+/** Protobuf field numbers of `append_ids` and `released`. */
 const NOTES = new Set([11, 13])
-/** flow_names and flow_indexes. */
+/** Protobuf field numbers of `flow_names` and `flow_indexes`. */
 const FLOWS = new Set([18, 19])
 
 const STREAM_STATES = (17 << 3) | WireType.bytes
 
-/** As `hasStreams` of the index, without reading anything else. @throws CORRUPT_BATCH */
+/**
+ * Whether a record set holds stream records, without decoding its other fields.
+ * @throws CORRUPT_BATCH
+ */
 export function recordSetHasStreams(bytes: Uint8Array): boolean {
   for (const reader = new WireReader(bytes); reader.at < reader.end; ) {
     const tag = reader.uint32('tag')

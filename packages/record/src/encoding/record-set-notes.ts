@@ -1,15 +1,15 @@
 /**
- * What a record set says to the partition that stores it, beside its records: ids that are stored once, and which waiting
- * records it releases. Read for every set, so it stops at the value block and looks at nothing else.
+ * Reads a record set's metadata for the partition: deduplication ids, and the scheduled records that it releases. This
+ * runs for every set, so it decodes nothing else and stops at the value block.
  */
 import { LIMITS } from '../base/limits.ts'
 import { corruptBatch, readText, readVarints, WireReader } from './wire.ts'
 
 export interface RecordSetNotes {
-  /** Per record; undefined: it has none. Absent: no record has an id. */
+  /** Each record's deduplication id, if it has one. Absent if no record does. */
   readonly ids?: readonly (Uint8Array | undefined)[]
   readonly idWindowMs: number
-  /** Numbers of waiting records. Empty: the set releases none. */
+  /** The numbers of the scheduled records that the set releases. */
   readonly released: readonly number[]
 }
 
@@ -20,8 +20,8 @@ const RELEASED = 13
 const BLOCK = 15
 
 /**
- * @param bytes a whole message `RecordSet`
- * @returns undefined where it says nothing, as nearly always
+ * @param bytes an encoded `RecordSet`
+ * @returns undefined if the set has no ids and releases no scheduled records, which is the usual case
  * @throws CORRUPT_BATCH
  */
 export function recordSetNotes(bytes: Uint8Array): RecordSetNotes | undefined {

@@ -41,22 +41,22 @@ export class RecordSetReader implements Iterable<RecordData> {
     return this.index.createTime(i)
   }
 
-  /** When the record was due; undefined: it was not scheduled. */
+  /** The due time of record `i`, or undefined if it was not scheduled. */
   scheduledFor(i: number): number | undefined {
     return this.index.scheduledFor(i)
   }
 
-  /** False: no record is a control record. */
+  /** Whether the set may contain control records of streams. */
   get mayHaveControl(): boolean {
     return this.index.hasStreams
   }
 
-  /** Whether the record says what has happened to a stream. */
+  /** Whether record `i` is a stream's lifecycle event rather than data. */
   isControl(i: number): boolean {
     return this.index.isControl(i)
   }
 
-  /** Null for a tombstone. The first call opens the value block. */
+  /** The value of record `i`, or null for a tombstone. The first call decodes the value block. */
   value(i: number): Uint8Array | null {
     return this.index.isTombstone(i) ? null : this.#open().value(i)
   }

@@ -1,15 +1,15 @@
 /**
- * Large arrays that nothing uses at the moment, for the next one that needs one. There can be a builder of record sets for each
- * partition, and together they must not keep more than they fill at a time.
+ * A pool of large buffers. There can be one record set builder per partition, and idle builders must not each retain
+ * one.
  */
 
 const SPARE_BYTES_MAX = 16 * 1_048_576
 
-/** The one that was given last is at the end. */
+/** Pooled buffers, most recently returned last. */
 const spare: Uint8Array[] = []
 let spareBytes = 0
 
-/** At least so many bytes, whatever is in them. */
+/** Returns a buffer of at least `bytes` bytes, with arbitrary content. */
 export function takeMemory(bytes: number): Uint8Array {
   const at = spare.findLastIndex(({ length }) => length >= bytes)
   const [memory] = at === -1 ? [] : spare.splice(at, 1)
@@ -18,7 +18,7 @@ export function takeMemory(bytes: number): Uint8Array {
   return memory
 }
 
-/** Nothing may refer to this memory any more. */
+/** Returns a buffer to the pool. The caller must keep no reference to it. */
 export function giveMemory(memory: Uint8Array): void {
   spare.push(memory)
   spareBytes += memory.length

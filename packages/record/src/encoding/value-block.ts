@@ -73,7 +73,7 @@ export function openValueBlock(index: RecordSetIndex): ValueBlock {
   return new ValueBlock(unpack(index), index.count, index.contentType)
 }
 
-/** Never allocates more than the announced length, which was checked with the index. */
+/** Decompresses the value block, allocating at most its declared and already validated length. */
 function unpack(index: RecordSetIndex): Uint8Array {
   if (index.codec === FrameCodec.none) return index.block
   let block: Uint8Array
@@ -95,7 +95,7 @@ function unpack(index: RecordSetIndex): Uint8Array {
 interface Parts {
   valueLengths: Uint8Array
   headerCounts: Uint8Array
-  /** Where the length of each stands in the block. Views would take too long: a block may have a million headers. */
+  /** The position of each header's length prefix. Views would be too slow, since a block may have a million headers. */
   headers: number[]
   contentTypeIndexes: Uint8Array
   contentTypes: Uint8Array[]

@@ -11,7 +11,7 @@ import { giveMemory, takeMemory } from './spare-memory.ts'
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const
 
 const SINK_BYTES_MIN = 256
-/** What a sink keeps while it is empty. */
+/** The largest buffer that a `ByteSink` retains after `clear`. */
 const SINK_BYTES_KEPT = 16_384
 
 const encoder = new TextEncoder()
@@ -34,13 +34,13 @@ export class ByteSink {
     this.#replace(this.#kept)
   }
 
-  /** Makes room for `more` bytes. */
+  /** Ensures capacity for `more` additional bytes. */
   reserve(more: number): void {
     const needed = this.length + more
     if (needed > this.bytes.length) this.#grow(needed)
   }
 
-  /** Apart from `reserve`, which is called for each number. */
+  /** The slow path, kept separate because `reserve` runs for every number written. */
   #grow(needed: number): void {
     const capacity = Math.max(needed, this.bytes.length * 2)
     const isKept = capacity <= SINK_BYTES_KEPT
@@ -167,7 +167,7 @@ export class WireReader {
     this.end = end
   }
 
-  /** A varint up to 2^53 − 1. */
+  /** Reads a varint up to 2^53 − 1. */
   varint(field: string): number {
     const { bytes, end } = this
     let value = 0
@@ -186,7 +186,7 @@ export class WireReader {
     throw corruptBatch(field, 'is no varint of at most 53 bits')
   }
 
-  /** A varint up to 2^32 − 1. */
+  /** Reads a varint up to 2^32 − 1. */
   uint32(field: string): number {
     const value = this.varint(field)
     if (value > 0xffff_ffff) throw corruptBatch(field, `${value} is above 2^32 − 1`)
@@ -199,7 +199,10 @@ export class WireReader {
     return this.bytes.subarray(start, this.at)
   }
 
-  /** Passes a length-delimited field. @returns where its bytes begin */
+  /**
+   * Skips a length-delimited field.
+   * @returns the position of its content
+   */
   skipDelimited(field: string): number {
     const length = this.varint(field)
     const start = this.at
@@ -268,7 +271,10 @@ export function readVarints(packed: Uint8Array, count: number, field: string): r
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** Strict UTF-8. */
+/**
+ * Decodes UTF-8.
+ * @throws CORRUPT_BATCH for invalid bytes
+ */
 export function readText(bytes: Uint8Array, field: string): string {
   try {
     return decoder.decode(bytes)

@@ -1,33 +1,33 @@
 /**
- * Finds where the newest `count` records begin for a reader that leaves out the control records of streams. It widens a window
- * at the end of the partitions until that has enough other records, and then searches among those alone.
+ * Finds where the newest `count` records begin for a reader that skips the control records of streams. Widens a window
+ * at the end of the partitions until it has enough data records, and then searches only among those.
  */
 import { newestRecords, type OffsetRange, type OffsetsAt } from './newest-records.ts'
 
 export interface DataRange extends OffsetRange {
-  /** False: the partition is not searched for control records. */
+  /** Whether the partition must be searched for control records. */
   readonly mayHaveControl: boolean
 }
 
-/** The control records of a partition from some offset on and below `nextOffset`, rising. */
+/** One page of a partition's control record offsets, ascending and below `nextOffset`. */
 export interface ControlPage {
   readonly offsets: readonly number[]
-  /** The gaps that compaction has left there: for each its first offset, and the offset after it. */
+  /** The gaps that compaction has left in this page, as flattened [first, end) offset pairs. */
   readonly gapBounds?: readonly number[]
   readonly nextOffset: number
 }
 
-/** What is asked of the leaders. */
+/** The queries that the search sends to partition leaders. */
 export interface OffsetQuestions {
   readonly offsetsAt: OffsetsAt
-  /** The page may end before `end`, but not at `from`. */
+  /** Lists the control records in [from, end). The page may stop early, but must advance past `from`. */
   readonly controlIn: (partition: number, from: number, end: number) => Promise<ControlPage>
 }
 
-/** Partitions that are searched at the same time. */
+/** Maximum partitions searched concurrently. */
 const SEARCHES_MAX = 16
 
-/** As {@link newestRecords}, but control records and gaps do not count. */
+/** Like {@link newestRecords}, but does not count control records or compaction gaps. */
 export async function newestData(
   ranges: readonly DataRange[],
   count: number,
@@ -57,11 +57,11 @@ export async function newestData(
   return ranks.map((rank, i) => windows[i]!.offsetOf(rank))
 }
 
-/** The end of one partition. The rank of an offset is the number of data records before it in the window. */
+/** A window at the end of one partition. An offset's rank is the number of data records before it in the window. */
 class DataWindow {
   readonly #range: DataRange
   #start: number
-  /** The ranges without data, rising. */
+  /** Offset ranges without data records, in ascending order. */
   readonly #skipped: (readonly [first: number, end: number])[] = []
 
   constructor(range: DataRange) {
@@ -91,7 +91,7 @@ class DataWindow {
     return rank
   }
 
-  /** The data record with this rank; the end of the partition if there is none. */
+  /** The offset of the window's `rank`-th data record, or the partition's end if there is none. */
   offsetOf(rank: number): number {
     let offset = this.#start + rank
     for (const [first, end] of this.#skipped) if (first <= offset) offset += end - first

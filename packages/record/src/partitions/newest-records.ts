@@ -18,7 +18,7 @@ export interface OffsetRange {
  */
 export type OffsetsAt = (timeMs: number) => Promise<readonly number[]>
 
-/** The length of the first step back from now. Each further step is longer by the factor. */
+/** The first step of the search backwards in time. Each further step is `STEP_FACTOR` times longer. */
 const STEP_MS = 1_000
 const STEP_FACTOR = 8
 
@@ -71,7 +71,7 @@ function isDecided(early: Bound, late: Bound): boolean {
   return differing <= 1 || late.timeMs - early.timeMs <= 1
 }
 
-/** First now, then earlier times in growing steps, then the middle of the remaining range. */
+/** The next timestamp to probe: first now, then exponentially further back, then by bisection. */
 function nextTime(earlyMs: number, lateMs: number, nowMs: number, tries: number): number {
   const step = tries === 0 ? 0 : STEP_MS * STEP_FACTOR ** (tries - 1)
   const timeMs = Math.floor(nowMs - step)

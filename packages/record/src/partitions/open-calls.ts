@@ -1,14 +1,14 @@
-/** Names the calls of `AppendAll` that one caller makes to one deciding partition, so that each counts once. */
+/** Numbers one caller's `AppendAll` calls to one coordinating partition, so that retries are deduplicated. */
 import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
 
 export class OpenCalls {
   readonly caller: Uint8Array = crypto.getRandomValues(new Uint8Array(16))
-  /** In rising order. */
+  /** Numbers of the pending calls, in ascending order. */
   readonly #open = new Set<number>()
   #next = 1
 
-  /** No call with a lower number is sent again. */
+  /** The lowest call number that may still be retried. */
   get openFrom(): number {
     return this.#open.values().next().value ?? this.#next
   }
@@ -29,7 +29,7 @@ export class OpenCalls {
     return this.#next++
   }
 
-  /** The call has its answer, or was given up. */
+  /** Marks a call as completed or abandoned. */
   end(number: number): void {
     this.#open.delete(number)
   }

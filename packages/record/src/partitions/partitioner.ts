@@ -40,9 +40,9 @@ export function partitionOf(hash: number, partitions: number): number {
 }
 
 /**
- * The partition in which a scheduled record waits: that of its key, or of its id where it has none.
+ * The partition that holds a scheduled record, chosen by its key or else its id.
  *
- * @param partitions `schedule_partitions` of the topic, which never changes
+ * @param partitions the topic's `schedule_partitions`, which never changes
  */
 export function schedulePartitionOf(id: string, key: Uint8Array | null, partitions: number): number {
   return partitionOf(keyHash(key ?? utf8.encode(id)), partitions)
@@ -53,7 +53,7 @@ interface RoutedRecord {
   readonly id?: string | undefined
 }
 
-/** What decides the partition of a record: its key, or its id where it has none. Undefined: any partition will do. */
+/** The bytes that determine a record's partition: its key, or else its id. Undefined if any partition will do. */
 export function routingBytes({ key, id }: RoutedRecord): Uint8Array | undefined {
   return key ?? (id === undefined ? undefined : utf8.encode(id))
 }

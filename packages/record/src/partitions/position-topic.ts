@@ -13,16 +13,22 @@
  */
 import { FIRST_TIMELINE } from './timeline.ts'
 
-/** A number, with the colon that follows a partition. */
+/** Matches a partition number with its colon, or an offset. */
 const NUMBER = /(\d+)(:?)/g
 const PARTITION_DIGITS = 4
 const OFFSET_DIGITS = 16
-/** At the end of event ids: how many records the event stream may still send. No part of the position. */
+/**
+ * Matches the event id suffix that says how many records the event stream may still send. It is not part of the
+ * position.
+ */
 const LEFT = /,left:\d{1,16}$/
 const NAMED_ID = /,topic:(\d{1,16})$/
 const TIMELINES = /,timeline:([0-9a-z][0-9a-z.]*)$/
 
-/** @param position a non-empty position without leading zeroes */
+/**
+ * Embeds a topic id in a reader position.
+ * @param position non-empty and without leading zeroes
+ */
 export function withTopicId(position: string, topicId: number): string {
   let rest = topicId
   const padded = position.replace(NUMBER, (number, digits: string, colon: string) => {
@@ -34,7 +40,10 @@ export function withTopicId(position: string, topicId: number): string {
   return rest === 0 ? padded : `${position},topic:${topicId}`
 }
 
-/** @param timelines one for each partition of the position, in its order */
+/**
+ * Appends timeline ids to a reader position.
+ * @param timelines one per partition, in the position's order
+ */
 export function withTimelines(position: string, timelines: readonly number[]): string {
   if (timelines.every(id => id === FIRST_TIMELINE)) return position
   const changes = timelines.map((id, i) => (id === timelines[i - 1] ? '' : id.toString(36)))
@@ -42,8 +51,8 @@ export function withTimelines(position: string, timelines: readonly number[]): s
 }
 
 /**
- * The timeline of each partition of a position, in its order. Empty for a position without a topic id: a person may have written
- * it, and means the records that have these offsets now.
+ * The timeline of each partition of a reader position, in order. Empty for a position without a topic id, which may be
+ * hand-written and refers to the records that have those offsets now.
  */
 export function timelinesIn(text: string): readonly number[] {
   const { position, topicId } = splitTopicId(text)
@@ -51,7 +60,7 @@ export function timelinesIn(text: string): readonly number[] {
   const changes = TIMELINES.exec(text.replace(LEFT, ''))?.[1]?.split('.') ?? []
   let id = FIRST_TIMELINE
   return position.split(',').map((_, i) => {
-    // An id that no node can have written must still fit into a request, where it is refused.
+    // Clamp an invalid timeline id to 32 bits, so that it can be sent in a request and refused by the node.
     if (changes[i]) id = Math.min(Number.parseInt(changes[i], 36), 0xffff_ffff)
     return id
   })

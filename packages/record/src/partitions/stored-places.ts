@@ -1,16 +1,16 @@
-/** Where the records of one append are. */
+/** The stored position of each record of an append. */
 
 export interface StoredPlace {
   readonly offset: number
-  /** Milliseconds since 1970. */
+  /** The append time, in milliseconds since 1970. */
   readonly timestamp: number
-  /** One with the same id was there before. Otherwise absent. */
+  /** Set if a record with the same id was already stored. */
   readonly duplicate?: true
-  /** Where that one is, if not in the partition that has answered. */
+  /** The partition of a duplicate's original record, if it is not the responding one. */
   readonly partition?: number
 }
 
-/** What a partition answers to an append. */
+/** A partition's response to an append. */
 export interface StoredBatch {
   readonly baseOffset: number
   readonly timestamp: number
@@ -25,7 +25,7 @@ export interface StoredBatch {
     | undefined
 }
 
-/** @param count records that were appended */
+/** @param count the number of records in the append, including duplicates */
 export function storedPlaces(
   { baseOffset, timestamp, known = [] }: StoredBatch,
   count: number,

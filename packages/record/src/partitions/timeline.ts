@@ -1,6 +1,6 @@
 /**
- * Timelines tell apart records that had the same offset. A restore or recovery loses the end of each partition, and assigns those
- * offsets again. So it begins a new timeline, and a position names the timeline in which it was made.
+ * Timelines distinguish records that had the same offset. A restore or recovery loses the end of each partition and
+ * reassigns those offsets. So it starts a new timeline, and a reader position names the timeline that it belongs to.
  */
 
 /** The timeline of a cluster that was never restored or recovered. */
@@ -14,7 +14,7 @@ export interface TimelineStart {
   readonly offset: number
 }
 
-/** The same for all partitions of a topic. Partitions beyond `offsets` were added later. */
+/** The start of a timeline in all partitions of a topic. Partitions beyond `offsets` were added later. */
 export interface TopicTimeline {
   readonly id: number
   readonly offsets: readonly number[]

@@ -1,16 +1,16 @@
 /**
- * Flow-control windows of grpc-js.
+ * HTTP/2 flow-control windows for grpc-js.
  *
- * Work-around for @grpc/grpc-js 1.14.7: its clients obey `grpc-node.flow_control_window`, its servers ignore it and give
- * every stream and every connection 64 KiB, which stalls a follower at one window per round trip. It goes through two
- * private names: the settings in `commonServerOptions`, which every http2 server of this grpc server is made with, and
- * `_setupHandlers`, which sees each http2 server before it listens. `flow-control.test.ts` measures the window that a
- * client gets, and fails when a plain server gives it too: then this file can go.
+ * Work-around for @grpc/grpc-js 1.14.7: its clients obey `grpc-node.flow_control_window`, but its servers ignore it and
+ * give every stream and connection 64 KiB, which limits a follower to one window per round trip. The work-around uses
+ * two private members: `commonServerOptions`, the settings of each underlying http2 server, and `_setupHandlers`, which
+ * sees each http2 server before it listens. `flow-control.test.ts` fails once an unpatched server grants the large
+ * window; this file can then be removed.
  */
 import type { Http2Server, ServerHttp2Session } from 'node:http2'
 import type { ChannelOptions, Server } from '@grpc/grpc-js'
 
-/** Window of each stream and each connection, in bytes. */
+/** HTTP/2 flow-control window of each stream and each connection, in bytes. */
 export const FLOW_CONTROL_WINDOW_BYTES: number = 8 * 1024 * 1024
 
 interface PrivateServer {
@@ -18,15 +18,15 @@ interface PrivateServer {
   _setupHandlers?: (this: Server, server: Http2Server, interceptors: unknown) => void
 }
 
-/** Options that give a client the window. */
+/** Channel options that set a client's flow-control window. */
 export function clientWindow(): ChannelOptions {
   return { 'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES }
 }
 
 /**
- * Gives the server the window. Call it before `bindAsync`.
+ * Sets a server's flow-control window. Call before `bindAsync`.
  *
- * @throws Error when this version of grpc-js no longer has the names that the work-around goes through
+ * @throws Error if this version of grpc-js lacks the private members that the work-around needs
  */
 export function widenServerWindow(server: Server, bytes: number = FLOW_CONTROL_WINDOW_BYTES): void {
   const inner = server as unknown as PrivateServer

@@ -1,8 +1,9 @@
 /**
- * The transport over gRPC: sorts messages by class and hands them to the connection that this node opened to the peer
- * (messages of a leader or candidate) or to the stream that the peer opened to it (answers).
+ * The gRPC transport. Routes each message by type: requests to the connection that this node opened to the peer, and
+ * responses to the stream that the peer opened.
  *
- * Never waits and never queues without a bound; a message that does not fit or cannot be delivered is reported by `unreachable`.
+ * Never blocks, and all queues are bounded. A message that does not fit or cannot be delivered is reported through
+ * `unreachable`.
  */
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js'
 import type { Message } from '@millrace/raft-core'
@@ -36,23 +37,23 @@ import { channelCredentials } from './tls-channel.ts'
 export interface GrpcTransportOptions {
   readonly nodeId: number
   readonly clusterId: string
-  /** Random per start of the process, a safe integer above 0. Default: made here. */
+  /** A positive safe integer that identifies this run of the process. Default: random. */
   readonly incarnation?: number
-  /** Default 127.0.0.1 and any free port. */
+  /** The address to listen on. Default: 127.0.0.1 and any free port. */
   readonly listen?: { readonly host?: string; readonly port?: number }
-  /** Address (`host:port`) of every other node. More may come by {@link GrpcTransport.addPeer}. */
+  /** Address (`host:port`) of every other node. Add more with {@link GrpcTransport.addPeer}. */
   readonly peers: ReadonlyMap<number, string>
-  /** Entries queued to one peer. Default 64 MiB. */
+  /** Maximum bytes of entries queued for one peer. Default 64 MiB. */
   readonly appendQueueBytesMax?: number
-  /** Small messages queued to one peer. Default 4 MiB. */
+  /** Maximum bytes of control messages queued for one peer. Default 4 MiB. */
   readonly controlQueueBytesMax?: number
   /** The feature level that this node reports. Default: that of this software, without holding the cluster back. */
   readonly level?: KnownLevel
   /** How long a vote call may take. Default 1,000. */
   readonly voteDeadlineMs?: number
-  /** How long a connection may be silent before it is tested, and the test may take. Default 3,000. */
+  /** Interval and timeout of keepalive pings, in milliseconds. Default 3,000. */
   readonly keepaliveMs?: number
-  /** Default: without TLS. */
+  /** TLS settings for peer connections. Default: plaintext. */
   readonly security?: PeerSecurity
   readonly randomInt?: (bound: number) => number
   readonly log?: (event: NodeEvent) => void
@@ -62,9 +63,9 @@ export interface GrpcTransport extends Transport {
   levelOf(node: number): KnownLevel | undefined
   requireLevel(level: number): void
   troubleWith(node: number): string | undefined
-  /** The port that it listens on, once started. */
+  /** The listening port, once the transport has started. */
   readonly port: number
-  /** Connects to a node that was not known at start, or has moved. Has no effect for the known address. */
+  /** Connects to a new node, or to one that has moved. Does nothing if the address is unchanged. */
   addPeer(node: number, address: string): void
 }
 

@@ -1,4 +1,4 @@
-/** Finds out whether a process listens at an address: the evidence for "the process there is gone". */
+/** Probes whether anything listens at a peer's address, as evidence that its process has died. */
 import { connect } from 'node:net'
 
 const PROBE_TIMEOUT_MS = 500
@@ -6,7 +6,7 @@ const PROBE_TIMEOUT_MS = 500
 /** `refused` is evidence that no process listens there; everything else proves nothing. */
 export type ProbeResult = 'refused' | 'listening' | 'unknown'
 
-/** Opens a TCP connection to `host:port` and closes it at once. */
+/** Opens a TCP connection to `host:port` and closes it immediately. */
 export function probe(host: string, port: number): Promise<ProbeResult> {
   return new Promise(resolve => {
     const socket = connect({ host, port })

@@ -1,13 +1,13 @@
 /**
- * Frees the memory of large messages when they are no longer needed, instead of leaving it to the garbage collector.
+ * Frees the memory of large messages explicitly, instead of leaving it to the garbage collector.
  *
- * V8 counts the bytes of buffers against a limit of its own: without this, replicating 20 MB costs a marking of the whole
- * heap, and hundreds of megabytes are garbage at any time. A buffer that is used after its release is empty.
+ * V8 counts buffer bytes against its external memory limit: without this, every 20 MB replicated triggers a full heap
+ * marking, and hundreds of megabytes are garbage at any time. A released buffer reads as empty.
  */
 
-/** Smaller ones are cheap to collect, and may share their memory. */
+/** Buffers below this size are not freed explicitly: they are cheap to collect, and may be pooled. */
 const RELEASE_BYTES_MIN = 32 * 1024
-/** A message may begin behind a prefix that is used by no other code. */
+/** A message's buffer may have an unused prefix of up to this size and still be freed. */
 const PREFIX_BYTES_MAX = 16
 
 /**

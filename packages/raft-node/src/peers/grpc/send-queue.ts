@@ -1,26 +1,26 @@
 /**
- * Messages on their way into one stream, bounded by bytes.
+ * The send queue of one stream, bounded by bytes.
  *
- * They are encoded when the stream can take them, so that what waits travels together. Bytes count as queued until the
- * stream says that they are flushed: a peer that stops reading fills its own queue and nothing else. What does not fit
- * is refused as a whole.
+ * Messages are encoded only when the stream can accept them, so that queued ones are batched. Bytes count as queued
+ * until the stream has flushed them, so a peer that stops reading fills only its own queue. A push that does not fit is
+ * refused as a whole.
  */
 import { Fifo } from '@millrace/record'
 import { ALONE_BYTES_MIN } from '../outbox.ts'
 import type { GroupMessage, QuietBeat } from '../transport.ts'
 import { appendBytes } from '../wire/append-codec.ts'
 
-/** `M`: a message as the stream takes it. */
+/** `M` is the encoded message type that the stream accepts. */
 export interface SendQueueOptions<T extends GroupMessage | QuietBeat, M extends { readonly length: number } = Buffer> {
   readonly queueBytesMax: number
   readonly encode: (items: readonly T[]) => M
-  /** Writes one message to the stream and calls `flushed` when the stream has passed it on. */
+  /** Writes one message to the stream, and calls `flushed` when the socket has accepted it. */
   readonly write: (message: M, flushed: () => void) => void
 }
 
-/** Bytes of the frames in one message of the stream; a single larger frame is still sent. */
+/** Maximum frame bytes in one stream message. A single larger frame is still sent. */
 const BATCH_BYTES_MAX = 1024 * 1024
-/** Handed to the stream and not flushed: enough to keep a socket busy while the next turn is made. */
+/** Limit on bytes written to the stream but not flushed: enough to keep a socket busy during the next turn. */
 const UNFLUSHED_BYTES_MAX = 4 * 1024 * 1024
 const SMALL_MESSAGE_BYTES = 48
 const LEFT_GROUP_BYTES = 4
@@ -40,7 +40,7 @@ export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly 
     return this.#waitingBytes + this.#unflushedBytes
   }
 
-  /** @returns false when there was no room, or the stream is closed, and nothing was taken */
+  /** @returns false if nothing was queued, because the queue is full or closed */
   push(items: readonly T[]): boolean {
     let bytes = 0
     for (const item of items) bytes += itemBytes(item)
@@ -51,7 +51,7 @@ export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly 
     return true
   }
 
-  /** Drops everything that waits. Later callbacks have no effect. */
+  /** Drops all queued messages. Later flush callbacks have no effect. */
   close(): void {
     this.#closed = true
     this.#waiting.clear()

@@ -1,6 +1,6 @@
 /**
- * Channel credentials of grpc-js for TLS to one node. Those that grpc-js makes read no renewed files, send IP addresses as
- * server names, and keep only the text of an error, from which its cause cannot be told.
+ * Custom grpc-js channel credentials for TLS to one node. The built-in ones do not reload renewed certificates, send IP
+ * addresses as server names, and reduce errors to a text that hides the cause.
  */
 
 import type { Socket } from 'node:net'
@@ -10,13 +10,16 @@ import { type CertifiedNode, type Credentials, dialProblem } from '@millrace/cre
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { CheckedSecurity } from './server/peer-security.ts'
 
-/** What this node calls `node` with. */
+/** The channel credentials with which this node dials `node`. */
 export function channelCredentials(security: CheckedSecurity | undefined, node: CertifiedNode): ChannelCredentials {
   if (security === undefined || security.mode === 'accept') return plain.createInsecure()
   return new TlsChannelCredentials(security.credentials.forNode(node))
 }
 
-/** The socket as these credentials have it, for what does not go through grpc-js. @throws Error saying what is wrong */
+/**
+ * Wraps a socket in TLS if the credentials require it, for calls that bypass grpc-js.
+ * @throws Error if the handshake fails
+ */
 export async function secured(socket: Socket, credentials: ChannelCredentials): Promise<Socket> {
   return credentials instanceof TlsChannelCredentials ? await credentials.secure(socket) : socket
 }
@@ -31,7 +34,6 @@ class TlsChannelCredentials extends ChannelCredentials {
     this.#credentials = credentials
   }
 
-  /** @throws Error saying what is wrong, and what to do */
   secure(socket: Socket): Promise<TLSSocket> {
     return secure(socket, this.#credentials)
   }
@@ -58,7 +60,10 @@ class TlsChannelCredentials extends ChannelCredentials {
   }
 }
 
-/** @throws Error saying what is wrong, and what to do */
+/**
+ * Performs the client's TLS handshake.
+ * @throws Error with the cause and a remedy
+ */
 function secure(socket: Socket, credentials: Credentials): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const secured = connect({ socket, ...credentials.dialOptions, minVersion: 'TLSv1.2', ALPNProtocols: ['h2'] })
@@ -71,7 +76,7 @@ function secure(socket: Socket, credentials: Credentials): Promise<TLSSocket> {
       clearTimeout(timer)
       reject(new Error('the connection was closed during the TLS handshake'))
     })
-    // Stays for later errors: the session on the socket reports them.
+    // This listener stays after the handshake to absorb later socket errors, which the HTTP/2 session reports.
     secured.on('error', error => reject(new Error(dialProblem(error) ?? error.message, { cause: error })))
   })
 }

@@ -1,9 +1,8 @@
 /**
- * AppendEntriesRequest and AppendEntriesResponse as bytes.
+ * Codec for AppendEntriesRequest and AppendEntriesResponse.
  *
- * Frames are inserted as they are, by reference: only the fields in front of them are encoded, per follower. Decoded
- * frames are views on the message or on small copies of parts of it, so that a frame never keeps much more memory than its
- * own alive.
+ * Frames are inserted by reference: only the fields before them are encoded per follower. Decoded frames are views on
+ * the message or on small copies of it, so that a frame never retains much more memory than its own size.
  */
 import { type Message, NONE } from '@millrace/raft-core'
 import { decodeFrameHeader, type Frame, FrameKind, frameBytes } from '@millrace/record'
@@ -20,17 +19,17 @@ type AppendMessage = Extract<Message<Frame>, { type: 'append' }>
 const APPENDS = 2
 const RESPONSES = 2
 const FRAMES = 15
-/** Room for the fields of an append beside its frames. */
+/** Bytes allowed for an append's fields other than its frames. */
 const OVERHEAD_BYTES = 96
 
-/** Bytes that an append takes in a queue and, within a few, on the wire. */
+/** An append's approximate wire size, as counted in send queues. */
 export function appendBytes(message: AppendMessage): number {
   let bytes = OVERHEAD_BYTES
   for (const entry of message.entries) bytes += entry.size
   return bytes
 }
 
-/** Fields `appends` of a request, one after the other. The frames in it are the caller's, by reference. */
+/** Encodes the `appends` fields of a request. Frames are referenced, not copied. */
 export function encodeAppends(messages: readonly GroupMessage[]): MessagePieces {
   const pieces: Uint8Array[] = []
   for (const { group, message } of messages) if (message.type === 'append') encodeAppend(group, message, pieces)
@@ -52,10 +51,10 @@ function encodeAppend(group: number, message: AppendMessage, pieces: Uint8Array[
 }
 
 /**
- * The appends of a request. An append that cannot be read is left out and reported to `refuse`; the others are not affected.
+ * Decodes a request's appends. A malformed append is skipped and reported to `refuse`, without affecting the others.
  *
- * @param bytes given away: their memory is freed where no frame stays in it
- * @throws WireError when the request as a whole cannot be read
+ * @param bytes ownership passes to this function, which frees the buffer unless a frame references it
+ * @throws WireError if the request as a whole is malformed
  */
 export function decodeAppends(bytes: Uint8Array, refuse: (group: number, reason: string) => void): GroupMessage[] {
   const out: GroupMessage[] = []
@@ -69,7 +68,7 @@ export function decodeAppends(bytes: Uint8Array, refuse: (group: number, reason:
   return out
 }
 
-/** The frames of one append are all copied, or none. */
+/** Whether an append references `buffer`. Checking its first frame suffices, because all or none are copied. */
 function staysIn(buffer: ArrayBufferLike, message: GroupMessage['message']): boolean {
   return message.type === 'append' && message.entries[0]?.payload?.bytes.buffer === buffer
 }
@@ -94,7 +93,7 @@ function decodeAppend(reader: WireReader, refuse: (group: number, reason: string
   countCopy('received', frames?.length ?? 0)
   try {
     const entries = frames === undefined ? [] : ownFrames(readFrames(frames)).map(entryOfFrame)
-    // The addressee is the replica of the receiving node, which knows its id.
+    // Appends carry no target replica id; the receiving node fills in its own.
     return { group, message: { type: 'append', from, to: NONE, term, prevIndex, prevTerm, commit, entries } }
   } catch (error) {
     refuse(group, error instanceof Error ? error.message : String(error))
@@ -106,9 +105,9 @@ function decodeAppend(reader: WireReader, refuse: (group: number, reason: string
 const CARRIER_BYTES_MAX = 64 * 1024
 
 /**
- * Frames in buffers of their own: each at most {@link CARRIER_BYTES_MAX} long or one frame. A view on the message would
- * keep all of it alive, with the frames of every other group in it, and a small message is itself a view on a socket's chunk
- * or on Node's pool of buffers. Frames that are most of their buffer stay there: caches drop them one after the other.
+ * Copies frames into their own buffers, each holding at most {@link CARRIER_BYTES_MAX} or one frame. A view would keep
+ * the whole message alive, including other Raft groups' frames, and a small message is itself a view on a socket chunk
+ * or Node's buffer pool. Frames that fill most of their buffer are not copied, because caches evict them consecutively.
  */
 function ownFrames(frames: readonly Frame[]): readonly Frame[] {
   const carrierBytes = frames[0]!.bytes.buffer.byteLength
@@ -126,7 +125,10 @@ function ownFrames(frames: readonly Frame[]): readonly Frame[] {
   return own
 }
 
-/** A configuration is kept for longer than any cache keeps frames, and alone. */
+/**
+ * Whether the frames fill enough of their buffer to stay in it. Never true with a configuration frame, which outlives
+ * its neighbours.
+ */
 function areMostOf(frames: readonly Frame[], carrierBytes: number): boolean {
   let bytes = 0
   for (const frame of frames) {
@@ -136,7 +138,10 @@ function areMostOf(frames: readonly Frame[], carrierBytes: number): boolean {
   return carrierBytes - bytes <= Math.min(bytes, CARRIER_BYTES_MAX)
 }
 
-/** `bytes`: of all the frames together. */
+/**
+ * Copies frames into one new buffer.
+ * @param bytes their total size
+ */
 function copyTogether(frames: readonly Frame[], bytes: number, into: Frame[]): void {
   const buffer = Buffer.from(new ArrayBuffer(bytes))
   countCopy('owned', bytes)
@@ -150,7 +155,10 @@ function copyTogether(frames: readonly Frame[], bytes: number, into: Frame[]): v
   }
 }
 
-/** Splits frames by their headers, whose checksums are verified; payloads are verified where the frames are stored. @throws WireError */
+/**
+ * Splits a buffer into frames and verifies their header checksums. Payloads are verified before they are stored.
+ * @throws WireError
+ */
 export function readFrames(bytes: Uint8Array): Frame[] {
   const frames: Frame[] = []
   for (let at = 0; at < bytes.length; ) {
@@ -164,7 +172,6 @@ export function readFrames(bytes: Uint8Array): Frame[] {
   return frames
 }
 
-/** Fields `responses` of a response. */
 export function encodeAppendResponses(messages: readonly GroupMessage[]): Buffer {
   const writer = new WireWriter(messages.length * 48)
   for (const { group, message, busy } of messages) {
@@ -177,7 +184,6 @@ export function encodeAppendResponses(messages: readonly GroupMessage[]): Buffer
   return writer.finish()
 }
 
-/** The answers in a response. @throws WireError */
 export function decodeAppendResponses(bytes: Uint8Array): GroupMessage[] {
   const out: GroupMessage[] = []
   const reader = new WireReader(bytes)

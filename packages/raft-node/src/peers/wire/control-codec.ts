@@ -1,6 +1,6 @@
 /**
- * Heartbeats, votes and the other small messages as bytes: fields of HeartbeatRequest, HeartbeatResponse,
- * RequestVoteRequest and RequestVoteResponse. Each encoder takes from a list what belongs to its message.
+ * Codec for heartbeats, votes and other control messages: HeartbeatRequest, HeartbeatResponse, RequestVoteRequest and
+ * RequestVoteResponse. Each encoder ignores items that do not belong in its message.
  */
 import type { GroupMessage, QuietBeat } from '../transport.ts'
 import { WireReader, WireWriter } from './wire.ts'
@@ -14,12 +14,12 @@ const QUIET = 5
 const QUIET_ANSWER = 4
 const LATE_VOTES = 5
 const VOTES = 2
-/** Replaces the committed entry in a vote response without one. */
+/** Encodes the absence of a committed entry in a vote response. */
 const NOT_SAID = { index: 0, term: 0 }
-/** A typical small message. */
+/** Typical size of a control message, for sizing buffers. */
 const MESSAGE_BYTES = 32
 
-/** The messages of the control stream in one direction. */
+/** An item on the control stream: a Raft message or a node-level heartbeat. */
 export type ControlItem = GroupMessage | QuietBeat
 
 /** The content of one message of the control stream. */
@@ -32,7 +32,7 @@ export function encodeHeartbeats(items: readonly ControlItem[]): Buffer {
   const writer = new WireWriter(items.length * MESSAGE_BYTES)
   let beat: QuietBeat | undefined
   for (const item of items) {
-    // The newest replaces the earlier ones.
+    // Only the newest node-level heartbeat in a batch is sent.
     if (!('message' in item)) {
       beat = item
       continue
@@ -46,7 +46,6 @@ export function encodeHeartbeats(items: readonly ControlItem[]): Buffer {
   return writer.finish()
 }
 
-/** @throws WireError */
 export function decodeHeartbeats(bytes: Uint8Array): ControlBatch {
   const out: GroupMessage[] = []
   let beat: QuietBeat | undefined
@@ -90,7 +89,6 @@ export function encodeHeartbeatResponses(items: readonly ControlItem[]): Buffer 
   return writer.finish()
 }
 
-/** @throws WireError */
 export function decodeHeartbeatResponses(bytes: Uint8Array): ControlBatch {
   const out: GroupMessage[] = []
   let beat: QuietBeat | undefined
@@ -143,7 +141,6 @@ export function encodeVotes(messages: readonly GroupMessage[]): Buffer {
   return writer.finish()
 }
 
-/** @throws WireError */
 export function decodeVotes(bytes: Uint8Array): GroupMessage[] {
   const out: GroupMessage[] = []
   const reader = new WireReader(bytes)
@@ -171,7 +168,6 @@ function encodeVoteResponse(writer: WireWriter, field: number, { group, message:
   writer.uints(field, [group, m.from, m.to, m.term, preVote, m.granted ? 1 : 0, index, term])
 }
 
-/** @throws WireError */
 export function decodeVoteResponses(bytes: Uint8Array): GroupMessage[] {
   const out: GroupMessage[] = []
   const reader = new WireReader(bytes)

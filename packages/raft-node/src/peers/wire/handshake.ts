@@ -8,13 +8,13 @@ import { WireReader, WireWriter } from './wire.ts'
 /** Versions of the peer protocol are feature levels. This software supports every level that a cluster may still be at. */
 const PROTOCOL_MIN = 1
 
-/** Field of hello and welcome in each message. */
+/** Protobuf field number of the handshake (`hello` or `welcome`) in every peer message. */
 const GREETING = 1
 
 export interface PeerIdentity {
   readonly clusterId: string
   readonly nodeId: number
-  /** Random per start of the process; a safe integer. */
+  /** A random safe integer that identifies this run of the process. */
   readonly incarnation: number
   /** The feature level of the software, and whether the configuration keeps the cluster below it. */
   readonly level: KnownLevel
@@ -36,7 +36,7 @@ export interface PeerWelcome {
   readonly holdsFeatureLevel: boolean
 }
 
-/** The hello of this node to `toNode`, as field `hello` of any request. */
+/** Encodes this node's handshake for `toNode`, as the `hello` field of any request. */
 export function encodeHello(self: PeerIdentity, toNode: number): Buffer {
   const clusterId = Buffer.from(self.clusterId, 'utf8')
   const hello = new WireWriter(clusterId.length + 48)
@@ -53,7 +53,10 @@ export function encodeHello(self: PeerIdentity, toNode: number): Buffer {
   return request.finish()
 }
 
-/** The hello in a request, where there is one. @throws WireError */
+/**
+ * Decodes a request's `hello` handshake, if present.
+ * @throws WireError
+ */
 export function decodeHello(bytes: Uint8Array): PeerHello | undefined {
   const request = new WireReader(bytes)
   while (request.next()) if (request.field === GREETING) return readHello(request.message())
@@ -94,29 +97,29 @@ function readHello(reader: WireReader): PeerHello {
         hello.holdsFeatureLevel = reader.bool()
         break
       default:
-        // A field of later software is skipped.
+        // Skip fields added by newer versions.
         break
     }
   }
   return hello
 }
 
-/** The feature level that a process reported in its hello or welcome. */
+/** The feature level that a peer reported in its handshake. */
 export function levelIn(greeting: PeerHello | PeerWelcome): KnownLevel {
   const known = 'protocol' in greeting ? greeting.protocol : greeting.protocolMax
   return { known, holds: greeting.holdsFeatureLevel }
 }
 
-/** Why a node with older software cannot take part; undefined where it can. */
+/** Returns why a node's software is too old for the cluster's feature level, or undefined if it is not. */
 export function refuseLevel(node: number, known: number, inForce: number): string | undefined {
   if (known >= inForce) return undefined
   return `node ${node} runs software of feature level ${known}, and the cluster is at ${inForce}: install the version of the other nodes there`
 }
 
 /**
- * Why a hello is not for this node; undefined where it is.
+ * Returns the reason to refuse a peer's handshake, or undefined to accept it.
  *
- * @param inForce feature level of the cluster
+ * @param inForce the cluster's feature level
  */
 export function refuseHello(self: PeerIdentity, hello: PeerHello | undefined, inForce = 1): string | undefined {
   if (hello === undefined) return 'the call does not begin with a hello'
@@ -134,7 +137,7 @@ export function refuseHello(self: PeerIdentity, hello: PeerHello | undefined, in
   return refuseLevel(hello.fromNode, hello.protocolMax, inForce)
 }
 
-/** The answer to an accepted hello, as field `welcome` of any response. */
+/** Encodes the reply to an accepted handshake, as the `welcome` field of any response. */
 export function encodeWelcome(self: PeerIdentity, hello: PeerHello): Buffer {
   const welcome = new WireWriter(16)
   welcome.fixed64(1, self.incarnation)
@@ -145,7 +148,10 @@ export function encodeWelcome(self: PeerIdentity, hello: PeerHello): Buffer {
   return response.finish()
 }
 
-/** The welcome in a response, where there is one. @throws WireError */
+/**
+ * Decodes a response's `welcome` handshake, if present.
+ * @throws WireError
+ */
 export function decodeWelcome(bytes: Uint8Array): PeerWelcome | undefined {
   const response = new WireReader(bytes)
   while (response.next()) {

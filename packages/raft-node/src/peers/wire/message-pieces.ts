@@ -1,9 +1,9 @@
-/** A message in pieces, so that the frames in it are not copied on their way out. */
+/** A message as a list of buffer slices, so that its frames are sent without copying. */
 
 export class MessagePieces {
   /** Views that must not change until they are sent. */
   readonly pieces: readonly Uint8Array[]
-  /** Of all together, in bytes. */
+  /** Total length of the message in bytes. */
   readonly length: number
 
   constructor(pieces: readonly Uint8Array[]) {
@@ -12,7 +12,7 @@ export class MessagePieces {
   }
 }
 
-/** Adds a view to pieces; one that continues the last piece in the same memory is merged with it. */
+/** Appends a buffer slice, merging it with the previous one if they are adjacent in memory. */
 export function addPiece(pieces: Uint8Array[], next: Uint8Array): void {
   const last = pieces[pieces.length - 1]
   if (last === undefined || last.buffer !== next.buffer || last.byteOffset + last.length !== next.byteOffset) {

@@ -1,4 +1,4 @@
-/** Snapshot calls as bytes. They are few and their chunks large, so the generated code is fast enough. */
+/** Codec for snapshot calls. They are rare and their chunks large, so the generated protobuf code is fast enough. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import {
   GroupConfigurationSchema,
@@ -8,7 +8,7 @@ import {
 } from '@millrace/proto'
 import type { SnapshotAnswer, SnapshotChunk, SnapshotOffer } from '../snapshot-calls.ts'
 
-/** The offer as field `header` of a request. */
+/** Encodes a snapshot offer as the `header` field of a request. */
 export function encodeOffer({ group, from, to, term, snapshotId, info, stateOnly = false }: SnapshotOffer): Uint8Array {
   const header = {
     group: BigInt(group),
@@ -30,7 +30,10 @@ export function encodeOffer({ group, from, to, term, snapshotId, info, stateOnly
   return toBinary(InstallSnapshotRequestSchema, create(InstallSnapshotRequestSchema, { header }))
 }
 
-/** The offer in a first message. @throws Error where there is none, or a number in it is too large */
+/**
+ * Decodes the snapshot offer in a call's first message.
+ * @throws Error if it is missing, or a number in it is too large
+ */
 export function decodeOffer(bytes: Uint8Array): SnapshotOffer {
   const { header } = fromBinary(InstallSnapshotRequestSchema, bytes)
   if (header?.configuration === undefined) throw new Error('the call does not begin with a snapshot header')
@@ -59,7 +62,6 @@ export function encodeChunk({ offset, data, crc, done }: SnapshotChunk): Buffer 
   )
 }
 
-/** @throws Error */
 export function decodeChunk(bytes: Uint8Array): SnapshotChunk {
   const { offset, data, crc, done } = fromBinary(InstallSnapshotRequestSchema, bytes)
   return { offset: safeNumber('offset', offset), data, crc, done }
@@ -70,7 +72,6 @@ export function encodeAnswer({ term, received, done, refused }: SnapshotAnswer):
   return asBuffer(toBinary(InstallSnapshotResponseSchema, create(InstallSnapshotResponseSchema, answer)))
 }
 
-/** @throws Error */
 export function decodeAnswer(bytes: Uint8Array): SnapshotAnswer {
   const answer = fromBinary(InstallSnapshotResponseSchema, bytes)
   const { done, refused } = answer

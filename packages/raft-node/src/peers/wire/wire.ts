@@ -1,14 +1,14 @@
 /**
- * The protobuf wire format for the messages between peers, with 64-bit integers as numbers.
+ * A protobuf reader and writer for peer messages, with 64-bit integers as numbers.
  *
- * The runtime of the generated code reads and writes 64-bit fields as bigints, one allocation each; these messages are
- * nearly all 64-bit fields, and entries travel by the ten thousand. `codec.test.ts` holds both to the same bytes.
+ * The generated code allocates a bigint for each 64-bit field. Peer messages consist mostly of such fields, and carry
+ * tens of thousands of entries. `codec.test.ts` checks that both codecs produce the same bytes.
  *
- * Invariant: a value that is no safe unsigned integer is neither written nor read.
+ * Invariant: only safe unsigned integers are written or read.
  */
 
 const TWO_32 = 0x1_0000_0000
-/** Of the tenth and last byte that an integer may have. */
+/** Limits a varint to ten bytes of 7 bits. */
 const SCALE_MAX = 2 ** 70
 const VARINT = 0
 const FIXED64 = 1
@@ -24,7 +24,7 @@ export class WireWriter {
     this.#buffer = Buffer.allocUnsafe(Math.max(bytesExpected, 64))
   }
 
-  /** What was written: a view, the writer must not be used any more. */
+  /** Returns a view of the written bytes. The writer must not be used afterwards. */
   finish(): Buffer {
     return this.#buffer.subarray(0, this.#at)
   }
@@ -41,7 +41,7 @@ export class WireWriter {
     if (value) this.uint(field, 1)
   }
 
-  /** Written even if it is 0: for an optional field, presence has a meaning. */
+  /** Writes a fixed32 field even if it is 0, because the presence of an optional field has a meaning. */
   fixed32(field: number, value: number): void {
     this.#reserve(9)
     this.#varint((field << 3) | FIXED32)
@@ -55,18 +55,18 @@ export class WireWriter {
     this.#at = this.#buffer.writeUInt32LE(Math.floor(value / TWO_32), this.#at)
   }
 
-  /** A nested message whose fields 1, 2, 3 … are these integers. */
+  /** Writes a nested message with `values` as its fields 1, 2, 3 … */
   uints(field: number, values: readonly number[]): void {
     this.header(field, uintsLength(values))
     this.uintFields(values)
   }
 
-  /** Fields 1, 2, 3 … of this message. */
+  /** Writes `values` as fields 1, 2, 3 … of this message. */
   uintFields(values: readonly number[]): void {
     for (let i = 0; i < values.length; i++) this.uint(i + 1, values[i]!)
   }
 
-  /** A repeated integer field; nothing where there is none. */
+  /** Writes a packed repeated integer field, or nothing if `values` is empty. */
   packedUints(field: number, values: readonly number[]): void {
     if (values.length === 0) return
     let length = 0
@@ -116,28 +116,30 @@ export class WireWriter {
   }
 }
 
-/** Bytes that fields 1 to 15 with these integers take. */
+/** The encoded size of up to 15 integers as protobuf fields 1, 2, 3 … */
 export function uintsLength(values: readonly number[]): number {
   let length = 0
   for (const value of values) if (value !== 0) length += 1 + varintLength(value)
   return length
 }
 
-/** Bytes of an integer as a varint. */
 export function varintLength(value: number): number {
   let length = 1
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length++
   return length
 }
 
-/** A 64-bit field that the generated code has read. @throws RangeError */
+/**
+ * Converts a 64-bit protobuf field to a number.
+ * @throws RangeError unless it is a safe integer
+ */
 export function safeNumber(value: bigint): number {
   const number = Number(value)
   if (!Number.isSafeInteger(number)) throw new RangeError(`${value} is no index`)
   return number
 }
 
-/** Thrown for bytes that cannot be a message of a peer. */
+/** Thrown for a malformed peer message. */
 export class WireError extends Error {
   constructor(message: string) {
     super(message)
@@ -146,8 +148,8 @@ export class WireError extends Error {
 }
 
 /**
- * Reads fields one after the other: `while (reader.next()) switch (reader.field) …`; what is not read by then is
- * skipped. Byte fields are views on the message.
+ * Reads protobuf fields in order: `while (reader.next()) switch (reader.field) …`. Unread values are skipped. Byte
+ * fields are views on the message.
  */
 export class WireReader {
   field = 0
@@ -164,7 +166,7 @@ export class WireReader {
     this.#end = end
   }
 
-  /** Goes to the next field. */
+  /** Advances to the next field. Returns false at the end of the message. */
   next(): boolean {
     if (this.#open) this.#skip()
     if (this.#at >= this.#end) return false
@@ -200,7 +202,9 @@ export class WireReader {
     return value
   }
 
-  /** The integers in fields 1 to `count` of a nested message, at those places; 0 where a field is absent. */
+  /**
+   * Reads integer fields 1 to `count` of a nested message into an array indexed by field number. Absent fields are 0.
+   */
   uints(count: number): number[] {
     const values = new Array<number>(count + 1).fill(0)
     const nested = this.message()
@@ -208,7 +212,7 @@ export class WireReader {
     return values
   }
 
-  /** A repeated integer field in its packed form, the only one that is written. */
+  /** Reads a packed repeated integer field. Peers never write the unpacked form. */
   packedUints(): number[] {
     const values: number[] = []
     const nested = this.message()

@@ -1,4 +1,4 @@
-/** The call `FetchFrames`. It is rare, so the generated code encodes it. */
+/** The `FetchFrames` RPC. It is rare, so it uses the generated protobuf codec. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { Client } from '@grpc/grpc-js'
 import { FetchFramesRequestSchema, FetchFramesResponseSchema, FetchFramesStatus as WireStatus } from '@millrace/proto'
@@ -8,7 +8,7 @@ import { safeNumber } from '../../wire/wire.ts'
 import { PEER_METHODS } from '../server/peer-service.ts'
 import { callPeer } from './peer-call.ts'
 
-/** Time for one answer, including the disk reads of the answering node. */
+/** Deadline of a `FetchFrames` call, including the peer's disk reads. */
 const FETCH_MS = 5_000
 
 const STATUSES: Readonly<Record<FrameAnswer['status'], WireStatus>> = {
@@ -19,7 +19,7 @@ const STATUSES: Readonly<Record<FrameAnswer['status'], WireStatus>> = {
   differs: WireStatus.DIFFERS,
 }
 
-/** @throws Error for bytes that are no request */
+/** @throws Error if the request is malformed */
 export function decodeFrameRequest(bytes: Uint8Array): FrameRequest {
   const { group, from, to, first, last, lastTerm, lastChain, bytesMax } = fromBinary(FetchFramesRequestSchema, bytes)
   const end = { index: safeNumber(last), term: safeNumber(lastTerm), chain: lastChain }
@@ -32,7 +32,10 @@ export function encodeFrameAnswer(answer: FrameAnswer): Buffer {
   return Buffer.from(toBinary(FetchFramesResponseSchema, response))
 }
 
-/** A status that this version does not know brings no frames. @throws Error */
+/**
+ * Treats an unknown response status as `absent`.
+ * @throws Error if the response is malformed
+ */
 function decodeFrameAnswer(bytes: Uint8Array): FrameAnswer {
   const { status, frames } = fromBinary(FetchFramesResponseSchema, bytes)
   if (status === WireStatus.FRAMES) return { status: 'frames', frames: readFrames(frames) }
@@ -41,7 +44,7 @@ function decodeFrameAnswer(bytes: Uint8Array): FrameAnswer {
   return { status: status === WireStatus.DIFFERS ? 'differs' : 'absent' }
 }
 
-/** @param hello of this node to that peer */
+/** @param hello this node's handshake message for the peer */
 export function askFrames(client: Client, hello: Buffer, request: FrameRequest): Promise<FrameAnswer> {
   const { group, from, to, first, last, bytesMax } = request
   const message = create(FetchFramesRequestSchema, {

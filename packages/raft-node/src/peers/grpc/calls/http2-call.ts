@@ -1,6 +1,6 @@
 /**
- * A stream to a peer directly on node:http2, with a connection of its own, for large messages. The bytes are those that
- * grpc-js sends and takes, but frames are not copied on their way to the socket.
+ * A stream to a peer directly on node:http2, with its own connection, for large messages. It is wire-compatible with
+ * grpc-js, but does not copy frames on their way to the socket.
  */
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2'
@@ -25,7 +25,7 @@ export function http2Call(options: Http2CallOptions): OpenCall<MessagePieces> {
   return (first, events) => new Http2Call(options, first, events)
 }
 
-/** Of a message that is not compressed. */
+/** The gRPC envelope flags of an uncompressed message. */
 const FLAGS = 0
 
 class Http2Call implements StreamCall<MessagePieces> {
@@ -36,7 +36,7 @@ class Http2Call implements StreamCall<MessagePieces> {
   #session: ClientHttp2Session | undefined
   #writer: MessageWriter | undefined
   #keepalive: ReturnType<typeof setInterval> | undefined
-  /** Whether the other side has not answered yet that it is there. */
+  /** Whether a keepalive ping is unacknowledged. */
   #isAsked = false
   #isOver = false
 
@@ -85,7 +85,7 @@ class Http2Call implements StreamCall<MessagePieces> {
       const error = statusError(headers)
       if (error !== undefined) this.#fail(error)
     }
-    // A call that is refused at once has no trailers, but its status among the headers.
+    // A call that is refused immediately has its gRPC status in the headers instead of trailers.
     stream.on('response', status)
     stream.on('trailers', status)
     stream.on('data', (chunk: Buffer) => {
@@ -99,9 +99,9 @@ class Http2Call implements StreamCall<MessagePieces> {
     stream.on('close', () => this.#fail(new Error('the peer ended the stream')))
   }
 
-  /** Asks whether the other side is there; it has until the next time to answer. */
+  /** Sends a keepalive ping, or fails the call if the previous ping is still unacknowledged. */
   #checkConnection(session: ClientHttp2Session): void {
-    // What has arrived while this program was busy is read first.
+    // First process input that arrived while the event loop was busy, which may include the ping's acknowledgement.
     setImmediate(() => {
       if (this.#isOver) return
       if (this.#isAsked) {
@@ -122,7 +122,7 @@ class Http2Call implements StreamCall<MessagePieces> {
   }
 }
 
-/** What the peer says in place of further messages. */
+/** Converts the peer's gRPC status, if present, into an error. */
 function statusError(headers: IncomingHttpHeaders): Error | undefined {
   const status = headers['grpc-status']
   if (status === undefined) return undefined
@@ -130,7 +130,7 @@ function statusError(headers: IncomingHttpHeaders): Error | undefined {
   return Object.assign(new Error(details), { code: Number(status), details })
 }
 
-/** Something else than a node may answer there. */
+/** Decodes a `grpc-message` header leniently, because the server may not be a Millrace node. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text)

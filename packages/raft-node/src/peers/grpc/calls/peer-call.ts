@@ -1,10 +1,10 @@
-/** One request to a peer, and its answer: a unary call that begins with this node's hello. */
+/** A unary call to a peer, with this node's handshake message prefixed to the request. */
 import { type Client, Metadata, type MethodDefinition } from '@grpc/grpc-js'
 
 /**
- * @param hello of this node to that peer
- * @param decode reads the answer; what it throws is the call's failure
- * @throws Error (as a rejection) where the call fails, or is not answered within `deadlineMs`
+ * @param hello this node's handshake message for the peer
+ * @param decode parses the response; a throw fails the call
+ * @throws Error (as a rejection) if the call fails or exceeds `deadlineMs`
  */
 export function callPeer<T>(
   client: Client,

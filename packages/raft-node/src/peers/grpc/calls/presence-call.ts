@@ -1,4 +1,4 @@
-/** The call `DescribePresence`. It is rare, so the generated code encodes it. */
+/** The `DescribePresence` RPC. It is rare, so it uses the generated protobuf codec. */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { Client } from '@grpc/grpc-js'
@@ -20,7 +20,7 @@ const STATES: Readonly<Record<GroupPresence['state'], WirePresence>> = {
   live: WirePresence.LIVE,
 }
 
-/** @throws Error for bytes that are no request */
+/** @throws Error if the request is malformed */
 export function decodeRequest(bytes: Uint8Array): number {
   return Number(fromBinary(DescribePresenceRequestSchema, bytes).group)
 }
@@ -30,14 +30,14 @@ export function encodePresence({ state, birth }: GroupPresence): Buffer {
   return Buffer.from(toBinary(DescribePresenceResponseSchema, message))
 }
 
-/** A state that this version does not know counts as `live`: the group cannot be founded then. */
+/** Treats an unknown bootstrap state as `live`, which prevents the Raft group from being bootstrapped again. */
 function decodePresence(bytes: Uint8Array): GroupPresence {
   const { presence, birth } = fromBinary(DescribePresenceResponseSchema, bytes)
   const known = Object.entries(STATES).find(([, value]) => value === presence)
   return { state: known === undefined ? 'live' : (known[0] as GroupPresence['state']), birth }
 }
 
-/** @param hello of this node to that peer */
+/** @param hello this node's handshake message for the peer */
 export function askPresence(client: Client, hello: Buffer, group: number): Promise<GroupPresence> {
   const message = create(DescribePresenceRequestSchema, { group: BigInt(group) })
   const asked = { hello, request: toBinary(DescribePresenceRequestSchema, message) }

@@ -1,4 +1,4 @@
-/** The calling side of one snapshot transfer: a stream on a connection of its own, which ends with it. */
+/** The client side of one snapshot transfer: a stream on a dedicated connection that closes with it. */
 import type { ChannelCredentials, Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js'
 import type { SnapshotCall, SnapshotCallEvents, SnapshotChunk, SnapshotOffer } from '../../snapshot-calls.ts'
 import { decodeWelcome } from '../../wire/handshake.ts'
@@ -10,7 +10,7 @@ import { closeClient, openClient } from './peer-client.ts'
 export interface CalledPeer {
   readonly address: string
   readonly credentials: ChannelCredentials
-  /** Of this node to that peer. */
+  /** This node's handshake message for the peer. */
   readonly hello: Buffer
 }
 
@@ -22,7 +22,7 @@ export class SnapshotClient implements SnapshotCall {
   #welcomed = false
   #over = false
 
-  /** `closed`: called once, when the connection is closed. */
+  /** @param closed called once, when the connection is closed */
   constructor(
     { address, credentials, hello }: CalledPeer,
     offer: SnapshotOffer,
@@ -53,7 +53,7 @@ export class SnapshotClient implements SnapshotCall {
     this.#closed(this)
   }
 
-  /** Ends the call for this reason. */
+  /** Closes the snapshot call and reports `reason` to the sender. */
   end(reason: string): void {
     if (this.#over) return
     this.close()

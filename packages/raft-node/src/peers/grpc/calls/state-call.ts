@@ -1,4 +1,4 @@
-/** The call `FetchState`. It is rare, so the generated code encodes it. */
+/** The `FetchState` RPC. It is rare, so it uses the generated protobuf codec. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { Client } from '@grpc/grpc-js'
 import { FetchStateRequestSchema, FetchStateResponseSchema, FetchStateStatus as WireStatus } from '@millrace/proto'
@@ -15,7 +15,7 @@ const STATUSES: Readonly<Record<StateAnswer, WireStatus>> = {
   absent: WireStatus.ABSENT,
 }
 
-/** @throws Error for bytes that are no request */
+/** @throws Error if the request is malformed */
 export function decodeStateRequest(bytes: Uint8Array): StateRequest {
   const { group, from, to, least } = fromBinary(FetchStateRequestSchema, bytes)
   return { group: safeNumber(group), from, to, least: safeNumber(least) }
@@ -25,14 +25,14 @@ export function encodeStateAnswer(answer: StateAnswer): Buffer {
   return Buffer.from(toBinary(FetchStateResponseSchema, create(FetchStateResponseSchema, { status: STATUSES[answer] })))
 }
 
-/** A status that this version does not know brings no state. */
+/** Treats an unknown response status as `absent`. */
 function decodeStateAnswer(bytes: Uint8Array): StateAnswer {
   const { status } = fromBinary(FetchStateResponseSchema, bytes)
   if (status === WireStatus.COMING) return 'coming'
   return status === WireStatus.BEHIND ? 'behind' : 'absent'
 }
 
-/** @param hello of this node to that peer */
+/** @param hello this node's handshake message for the peer */
 export function askState(
   client: Client,
   hello: Buffer,

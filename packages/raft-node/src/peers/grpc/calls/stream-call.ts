@@ -1,16 +1,19 @@
-/** One long-lived stream to a peer, whichever way its bytes go. */
+/** One long-lived stream to a peer, over either grpc-js or node:http2. */
 
 export interface StreamCall<M> {
-  /** @param passedOn is called when the socket has taken the message */
+  /** @param flushed called when the message has been written to the socket */
   write(message: M, passedOn: () => void): void
   close(): void
 }
 
 export interface StreamCallEvents {
   readonly received: (message: Uint8Array) => void
-  /** The stream is over. May be called more than once, also after `close`. */
+  /** Called when the stream has ended; possibly more than once, even after `close`. */
   readonly failed: (error: Error) => void
 }
 
-/** @param first message, sent as soon as there is a connection. No other one is written before it was answered */
+/**
+ * Opens a stream.
+ * @param first the handshake message, sent on connection. Nothing else is written until the peer responds
+ */
 export type OpenCall<M> = (first: Buffer, events: StreamCallEvents) => StreamCall<M>

@@ -1,9 +1,9 @@
 /**
- * Converts between the one-way vote messages of the core and the unary calls in which they are sent.
+ * Converts between the core's one-way vote messages and the unary calls that carry them.
  *
- * The asking side sends one call per peer and turn. The answering side keeps each call open until every vote in it has
- * been answered, or for a limited time, since a voter that still has a leader does not answer at all. Answers that take
- * longer, because of a slow disk, go with the answers to heartbeats.
+ * The client sends one call per peer and turn. The server keeps each call open until every vote request in it has a
+ * response, or until a timeout, since a voter that still has a leader does not respond at all. Responses delayed
+ * further by a slow disk are sent on the heartbeat stream.
  */
 
 import type { Client, sendUnaryData } from '@grpc/grpc-js'
@@ -13,11 +13,11 @@ import { decodeVoteResponses, encodeVoteResponses, encodeVotes } from '../../wir
 import { PEER_METHODS } from '../server/peer-service.ts'
 import { callPeer } from './peer-call.ts'
 
-/** Calls to one peer that are not answered; more are not made. */
+/** Maximum vote calls in flight to one peer. */
 const CALLS_MAX = 64
 const VOTES_PER_CALL_MAX = 1_024
 
-/** The asking side towards one peer. */
+/** Sends vote requests to one peer. */
 export class VoteCaller {
   readonly #deadlineMs: number
   readonly #receive: (messages: readonly GroupMessage[]) => void
@@ -28,7 +28,7 @@ export class VoteCaller {
     this.#receive = receive
   }
 
-  /** @returns false when there were too many calls, and these votes were not asked for */
+  /** @returns false if vote requests were dropped because too many calls are in flight */
   ask(client: Client, hello: Buffer, votes: readonly GroupMessage[]): boolean {
     for (let at = 0; at < votes.length; at += VOTES_PER_CALL_MAX) {
       if (this.#open >= CALLS_MAX) return false
@@ -45,7 +45,7 @@ export class VoteCaller {
         this.#open -= 1
         this.#receive(messages)
       },
-      // A call that failed is a vote that was not given: the candidate asks again.
+      // A failed call is just a missing vote: the candidate will retry.
       () => {
         this.#open -= 1
       },
@@ -55,7 +55,7 @@ export class VoteCaller {
 
 interface PendingCall {
   readonly fromNode: number
-  /** Keys of the votes without an answer. */
+  /** The vote requests without a response, by key, with their terms. */
   readonly open: Map<string, number>
   readonly answers: GroupMessage[]
   readonly welcome: Buffer
@@ -63,12 +63,12 @@ interface PendingCall {
   readonly timer: NodeJS.Timeout
 }
 
-/** The answering side for all peers. */
+/** The server side of the vote calls from all peers. */
 export class VoteAnswers {
   readonly #windowMs: number
   readonly #calls = new Set<PendingCall>()
 
-  /** `windowMs`: how long a call waits for answers that may never come. */
+  /** @param windowMs how long a vote call waits for responses, which replicas may never send */
   constructor(windowMs: number) {
     this.#windowMs = windowMs
   }
@@ -85,9 +85,9 @@ export class VoteAnswers {
   }
 
   /**
-   * Answers of this node's replicas: each goes into the oldest call that waits for it.
+   * Adds each local vote response to the oldest call that awaits it.
    *
-   * @returns those that no call waits for any more, because a disk needed longer for the vote
+   * @returns the responses whose calls have already ended, for example because persisting the vote was slow
    */
   take(toNode: number, messages: readonly GroupMessage[]): readonly GroupMessage[] {
     const late = messages.filter(answer => !this.#take(toNode, answer))

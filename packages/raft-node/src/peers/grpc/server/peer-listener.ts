@@ -1,6 +1,6 @@
 /**
- * The peer port of a node with TLS. Passes on the connections of nodes of this cluster, and refuses others before a call on
- * them is read. Plain connections are passed on unless the mode is `require`.
+ * The peer port of a node with TLS. Accepts connections from nodes of this cluster, and refuses others before reading
+ * any call. Plaintext connections are accepted unless the mode is `require`.
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
@@ -12,7 +12,7 @@ import { refuseConnection } from './refused-connection.ts'
 export interface PeerListenerOptions {
   readonly self: PeerIdentity
   readonly security: CheckedSecurity
-  /** HTTP/2 begins on the socket, which is decrypted. */
+  /** Called with an accepted socket, after any TLS handshake, to start HTTP/2 on it. */
   readonly accepted: (socket: Socket) => void
   readonly refused: (reason: string) => void
 }
@@ -36,21 +36,21 @@ export class PeerListener {
     })
   }
 
-  /** @returns the port */
+  /** @returns the bound port */
   listen(host: string, port: number): Promise<number> {
     const server = this.#server
     return new Promise((resolve, reject) => {
       server.once('error', reject)
       server.listen({ host, port }, () => {
         server.off('error', reject)
-        // The process has no file descriptors left, for example. The next connection may succeed.
+        // Accept errors, such as running out of file descriptors, are not fatal: the next connection may succeed.
         server.on('error', error => this.#options.refused(`a connection cannot be accepted: ${error.message}`))
         resolve((server.address() as AddressInfo).port)
       })
     })
   }
 
-  /** Takes no more connections, and ends those that are still open once `callsEnded`. */
+  /** Stops accepting connections, and destroys the remaining ones once `callsEnded` resolves. */
   async close(callsEnded: Promise<void>): Promise<void> {
     const closed = new Promise<void>(resolve => this.#server.close(() => resolve()))
     await callsEnded
@@ -62,7 +62,7 @@ export class PeerListener {
     const { self, security, accepted } = this.#options
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
-    // Whoever uses the connection notices that it is closed.
+    // Socket errors need no handling here, because the socket's user sees it close.
     socket.on('error', () => undefined)
     detectTls(socket, FIRST_BYTE_MS_MAX, isTls => {
       if (isTls) this.#acceptor.accept(socket)
@@ -78,7 +78,7 @@ export class PeerListener {
 
   #checkCertificate(socket: TLSSocket): void {
     const { self, accepted } = this.#options
-    // As for the socket below.
+    // TLS socket errors need no handling here, because the HTTP/2 session sees the socket close.
     socket.on('error', () => undefined)
     const reason = refusePresented(self.clusterId, presentedBy(socket))
     if (reason === undefined) accepted(socket)
@@ -92,7 +92,7 @@ export class PeerListener {
   }
 }
 
-/** Without the parts of OpenSSL's message that say nothing to an operator. */
+/** Extracts the human-readable reason from an OpenSSL error. */
 function tlsReason(error: Error): string {
   return 'reason' in error ? String(error.reason) : error.message
 }

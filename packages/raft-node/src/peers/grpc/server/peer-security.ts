@@ -1,20 +1,23 @@
-/** TLS between nodes: what a transport needs for it, and which certificates count. */
+/** TLS between nodes: the transport's settings, and the checks on peer certificates. */
 import { X509Certificate } from 'node:crypto'
 import type { PeerCertificate } from 'node:tls'
 import { type CertifiedNode, Credentials, certifiedNode, type Presented, TlsFiles } from '@millrace/credentials'
 import type { PeerHello } from '../../wire/handshake.ts'
 
 /**
- * `accept`: takes plain connections and TLS, dials without TLS. `dial`: takes both, dials with TLS. `require`: only TLS. A
- * cluster changes to TLS without a pause when its nodes go through all three in this order.
+ * `accept`: accepts plaintext and TLS, dials plaintext. `dial`: accepts both, dials TLS. `require`: only TLS. A cluster
+ * switches to TLS without downtime by rolling its nodes through the three modes in this order.
  */
 export type PeerTlsMode = 'accept' | 'dial' | 'require'
 
-/** The published types have to work without those of Node, so this names classes of `@millrace/credentials` in words. */
+/**
+ * TLS settings for peer connections. Instances from `@millrace/credentials` are typed as `object`, because the
+ * published types must not depend on Node's.
+ */
 export interface PeerSecurity {
-  /** What this node accepts connections with: `TlsFiles`. */
+  /** The `TlsFiles` with which this node accepts connections. */
   readonly files: object
-  /** What it calls other nodes with: `Credentials` with the certificate of this node. */
+  /** The `Credentials`, including this node's certificate, with which it dials other nodes. */
   readonly credentials: object
   readonly mode: PeerTlsMode
 }
@@ -24,13 +27,13 @@ export interface CheckedSecurity extends PeerSecurity {
   readonly credentials: Credentials
 }
 
-/** @throws TypeError */
+/** @throws TypeError unless given instances of `TlsFiles` and `Credentials` */
 export function checkedSecurity({ files, credentials, mode }: PeerSecurity): CheckedSecurity {
   if (files instanceof TlsFiles && credentials instanceof Credentials) return { files, credentials, mode }
   throw new TypeError('security needs TlsFiles and Credentials of @millrace/credentials')
 }
 
-/** Why whoever presented this is no node of the cluster; undefined where it is one. */
+/** Returns why a presented certificate does not identify a node of this cluster, or undefined if it does. */
 export function refusePresented(clusterId: string, presented: Presented): string | undefined {
   switch (presented.type) {
     case 'none':
@@ -46,9 +49,10 @@ export function refusePresented(clusterId: string, presented: Presented): string
 }
 
 /**
- * Why a call is not from the node that its hello names; undefined where it is, or cannot be checked.
+ * Returns why a caller's certificate does not match the node named in its handshake, or undefined if it matches or
+ * cannot be checked.
  *
- * @param certificate of the connection; undefined without TLS
+ * @param certificate the connection's certificate; undefined without TLS
  */
 export function refuseCaller(
   hello: PeerHello | undefined,

@@ -1,6 +1,6 @@
 /**
- * The answering side: accepts the streams and vote calls of peers, checks who they are, and carries this node's answers
- * back on the streams that they opened.
+ * The peer server: accepts peers' streams and calls, checks their identity, and sends this node's responses on the
+ * streams that they opened.
  */
 
 import {
@@ -44,9 +44,9 @@ export interface PeerServerOptions {
   readonly stateAsked: TransportHandler['stateAsked']
   /** Feature level of the cluster. */
   readonly levelInForce: () => number
-  /** A process that runs as a node has called. */
+  /** Called with each accepted peer handshake. */
   readonly saw: (hello: PeerHello) => void
-  /** A stream of `node` is over. */
+  /** Called when a stream from `node` has ended. */
   readonly ended: (node: number) => void
   readonly refused: (reason: string) => void
 }
@@ -54,7 +54,7 @@ export interface PeerServerOptions {
 /** The two streams of a peer. */
 type Kind = 'appends' | 'control'
 type Call = ServerDuplexStream<Buffer, Buffer>
-/** Of any method. */
+/** A server call of any gRPC method. */
 type AnyCall = Pick<Call, 'getAuthContext'>
 
 const CLOSE_MS_MAX = 1_000
@@ -62,11 +62,11 @@ const CLOSE_MS_MAX = 1_000
 export class PeerServer {
   readonly #options: PeerServerOptions
   readonly #server: Server
-  /** Takes the connections, with TLS. */
+  /** Accepts connections when TLS is configured. */
   readonly #listener: PeerListener | undefined
   readonly #votes: VoteAnswers
   readonly #snapshots: SnapshotServer
-  /** Answers to a node are sent on the newest stream that it opened. */
+  /** Response queues by node, each on the newest stream that the node opened. */
   readonly #answers = {
     appends: new Map<number, SendQueue<GroupMessage>>(),
     control: new Map<number, SendQueue<ControlItem>>(),
@@ -100,7 +100,7 @@ export class PeerServer {
     })
   }
 
-  /** Port that is listened on, once it is. */
+  /** The listening port, or 0 before `listen`. */
   get port(): number {
     return this.#port
   }
@@ -116,7 +116,7 @@ export class PeerServer {
     }
   }
 
-  /** @returns false when there is no stream to answer on, or no room in it */
+  /** @returns false if the node has no open stream, or its send queue is full */
   sendAppendResponses(toNode: number, messages: readonly GroupMessage[]): boolean {
     return this.#answers.appends.get(toNode)?.push(messages) ?? false
   }
@@ -135,8 +135,8 @@ export class PeerServer {
   }
 
   /**
-   * Stops listening, then ends what is open. (Without channelz, grpc-js 1.14 keeps no list of sessions that
-   * `forceShutdown` could destroy, so the streams have to end for the connections to close.)
+   * Stops listening, then ends all open calls. Without channelz, grpc-js 1.14 keeps no list of sessions for
+   * `forceShutdown` to destroy, so connections close only when their streams end.
    */
   async close(): Promise<void> {
     const callsEnded = this.#endCalls()
@@ -203,7 +203,10 @@ export class PeerServer {
     }
   }
 
-  /** Sends answers to that node on this call from now on. @returns a function that ends this */
+  /**
+   * Routes responses for `fromNode` to this call.
+   * @returns a function that closes the send queue
+   */
   #openQueue(kind: Kind, fromNode: number, call: Call): () => void {
     const { queueBytesMax } = this.#options
     const write = (bytes: Buffer, flushed: () => void): void => void call.write(bytes, () => flushed())
@@ -270,15 +273,15 @@ export class PeerServer {
   }
 
   /**
-   * Reads the hello with which every call begins.
+   * Reads and checks the handshake message that starts every call.
    *
-   * @throws Error when the call is not for this node, or not from the node that the hello names
+   * @throws Error if the call is not for this node, or not from the node that it names
    */
   #greet(call: AnyCall, bytes: Uint8Array): PeerHello {
     const { self, security, levelInForce, refused, saw } = this.#options
     const hello = decodeHello(bytes)
     const certificate = call.getAuthContext().sslPeerCertificate
-    // Every open connection has one then.
+    // When TLS is required every open connection has a certificate, so a missing one means that it has closed.
     if (certificate === undefined && security?.mode === 'require') throw new Error('the connection is closed')
     const reason = refuseHello(self, hello, levelInForce()) ?? refuseCaller(hello, certificate)
     if (reason !== undefined || hello === undefined) {
@@ -303,7 +306,7 @@ function replaceQueue<T extends ControlItem>(
   }
 }
 
-/** The error for the peer: a failed precondition, because repeating the call would not help. */
+/** Refuses a call with FAILED_PRECONDITION, because a retry would not help. */
 function refusal(error: unknown): { code: number; details: string } {
   const details = error instanceof Error ? error.message : String(error)
   return { code: StatusCode.FAILED_PRECONDITION, details }

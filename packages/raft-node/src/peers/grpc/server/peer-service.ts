@@ -20,7 +20,7 @@ function definition(method: { readonly name: string; readonly methodKind: string
   }
 }
 
-/** The methods that this version serves. */
+/** The peer RPCs that this version serves. */
 export const PEER_METHODS: {
   readonly requestVote: MethodDefinition<Buffer, Buffer>
   readonly appendEntries: MethodDefinition<Buffer, Buffer>
@@ -50,20 +50,17 @@ const LIMITS: ChannelOptions = {
 
 export const SERVER_OPTIONS: ChannelOptions = LIMITS
 
-/**
- * Keepalive of connections: after this time without data the other side is asked, and has the same time to answer. Without it,
- * a connection that no longer delivers in one direction, and that neither side closed, would never end.
- */
+/** Interval and timeout of keepalive pings. Without them, a half-open connection would never be detected. */
 export const KEEPALIVE_MS = 3_000
 
-/** Options of the long-lived streams. */
+/** Keepalive channel options for the long-lived peer streams. */
 export function keepalive(ms: number = KEEPALIVE_MS): ChannelOptions {
   return { 'grpc.keepalive_time_ms': ms, 'grpc.keepalive_timeout_ms': ms, 'grpc.keepalive_permit_without_calls': 1 }
 }
 
 /**
- * Bytes of a call that grpc-js keeps for a retry. It calls back at once for a message that fits, and for others when the
- * socket has taken them, which is the moment that appends need.
+ * Size of grpc-js's per-call retry buffer. Write callbacks fire immediately for messages that fit, and otherwise only
+ * once the socket has accepted them, which backpressure relies on.
  */
 const REPEATED_BYTES_MAX = 16 * 1024
 

@@ -1,4 +1,4 @@
-/** The answering side of snapshot transfers: each is a separate call, and nothing of it is kept when it is over. */
+/** The server side of snapshot transfers. Each is a separate call, and no state is kept after it ends. */
 import { type handleBidiStreamingCall, type ServerDuplexStream, status as StatusCode } from '@grpc/grpc-js'
 import type { IncomingSnapshot } from '../../snapshot-calls.ts'
 import type { TransportHandler } from '../../transport.ts'
@@ -7,7 +7,10 @@ import { decodeChunk, decodeOffer, encodeAnswer } from '../../wire/snapshot-code
 
 export interface SnapshotServerOptions {
   readonly self: PeerIdentity
-  /** @throws Error when the call is not for this node, or not from the one that it names */
+  /**
+   * Checks the handshake.
+   * @throws Error if the call is not for this node, or not from the node that it names
+   */
   readonly greet: (call: Call, bytes: Uint8Array) => PeerHello
   readonly offered: TransportHandler['snapshotOffered']
 }
@@ -47,7 +50,7 @@ export class SnapshotServer {
     call.on('close', end)
   }
 
-  /** Ends what is open. */
+  /** Ends all open snapshot calls. */
   close(): void {
     for (const call of this.#calls) {
       call.emit('error', { code: StatusCode.UNAVAILABLE, details: 'the node is stopping' })
