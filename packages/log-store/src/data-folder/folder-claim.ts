@@ -27,8 +27,8 @@ const HOST_CHARS_MAX = 36
  * How long to wait for later processes to withdraw their claims on the folder. One whose claim is still live by then
  * owns it.
  */
-const GIVE_WAY_MS = 1_000
-const LOOK_AGAIN_MS = 10
+const WITHDRAWAL_WAIT_MS = 1_000
+const POLL_MS = 10
 /** Retry limit for creating the lock socket, which another process may delete as abandoned before it is renamed. */
 const CREATION_ATTEMPTS_MAX = 10
 
@@ -66,7 +66,7 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
     await address.forget()
   }
   try {
-    const giveUpMs = performance.now() + GIVE_WAY_MS
+    const deadlineMs = performance.now() + WITHDRAWAL_WAIT_MS
     for (;;) {
       const { active, abandoned } = await findClaims(address.path, own.name)
       const [first] = active
@@ -76,11 +76,11 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
       }
       // Lock socket names start with a timestamp. When processes race, the earliest keeps its claim and waits for the
       // others to withdraw.
-      if (first < own.name || performance.now() > giveUpMs) {
+      if (first < own.name || performance.now() > deadlineMs) {
         await release()
         return claimantOf(first)
       }
-      await new Promise<void>(resolve => setTimeout(resolve, LOOK_AGAIN_MS))
+      await new Promise<void>(resolve => setTimeout(resolve, POLL_MS))
     }
   } catch (error) {
     await release()

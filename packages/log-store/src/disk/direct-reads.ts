@@ -42,9 +42,9 @@ export async function readDirect(fd: number, into: Uint8Array, position: number)
       const length = Math.min(wanted, AREA_BYTES)
       const count = await readOnce(fd, area, length, at - skipped)
       if (count === undefined) return undefined
-      const piece = area.subarray(skipped, Math.min(count, skipped + into.length - filled))
-      into.set(piece, filled)
-      filled += piece.length
+      const chunk = area.subarray(skipped, Math.min(count, skipped + into.length - filled))
+      into.set(chunk, filled)
+      filled += chunk.length
       if (filled === into.length || count < length) return filled
     }
   } finally {

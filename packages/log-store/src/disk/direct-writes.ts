@@ -153,10 +153,10 @@ class JoinedBuffers {
     let filled = 0
     while (filled < area.length && this.#buffer < this.#buffers.length) {
       const buffer = this.#buffers[this.#buffer]!
-      const piece = buffer.subarray(this.#offset, this.#offset + area.length - filled)
-      area.set(piece, filled)
-      filled += piece.length
-      this.#offset += piece.length
+      const chunk = buffer.subarray(this.#offset, this.#offset + area.length - filled)
+      area.set(chunk, filled)
+      filled += chunk.length
+      this.#offset += chunk.length
       if (this.#offset < buffer.length) break
       this.#buffer++
       this.#offset = 0

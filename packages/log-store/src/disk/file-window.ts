@@ -38,7 +38,7 @@ export class FileWindow {
   #bytes: Uint8Array = new Uint8Array(0)
   #start = 0
   #ahead: Ahead | null = null
-  #stretches = 0
+  #chunksRead = 0
   /** The length of the longest recent load. A frame that does not fit into the buffer is probably about as long. */
   #longestLoad = 0
 
@@ -64,14 +64,14 @@ export class FileWindow {
    * The offset in {@link bytes} of the file range [position, position + length), or -1 if {@link load} must read it
    * first.
    */
-  placeOf(position: number, length: number): number {
+  offsetOf(position: number, length: number): number {
     const at = position - this.#start
     return at >= 0 && at + length <= this.#bytes.length ? at : -1
   }
 
   /** The bytes [position, position + length) of the file; fewer only at its end. */
   async load(position: number, length: number): Promise<Uint8Array> {
-    if (this.placeOf(position, length) < 0) await this.#advance(position, length)
+    if (this.offsetOf(position, length) < 0) await this.#advance(position, length)
     const at = position - this.#start
     return this.#bytes.subarray(at, at + length)
   }
@@ -84,8 +84,8 @@ export class FileWindow {
   async #advance(position: number, length: number): Promise<void> {
     this.#longestLoad = Math.max(length, this.#longestLoad - (this.#longestLoad >>> 3))
     await this.#takeAhead(position)
-    if (this.placeOf(position, length) < 0) await this.#read(position, length)
-    this.#stretches++
+    if (this.offsetOf(position, length) < 0) await this.#read(position, length)
+    this.#chunksRead++
     this.#startAhead(this.#start + this.#bytes.length - position - length)
   }
 
@@ -130,7 +130,7 @@ export class FileWindow {
     // buffer.
     const wanted = isLong ? Math.max(this.#chunkBytes, this.#longestLoad + BETWEEN_BYTES - spare) : many
     const length = Math.min(wanted, this.#end - start)
-    if (this.#readAhead === null || this.#stretches < 2 || this.#ahead !== null || length <= 0) return
+    if (this.#readAhead === null || this.#chunksRead < 2 || this.#ahead !== null || length <= 0) return
     const headroom = isLong ? 2 * BETWEEN_BYTES : this.#longestLoad
     const buffer = uninitialized(headroom + length)
     const reading = this.#readAhead(buffer.subarray(headroom), start)

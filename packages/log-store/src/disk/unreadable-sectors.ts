@@ -5,13 +5,13 @@
 import { changedFile, type Disk, type DiskFile, errnoOf } from './disk.ts'
 
 /** Size of the separate reads after a larger read failed: a sector of most disks, and a page of the cache. */
-const PIECE_BYTES = 4_096
+const CHUNK_BYTES = 4_096
 /** Fills unreadable bytes. Not zero, which could mean that nothing was written there. */
 const UNREADABLE_BYTE = 0xff
 
 export function withUnreadableSectors(disk: Disk): Disk {
   return {
-    open: async (path, mode) => withPieces(await disk.open(path, mode)),
+    open: async (path, mode) => withChunkedFallback(await disk.open(path, mode)),
     list: path => disk.list(path),
     makeFolder: path => disk.makeFolder(path),
     rename: (from, to) => disk.rename(from, to),
@@ -23,29 +23,29 @@ export function withUnreadableSectors(disk: Disk): Disk {
   }
 }
 
-function withPieces(file: DiskFile): DiskFile {
+function withChunkedFallback(file: DiskFile): DiskFile {
   return changedFile(file, {
     async read(into, position) {
       try {
         return await file.read(into, position)
       } catch (error) {
         if (errnoOf(error) !== 'EIO') throw error
-        return await readPieces(file, into, position)
+        return await readInChunks(file, into, position)
       }
     },
   })
 }
 
-async function readPieces(file: DiskFile, into: Uint8Array, position: number): Promise<number> {
+async function readInChunks(file: DiskFile, into: Uint8Array, position: number): Promise<number> {
   const end = Math.min(position + into.length, await file.size())
   for (let at = position; at < end; ) {
-    const next = Math.min(end, at - (at % PIECE_BYTES) + PIECE_BYTES)
-    const piece = into.subarray(at - position, next - position)
+    const next = Math.min(end, at - (at % CHUNK_BYTES) + CHUNK_BYTES)
+    const chunk = into.subarray(at - position, next - position)
     try {
-      await file.read(piece, at)
+      await file.read(chunk, at)
     } catch (error) {
       if (errnoOf(error) !== 'EIO') throw error
-      piece.fill(UNREADABLE_BYTE)
+      chunk.fill(UNREADABLE_BYTE)
     }
     at = next
   }

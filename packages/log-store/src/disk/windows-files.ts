@@ -26,12 +26,12 @@ export function retryWhileOpen(rename: () => Promise<void>): Promise<void> {
 }
 
 async function retry(rename: () => Promise<void>): Promise<void> {
-  const giveUpMs = performance.now() + IN_USE_WAIT_MS
+  const deadlineMs = performance.now() + IN_USE_WAIT_MS
   for (;;) {
     try {
       return await rename()
     } catch (error) {
-      if (!IN_USE.has(errnoOf(error)) || performance.now() >= giveUpMs) throw error
+      if (!IN_USE.has(errnoOf(error)) || performance.now() >= deadlineMs) throw error
     }
     await sleep(RETRY_MS)
   }

@@ -88,13 +88,13 @@ export function decodeJournalRecord(file: Uint8Array, salt: Uint8Array, position
   if (typeof header === 'string' || getU64(header, 32) !== position) return null
   if (Buffer.compare(file.subarray(position + 16, position + 24), salt) !== 0) return null
   const end = position + header.getUint32(8, true)
-  const place = { number: getU64(header, 24), end: alignToBlock(end) }
+  const location = { number: getU64(header, 24), end: alignToBlock(end) }
   const body = file.subarray(position + HEADER_BYTES, end)
-  if (end > file.length || crc32(body) !== header.getUint32(40, true)) return { ...place, claims: null }
+  if (end > file.length || crc32(body) !== header.getUint32(40, true)) return { ...location, claims: null }
   const claims: StoredClaim[] = []
   for (let at = position + HEADER_BYTES; at < end; at += CLAIM_BYTES + claims.at(-1)!.frames.length)
     claims.push(readClaim(file, at))
-  return { ...place, claims }
+  return { ...location, claims }
 }
 
 function writeClaim(view: DataView, at: number, claim: JournalClaim, framesLength: number): number {

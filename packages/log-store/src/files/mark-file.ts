@@ -141,7 +141,7 @@ export class MarkFile implements FlushTask {
     )
     const path = `${this.#folder}/${MARK_FILE_NAMES[copy]}`
     const file = this.#files[copy]!
-    if (!(await this.#faults.untilThereIsSpace(this, path, () => file.writev([bytes], 0)))) return
+    if (!(await this.#faults.retryOutOfSpace(this, path, () => file.writev([bytes], 0)))) return
     if (!(await this.#faults.sync(path, () => file.datasync()))) return
     for (const done of written) done()
   }

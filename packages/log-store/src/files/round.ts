@@ -12,7 +12,7 @@ import { encodeRoundRecord, ROUND_RECORD_BYTES } from './round-record.ts'
 const ZEROES: Uint8Array = new Uint8Array(SECTOR_BYTES)
 
 /** The segment and file position at which a round is written. */
-export interface RoundPlace {
+export interface RoundLocation {
   readonly generation: number
   readonly salt: Uint8Array
   readonly group: number
@@ -38,7 +38,7 @@ export interface Round {
   readonly after: LogPosition
 }
 
-export function buildRound(place: RoundPlace, content: RoundContent): Round {
+export function buildRound(location: RoundLocation, content: RoundContent): Round {
   const { frames, before } = content
   let framesLength = 0
   const buffers: Uint8Array[] = [ZEROES]
@@ -48,7 +48,7 @@ export function buildRound(place: RoundPlace, content: RoundContent): Round {
   }
   const after = positionAfter(frames.at(-1)!)
   buffers[0] = encodeRoundRecord({
-    ...place,
+    ...location,
     framesLength,
     frameCount: frames.length,
     chainBefore: before.chain,
@@ -62,7 +62,7 @@ export function buildRound(place: RoundPlace, content: RoundContent): Round {
     vote: content.ballot.vote,
     commit: content.commit,
   })
-  const framesEnd = place.position + ROUND_RECORD_BYTES + framesLength
+  const framesEnd = location.position + ROUND_RECORD_BYTES + framesLength
   const end = alignToSector(framesEnd)
   if (end > framesEnd) buffers.push(ZEROES.subarray(0, end - framesEnd))
   return { buffers, end, framesEnd, after }

@@ -129,7 +129,7 @@ export class VoteFile implements FlushTask {
       const failed = (await Promise.allSettled(writes)).find(result => result.status === 'rejected')
       if (failed !== undefined) throw failed.reason
     }
-    if (!(await this.#faults.untilThereIsSpace(this, this.#path, write))) return false
+    if (!(await this.#faults.retryOutOfSpace(this, this.#path, write))) return false
     return this.#faults.sync(this.#path, () => this.#file.datasync())
   }
 

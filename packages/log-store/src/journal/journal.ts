@@ -93,7 +93,7 @@ export class Journal {
     return this.#writer.stuckMs
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const open = this.#current
     if (open === undefined || loadOf(open) >= open.bytesMax) return false
     return this.#checkpointBytes < this.#parts.ballast.checkpointBytes && this.#parts.faults.hasReserve
@@ -136,7 +136,7 @@ export class Journal {
       .finally(() => (this.#running = undefined))
   }
 
-  /** Queues a write for the journal. Allowed only while {@link hasRoom}. */
+  /** Queues a write for the journal. Allowed only while {@link hasCapacity}. */
   submit(submission: Submission): void {
     const open = this.#current!
     // Reserve twice the bytes, because recovery rewrites a checkpointed round that the mark file does not cover yet.

@@ -15,7 +15,7 @@ import type { Mark, MarkEntry } from '../files/mark-file.ts'
 
 const RECORD_ENTRIES_MAX = Math.ceil(JOURNAL_FRAMES_BYTES_MAX / FRAME_HEADER_BYTES)
 
-export interface JournalPlace {
+export interface JournalPosition {
   readonly path: string
   readonly position: number
 }
@@ -30,7 +30,7 @@ export interface SegmentsEnd {
 
 export interface Redo {
   /** The journaled frames that continue the segments. */
-  readonly frames: readonly (JournalPlace & { readonly frame: Frame })[]
+  readonly frames: readonly (JournalPosition & { readonly frame: Frame })[]
   /** The end of the log including the journaled frames. */
   readonly end: LogPosition
   readonly commit: number
@@ -48,7 +48,7 @@ export class StoredJournal {
   hasFolder = false
   readonly paths: string[] = []
   /** Unreadable journal positions that a later record proves to have been durable. */
-  readonly damage: JournalPlace[] = []
+  readonly damage: JournalPosition[] = []
   /** The highest journal file number and record number in use. */
   lastFile = 0
   lastRecord: number
@@ -91,7 +91,7 @@ export class StoredJournal {
   redo({ group, replicaId, generation, end }: SegmentsEnd): Redo {
     const ofReplica = this.#claims.get(group)?.filter(({ claim }) => claim.replicaId === replicaId) ?? []
     const current = ofReplica.filter(({ claim }) => claim.generation === generation)
-    const frames: (JournalPlace & { readonly frame: Frame })[] = []
+    const frames: (JournalPosition & { readonly frame: Frame })[] = []
     let last = end
     let commit = 0
     for (const { path, claim } of current) {

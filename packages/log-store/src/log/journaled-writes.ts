@@ -38,8 +38,8 @@ export interface JournaledOwner {
 export class JournaledWrites implements JournalUser {
   readonly #context: StoreContext
   readonly #owner: JournaledOwner
-  readonly #unanswered: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
-  #unansweredBytes = 0
+  readonly #pending: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
+  #pendingBytes = 0
   /** The journaled frames, kept separately while the tail cache may hold replacements at their indexes. */
   #detached: Frame[] | undefined
   #storedBytes = 0
@@ -57,8 +57,8 @@ export class JournaledWrites implements JournalUser {
     this.#owner = owner
   }
 
-  get hasUnanswered(): boolean {
-    return this.#unanswered.length > 0
+  get hasPending(): boolean {
+    return this.#pending.length > 0
   }
 
   /** The length of the frames that are durable in the journal alone. */
@@ -87,9 +87,9 @@ export class JournaledWrites implements JournalUser {
   takeQueue(ballot: Ballot, knownCommit: number): void {
     const { journal, limits } = this.#context
     const { group, replicaId, queue, writer } = this.#owner
-    if (!journal.hasRoom || this.#isBulk) return
-    const appends = smallAppends(queue, this.#unanswered.at(-1)?.claim.lastIndex ?? writer.acknowledged.index)
-    const heldBytes = this.#storedBytes + this.#unansweredBytes
+    if (!journal.hasCapacity || this.#isBulk) return
+    const appends = smallAppends(queue, this.#pending.at(-1)?.claim.lastIndex ?? writer.acknowledged.index)
+    const heldBytes = this.#storedBytes + this.#pendingBytes
     if (
       appends === undefined ||
       heldBytes + appends.bytes > limits.roundBytesMax ||
@@ -111,8 +111,8 @@ export class JournaledWrites implements JournalUser {
     }
     const submission = { user: this, claim, frames, bytes, writes }
     if (this.#isEmpty) this.#detached = undefined
-    this.#unanswered.push(submission)
-    this.#unansweredBytes += bytes
+    this.#pending.push(submission)
+    this.#pendingBytes += bytes
     journal.submit(submission)
   }
 
@@ -140,9 +140,9 @@ export class JournaledWrites implements JournalUser {
 
   stored(): void {
     if (this.#isClosed) return
-    const { frames, bytes, writes } = this.#unanswered.shift()!
+    const { frames, bytes, writes } = this.#pending.shift()!
     this.#detached?.push(...frames)
-    this.#unansweredBytes -= bytes
+    this.#pendingBytes -= bytes
     this.#storedBytes += bytes
     this.#owner.writer.noteJournaled(positionAfter(frames.at(-1)!))
     this.#context.space.queue(bytes)
@@ -151,8 +151,8 @@ export class JournaledWrites implements JournalUser {
   }
 
   returned(): void {
-    this.#owner.queue.unshift(...this.#unanswered.splice(0).flatMap(({ writes }) => writes))
-    this.#unansweredBytes = 0
+    this.#owner.queue.unshift(...this.#pending.splice(0).flatMap(({ writes }) => writes))
+    this.#pendingBytes = 0
     this.#owner.changed()
   }
 
@@ -175,7 +175,7 @@ export class JournaledWrites implements JournalUser {
   }
 
   get #isEmpty(): boolean {
-    return this.#storedBytes === 0 && !this.hasUnanswered
+    return this.#storedBytes === 0 && !this.hasPending
   }
 
   #storedFrames(): Frame[] {

@@ -5,9 +5,9 @@
 import { type Frame, nextOffsetAfter } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
 import type { LogPosition } from '../contract/log-store.ts'
-import type { Piece } from '../segments/log-pieces.ts'
+import type { LogRange } from '../segments/log-ranges.ts'
 import type { FrameSearch, SegmentReader } from '../segments/segment-reader.ts'
-import type { ReadablePiece } from './log-repair.ts'
+import type { ReadableRange } from './log-repair.ts'
 import type { SegmentedGroupLog } from './segmented-group-log.ts'
 
 /** Searches for the first frame after the last one for which `reached` is false. */
@@ -40,7 +40,7 @@ export class LogReader {
       const cached = this.#log.tail.slice(from, to, bytesMax)
       if (cached !== null) return cached
       const epoch = this.#log.epoch
-      const found = await this.#readPiece(this.#log.repair.readablePieceAt(from), ({ source, last }) =>
+      const found = await this.#readRange(this.#log.repair.readableRangeAt(from), ({ source, last }) =>
         this.#segments.frames(source, from, Math.min(to, this.#log.tail.first, last.index + 1), bytesMax),
       )
       if (found !== null && epoch === this.#log.epoch) return found.value
@@ -87,10 +87,10 @@ export class LogReader {
       const { index: endIndex } = this.#log.end
       const epoch = this.#log.epoch
       const limit = searchedFrom - 1
-      const pieces = this.#log.repair.pieces
+      const ranges = this.#log.repair.ranges
         .filter(({ before }) => before.index < limit)
-        .filter((piece, at) => at === 0 || isBefore(piece.before) || (!search.rises && goesBack(piece)))
-      const found = await this.#searchPieces(pieces, limit, search)
+        .filter((range, at) => at === 0 || isBefore(range.before) || (!search.rises && timeDecreases(range)))
+      const found = await this.#searchRanges(ranges, limit, search)
       const frame = found?.value ?? inTail
       const isCurrent = epoch === this.#log.epoch && (frame !== undefined || endIndex === this.#log.end.index)
       if (found !== null && isCurrent) return frame
@@ -101,36 +101,36 @@ export class LogReader {
    * Searches the log's ranges from last to first, until one contains a frame for which `reached` is false.
    * @returns null if the caller must retry
    */
-  async #searchPieces(
-    pieces: readonly Piece[],
+  async #searchRanges(
+    ranges: readonly LogRange[],
     limit: number,
     search: Search,
   ): Promise<{ readonly value: Frame | undefined } | null> {
     const { isBefore } = search
-    for (const [at, piece] of [...pieces.entries()].reverse()) {
-      if (piece.source === null && isBefore(piece.last)) return { value: undefined }
-      const found = await this.#readPiece(this.#log.repair.readable(piece), ({ source, before, last }) =>
+    for (const [at, range] of [...ranges.entries()].reverse()) {
+      if (range.source === null && isBefore(range.last)) return { value: undefined }
+      const found = await this.#readRange(this.#log.repair.readable(range), ({ source, before, last }) =>
         this.#segments.find(source, before.index + 1, Math.min(limit, last.index), search),
       )
-      const isFirst = found?.value?.header.index === piece.before.index + 1
-      if (!isFirst || at === 0 || isBefore(piece.before)) return found
+      const isFirst = found?.value?.header.index === range.before.index + 1
+      if (!isFirst || at === 0 || isBefore(range.before)) return found
     }
-    return await this.#readPiece(undefined, async () => undefined)
+    return await this.#readRange(undefined, async () => undefined)
   }
 
   /**
    * Reads a log range. Returns null if it was replaced, trimmed or found damaged meanwhile; the caller must then retry.
    */
-  async #readPiece<T>(
-    piece: ReadablePiece | undefined,
-    use: (piece: ReadablePiece) => Promise<T>,
+  async #readRange<T>(
+    range: ReadableRange | undefined,
+    use: (range: ReadableRange) => Promise<T>,
   ): Promise<{ readonly value: T } | null> {
-    if (piece === undefined)
+    if (range === undefined)
       throw new LogError('DAMAGED', `group ${this.#log.group}: no segment contains the requested entry`)
-    const { source } = piece
+    const { source } = range
     const { gaps } = source
     try {
-      return { value: await use(piece) }
+      return { value: await use(range) }
     } catch (error) {
       const { repair } = this.#log
       if (!repair.isLive(source) || (await repair.examineDamage(source, gaps, error))) return null
@@ -145,6 +145,6 @@ export class LogReader {
 }
 
 /** Whether the range ends with an earlier timestamp than it starts with, as after a clock correction. */
-function goesBack({ before, last }: Piece): boolean {
+function timeDecreases({ before, last }: LogRange): boolean {
   return last.timestamp < before.timestamp
 }

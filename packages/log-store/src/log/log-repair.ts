@@ -13,7 +13,7 @@ import type { RoundContent } from '../files/round.ts'
 import { SALT_BYTES } from '../files/round-record.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import { damaged, FILE_MISSING } from '../segments/live-segments.ts'
-import { allPieces, holesOf, type LogParts, type Patch, type Piece, pieceAt } from '../segments/log-pieces.ts'
+import { allRanges, holesOf, type LogParts, type LogRange, type Patch, rangeAt } from '../segments/log-ranges.ts'
 import { encodePatch, openPatch, patchFileName, writeTemporaryPatch } from '../segments/patch-file.ts'
 import type { Segment, SegmentGap } from '../segments/segment.ts'
 import type { SegmentReader } from '../segments/segment-reader.ts'
@@ -34,7 +34,7 @@ export interface PatchFrames {
 
 type Located = Awaited<ReturnType<SegmentReader['locate']>>
 type Scan = (options: ScanOptions) => Promise<SegmentScan>
-export type ReadablePiece = Piece & { readonly source: Segment }
+export type ReadableRange = LogRange & { readonly source: Segment }
 
 export class LogRepair implements LogParts {
   readonly #context: StoreContext
@@ -48,13 +48,13 @@ export class LogRepair implements LogParts {
 
   constructor(
     context: StoreContext,
-    place: { readonly group: number; readonly folder: string },
+    location: { readonly group: number; readonly folder: string },
     log: Omit<LogParts, 'patches'>,
     patches: readonly Patch[],
   ) {
     this.#context = context
-    this.#group = place.group
-    this.#folder = place.folder
+    this.#group = location.group
+    this.#folder = location.folder
     this.#log = log
     this.#patches = patches
   }
@@ -80,36 +80,37 @@ export class LogRepair implements LogParts {
   }
 
   /** The log's readable ranges and holes, from the base to the durable end. */
-  get pieces(): readonly Piece[] {
-    return allPieces(this)
+  get ranges(): readonly LogRange[] {
+    return allRanges(this)
   }
 
   /**
    * The log range that contains an entry, or undefined if no segment has it.
    * @throws LogDamaged if the entry is in a hole
    */
-  readablePieceAt(index: number): ReadablePiece | undefined {
-    const piece = pieceAt(this, index)
-    return piece && this.readable(piece)
+  readableRangeAt(index: number): ReadableRange | undefined {
+    const range = rangeAt(this, index)
+    return range && this.readable(range)
   }
 
   /** @throws LogDamaged if the log range is unreadable */
-  readable({ before, last, source }: Piece): ReadablePiece {
+  readable({ before, last, source }: LogRange): ReadableRange {
     if (source !== null) return { before, last, source }
     throw new LogDamaged(this.#group, { before: before.index < this.base.index ? this.base : before, last })
   }
 
   /** The position of the log after a durable entry, which must not be below the base. */
   async positionOf(index: number): Promise<LogPosition> {
-    const pieceOf = (): Piece => {
-      const piece = pieceAt(this, index)
-      if (piece === undefined) throw new RangeError(`group ${this.#group} has no durable entry ${index}`)
-      return piece
+    const rangeOf = (): LogRange => {
+      const range = rangeAt(this, index)
+      if (range === undefined) throw new RangeError(`group ${this.#group} has no durable entry ${index}`)
+      return range
     }
     if (index === this.base.index) return this.base
-    const sourceOf = (piece: Piece): Segment | null => (piece.last.index === index ? null : this.readable(piece).source)
-    const found = await this.#locate(index, () => sourceOf(pieceOf()))
-    return found === null ? pieceOf().last : positionAfter(found.frame)
+    const sourceOf = (range: LogRange): Segment | null =>
+      range.last.index === index ? null : this.readable(range).source
+    const found = await this.#locate(index, () => sourceOf(rangeOf()))
+    return found === null ? rangeOf().last : positionAfter(found.frame)
   }
 
   /**
@@ -244,7 +245,7 @@ export class LogRepair implements LogParts {
     if (!(await this.#makeDurable(task, path, buffers))) return null
     // Windows does not replace a file that is open.
     await this.#context.reader.forgetFile(path)
-    if (!(await faults.untilThereIsSpace(task, path, () => disk.rename(`${path}.new`, path)))) return null
+    if (!(await faults.retryOutOfSpace(task, path, () => disk.rename(`${path}.new`, path)))) return null
     if (!(await faults.sync(this.#folder, () => disk.syncFolder(this.#folder)))) return null
     await this.#context.reader.forgetFile(path)
     const patch = await openPatch(disk, path, this.#group, name)
@@ -261,7 +262,7 @@ export class LogRepair implements LogParts {
     const write = async (): Promise<void> => {
       file = await writeTemporaryPatch(disk, temporaryPath, buffers)
     }
-    if (!(await faults.untilThereIsSpace(task, temporaryPath, write))) return false
+    if (!(await faults.retryOutOfSpace(task, temporaryPath, write))) return false
     const isDurable = await faults.sync(temporaryPath, () => file!.datasync())
     await file!.close()
     return isDurable

@@ -18,7 +18,7 @@ import { NO_GAPS, nameOf, ownerOf, type Segment, segmentOf, segmentPath } from '
 import { SegmentIndex } from '../segments/segment-index.ts'
 import { LogRepair, type PatchFrames } from './log-repair.ts'
 import type { LogState } from './log-state.ts'
-import { placeSegment } from './new-segment.ts'
+import { createSegmentFile } from './new-segment.ts'
 import { discardSegment } from './segment-trash.ts'
 import type { StoreContext } from './store-context.ts'
 
@@ -207,8 +207,8 @@ export class LogWriter {
     const segment = this.#segments.at(-1)!
     const file = writeFiles.take(segment.path) ?? (await this.#openFile(segment))
     const { generation, salt, group } = segment.header
-    const place = { generation, salt, group, number: ++this.#roundNumber, position: segment.end }
-    const round = buildRound({ ...place, previousPosition: segment.lastRound }, content)
+    const location = { generation, salt, group, number: ++this.#roundNumber, position: segment.end }
+    const round = buildRound({ ...location, previousPosition: segment.lastRound }, content)
     const { segmentBytesMax } = limits
     const preparedEnd = this.#preparedEnd
     const extent = { start: segment.end, end: round.end, segmentBytesMax, preparedEnd }
@@ -259,10 +259,17 @@ export class LogWriter {
     const path = segmentPath(folder, before.index, generation)
     const chained = { generation, salt, group, base: before, predecessor }
     const head = encodeSegmentHeader({ ...chained, createdMs, recycledBytes: 0, configurations })
-    const place = { generation, salt, group, number: ++this.#roundNumber, position: head.length, previousPosition: 0 }
-    const round = buildRound(place, content)
+    const location = {
+      generation,
+      salt,
+      group,
+      number: ++this.#roundNumber,
+      position: head.length,
+      previousPosition: 0,
+    }
+    const round = buildRound(location, content)
     const buffers = [head, ...round.buffers]
-    if (!(await placeSegment(this.#context, this.#task, { folder, path, buffers }))) return false
+    if (!(await createSegmentFile(this.#context, this.#task, { folder, path, buffers }))) return false
     await this.#closeFile()
     this.#generation = generation
     this.#closed = false
@@ -341,7 +348,7 @@ export class LogWriter {
     const { group, replicaId, folder } = this.#state
     const file = { group, replicaId, base }
     const write = (): Promise<void> => writeBaseFile(disk, folder, file)
-    if (!(await faults.untilThereIsSpace(this.#task, `${folder}/base`, write))) return false
+    if (!(await faults.retryOutOfSpace(this.#task, `${folder}/base`, write))) return false
     this.#base = base
     return true
   }

@@ -14,11 +14,11 @@ export interface NewSegment {
 }
 
 /** @returns whether the segment exists and is durable; if not, the store is halted or closing */
-export async function placeSegment(context: StoreContext, task: FlushTask, segment: NewSegment): Promise<boolean> {
+export async function createSegmentFile(context: StoreContext, task: FlushTask, segment: NewSegment): Promise<boolean> {
   const { faults, disk } = context
   const { folder, path } = segment
   if (!(await writeTemporary(context, task, segment))) return false
-  if (!(await faults.untilThereIsSpace(task, path, () => disk.rename(temporaryPath(path), path)))) return false
+  if (!(await faults.retryOutOfSpace(task, path, () => disk.rename(temporaryPath(path), path)))) return false
   return faults.sync(folder, () => disk.syncFolder(folder))
 }
 
@@ -32,7 +32,7 @@ async function writeTemporary({ faults, disk }: StoreContext, task: FlushTask, s
     file = await disk.open(path, 'create')
     await file.writev(segment.buffers, 0)
   }
-  const written = await faults.untilThereIsSpace(task, path, write)
+  const written = await faults.retryOutOfSpace(task, path, write)
   const temporaryFile = file as DiskFile | null
   if (temporaryFile === null) return false
   const isDurable = written && (await faults.sync(path, () => temporaryFile.datasync()))

@@ -142,7 +142,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
 
   get dirty(): boolean {
     const [head] = this.#queue
-    const isQueueReady = head !== undefined && isReady(head) && !this.#journaled.hasUnanswered
+    const isQueueReady = head !== undefined && isReady(head) && !this.#journaled.hasPending
     return (isQueueReady || this.#journaled.isCheckpointDue) && this.#isRunning
   }
 

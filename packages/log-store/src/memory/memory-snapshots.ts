@@ -42,17 +42,17 @@ export class MemorySnapshotStore implements SnapshotStore {
     const key = `${head.index}/${head.term}`
     if (this.#writing.has(key)) throw new LogError('EXISTS', `a snapshot at ${head.index} is already being written`)
     this.#writing.add(key)
-    const pieces: Uint8Array[] = []
+    const chunks: Uint8Array[] = []
     const end = (): void => {
       if (!this.#writing.delete(key)) throw new RangeError('the snapshot has already been committed or aborted')
     }
     return {
       write: async bytes => {
-        pieces.push(new Uint8Array(bytes))
+        chunks.push(new Uint8Array(bytes))
       },
       commit: async () => {
         end()
-        const content = joined(pieces)
+        const content = joined(chunks)
         const contentBytes = content.length
         const info = {
           ...head,
@@ -119,12 +119,12 @@ export class MemorySnapshotStores implements SnapshotStores {
   }
 }
 
-function joined(pieces: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(pieces.reduce((bytes, piece) => bytes + piece.length, 0))
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(chunks.reduce((bytes, chunk) => bytes + chunk.length, 0))
   let at = 0
-  for (const piece of pieces) {
-    whole.set(piece, at)
-    at += piece.length
+  for (const chunk of chunks) {
+    whole.set(chunk, at)
+    at += chunk.length
   }
   return whole
 }

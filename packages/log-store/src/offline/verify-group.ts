@@ -11,7 +11,7 @@ import { groupFolder } from '../log/store-context.ts'
 import { judgeEnd, judgeReplica } from '../recovery/recovery-table.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
 import { FILE_MISSING } from '../segments/live-segments.ts'
-import type { Patch } from '../segments/log-pieces.ts'
+import type { Patch } from '../segments/log-ranges.ts'
 import { segmentPath } from '../segments/segment.ts'
 import { type GroupFiles, listGroupFiles } from './group-files.ts'
 import { faultOf } from './segment-file.ts'
@@ -192,8 +192,9 @@ function verifyLastSegment(
   }
   reportEnd(context, path, { position, what }, found, group, evidence)
   if (stop.kind === 'incomplete' && !isBelowMark(found, evidence)) {
-    const fate = evidence.redo.frames.length > 0 ? 'the journal replaces' : 'was never acknowledged and will be dropped'
-    findings.note(path, `byte ${position}: ${what}; an incomplete last round, which ${fate}`)
+    const outcome =
+      evidence.redo.frames.length > 0 ? 'the journal replaces' : 'was never acknowledged and will be dropped'
+    findings.note(path, `byte ${position}: ${what}; an incomplete last round, which ${outcome}`)
   }
 }
 

@@ -31,13 +31,13 @@ export async function verifyIndex(
   if (index === null) return findings.damaged(path, 0, `it is not the index of this segment. ${HARMLESS}`)
   const entries = Math.floor((bytes.length - HEADER_BYTES) / ENTRY_BYTES)
   for (let at = 0; at < entries; at++) {
-    const said = index.entries[at]
+    const stored = index.entries[at]
     const found = scan.index.entries[at]
-    if ((found === undefined && scan.stop.kind !== 'end') || (said?.index ?? found?.index ?? 0) > firstGap) return
+    if ((found === undefined && scan.stop.kind !== 'end') || (stored?.index ?? found?.index ?? 0) > firstGap) return
     const position = HEADER_BYTES + at * ENTRY_BYTES
-    if (said === undefined) return findings.damaged(path, position, `index entry: checksum or order. ${HARMLESS}`)
-    if (!isDeepStrictEqual(said, found)) {
-      const what = `the index entry of entry ${said.index} does not match the segment`
+    if (stored === undefined) return findings.damaged(path, position, `index entry: checksum or order. ${HARMLESS}`)
+    if (!isDeepStrictEqual(stored, found)) {
+      const what = `the index entry of entry ${stored.index} does not match the segment`
       return findings.damaged(path, position, `${what}. ${HARMLESS}`)
     }
   }

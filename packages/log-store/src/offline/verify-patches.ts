@@ -1,7 +1,7 @@
 /** Verifies the patches of a Raft group, and finds the damage that they repair. */
 import type { BaseRecord } from '../contract/log-store.ts'
 import { limitPatch } from '../recovery/recovered-patches.ts'
-import type { Patch } from '../segments/log-pieces.ts'
+import type { Patch } from '../segments/log-ranges.ts'
 import { openPatch, parsePatchFileName } from '../segments/patch-file.ts'
 import type { GroupFiles } from './group-files.ts'
 import type { VerifyContext } from './verify-context.ts'

@@ -6,7 +6,7 @@
 import { type Frame, FrameKind } from '@millrace/record'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged } from '../segments/live-segments.ts'
-import { holesOf, type LogParts } from '../segments/log-pieces.ts'
+import { holesOf, type LogParts } from '../segments/log-ranges.ts'
 import { segmentOf } from '../segments/segment.ts'
 import { judgeUnreadConfiguration } from './recovery-table.ts'
 import { assertOneHistory, type ScannedSegment, scanWhole } from './segment-scans.ts'
@@ -36,7 +36,7 @@ export async function recoverConfigurations(
   for (const frame of scan?.configurations ?? []) add(frame)
   const named = scan?.lastRound?.record.configurationIndex ?? 0
   if (named > parts.base.index && !known.has(named))
-    for (const frame of await lookFor(context, parts, named, scan)) add(frame)
+    for (const frame of await scanForConfigurations(context, parts, named, scan)) add(frame)
   const configurations = [...known.values()].sort((a, b) => a.header.index - b.header.index)
   const inForce = configurations.findLastIndex(frame => frame.header.index <= commit)
   const newestInForce = configurations[inForce]?.header.index ?? parts.base.index
@@ -57,7 +57,7 @@ export async function recoverConfigurations(
  * Scans the segment that holds entry `index` for configuration frames, unless it was already fully scanned. Records
  * missing entries as gaps.
  */
-async function lookFor(
+async function scanForConfigurations(
   { disk }: StoreContext,
   parts: LogParts,
   index: number,

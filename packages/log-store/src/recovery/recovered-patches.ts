@@ -3,7 +3,7 @@ import { LogError } from '../contract/log-error.ts'
 import type { BaseRecord } from '../contract/log-store.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { limitAbove } from '../segments/live-segments.ts'
-import type { Patch } from '../segments/log-pieces.ts'
+import type { Patch } from '../segments/log-ranges.ts'
 import { openPatch, parsePatchFileName } from '../segments/patch-file.ts'
 
 export interface RecoveredPatches {

@@ -18,7 +18,7 @@ const CHECKPOINT_FILE_NAME = 'ballast-checkpoints'
 /** The files that only reserve disk space. They may be deleted while the store is closed. */
 export const BALLAST_FILE_NAMES: readonly string[] = [BALLAST_FILE_NAME, UNFINISHED_FILE_NAME, CHECKPOINT_FILE_NAME]
 /** Write size for ballast files. The bytes are random, so that no file system can compress them. */
-const PIECE_BYTES = 1_048_576
+const CHUNK_BYTES = 1_048_576
 
 export class Ballast {
   readonly bytes: number
@@ -50,7 +50,7 @@ export class Ballast {
    * @returns false if there is not enough space, leaving no partial file
    */
   keep(): Promise<boolean> {
-    return this.#afterOthers(async () => !this.isUsed || (await this.#isThere()) || (await this.#make()))
+    return this.#serialized(async () => !this.isUsed || (await this.#exists()) || (await this.#create()))
   }
 
   /** Disk space reserved for copying journaled frames to the segments. */
@@ -63,13 +63,13 @@ export class Ballast {
    * are free anyway.
    */
   holdForCheckpoints(bytes: number): Promise<void> {
-    return this.#afterOthers(async () => {
+    return this.#serialized(async () => {
       if (this.checkpointBytes >= bytes) return
       const path = this.#checkpointPath
       const file = (await openIfThere(this.#disk, path, 'write')) ?? (await this.#disk.open(path, 'create'))
       try {
-        for (const piece = this.#newPiece(); this.#checkpointBytes < bytes; this.#checkpointBytes += PIECE_BYTES)
-          await file.writev([piece], this.#checkpointBytes)
+        for (const chunk = this.#newChunk(); this.#checkpointBytes < bytes; this.#checkpointBytes += CHUNK_BYTES)
+          await file.writev([chunk], this.#checkpointBytes)
       } finally {
         await file.close()
       }
@@ -77,7 +77,7 @@ export class Ballast {
   }
 
   releaseCheckpointSpace(): Promise<void> {
-    return this.#afterOthers(async () => {
+    return this.#serialized(async () => {
       this.#checkpointBytes = 0
       if (this.isUsed) await removeIfThere(this.#disk, this.#checkpointPath)
     })
@@ -85,10 +85,10 @@ export class Ballast {
 
   /** Deletes both ballast files to free their space. */
   async release(): Promise<void> {
-    await Promise.all([this.#afterOthers(() => removeIfThere(this.#disk, this.#path)), this.releaseCheckpointSpace()])
+    await Promise.all([this.#serialized(() => removeIfThere(this.#disk, this.#path)), this.releaseCheckpointSpace()])
   }
 
-  async #isThere(): Promise<boolean> {
+  async #exists(): Promise<boolean> {
     const file = await openIfThere(this.#disk, this.#path, 'read')
     if (file === null) return false
     try {
@@ -98,14 +98,14 @@ export class Ballast {
     }
   }
 
-  async #make(): Promise<boolean> {
+  async #create(): Promise<boolean> {
     const temporaryPath = this.#unfinishedPath
     await removeIfThere(this.#disk, temporaryPath)
-    const piece = this.#newPiece()
+    const chunk = this.#newChunk()
     try {
       const file = await this.#disk.open(temporaryPath, 'create')
       try {
-        for (let at = 0; at < this.bytes; at += PIECE_BYTES) await file.writev([piece], at)
+        for (let at = 0; at < this.bytes; at += CHUNK_BYTES) await file.writev([chunk], at)
         await file.datasync()
       } finally {
         await file.close()
@@ -119,13 +119,13 @@ export class Ballast {
     }
   }
 
-  #newPiece(): Uint8Array {
-    const piece = new Uint8Array(PIECE_BYTES)
-    this.#random(piece)
-    return piece
+  #newChunk(): Uint8Array {
+    const chunk = new Uint8Array(CHUNK_BYTES)
+    this.#random(chunk)
+    return chunk
   }
 
-  #afterOthers<T>(work: () => Promise<T>): Promise<T> {
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#work.then(work)
     this.#work = done.catch(() => undefined)
     return done

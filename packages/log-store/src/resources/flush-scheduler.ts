@@ -22,7 +22,7 @@ export interface FlushTask {
   readonly isAbandoned?: boolean
 }
 
-interface Turn {
+interface QueuedFlush {
   readonly task: FlushTask
   readonly start: () => void
 }
@@ -30,8 +30,8 @@ interface Turn {
 export class FlushScheduler {
   /** Additional concurrent flushes allowed while journal checkpoints are overdue. */
   extraSlots = 0
-  readonly #urgent: Turn[] = []
-  readonly #waiting: Turn[] = []
+  readonly #urgent: QueuedFlush[] = []
+  readonly #waiting: QueuedFlush[] = []
   readonly #known = new Set<FlushTask>()
   readonly #running = new Map<FlushTask, number>()
   readonly #slots: number
@@ -73,9 +73,9 @@ export class FlushScheduler {
     return oldest === undefined ? 0 : this.#nowMs() - oldest
   }
 
-  #enqueue(turn: Turn): void {
-    const queue = turn.task.urgent === true ? this.#urgent : this.#waiting
-    queue.push(turn)
+  #enqueue(queued: QueuedFlush): void {
+    const queue = queued.task.urgent === true ? this.#urgent : this.#waiting
+    queue.push(queued)
     this.#queuePump()
   }
 
@@ -88,10 +88,10 @@ export class FlushScheduler {
   #pump(): void {
     this.#pumpQueued = false
     while (this.#running.size < this.#slots + this.extraSlots) {
-      const turn = this.#urgent.shift() ?? this.#waiting.shift()
-      if (turn === undefined) return
-      this.#running.set(turn.task, this.#nowMs())
-      turn.start()
+      const queued = this.#urgent.shift() ?? this.#waiting.shift()
+      if (queued === undefined) return
+      this.#running.set(queued.task, this.#nowMs())
+      queued.start()
     }
   }
 

@@ -177,8 +177,8 @@ export class SpaceWatch {
     this.#measuredBytes = await disk.freeBytes(folder)
     this.sizeBytes = (await disk.sizeBytes?.(folder)) ?? 0
     this.#writtenBytes -= writtenBefore
-    const room = this.freeBytes - reserveBytes
-    this.#measureBelowBytes = room > 0 ? reserveBytes + room / 2 : 0
+    const spareBytes = this.freeBytes - reserveBytes
+    this.#measureBelowBytes = spareBytes > 0 ? reserveBytes + spareBytes / 2 : 0
     const isLow = this.#measuredBytes < reserveBytes
     this.#wasLow ||= isLow
     if (this.#isOverQuota || isLow) onLow()
@@ -200,8 +200,8 @@ export class SpaceWatch {
   /** Recreates the ballast file once a formerly full disk has enough free space above the reserve. */
   async #restoreBallast(): Promise<void> {
     const { ballast, reserveBytes, onProblem } = this.#options
-    const hasRoom = this.acceptsAppends && this.freeBytes >= reserveBytes + ballast.bytes
-    if (!this.#wasLow || !hasRoom || this.#timer === null) return
+    const hasSpace = this.acceptsAppends && this.freeBytes >= reserveBytes + ballast.bytes
+    if (!this.#wasLow || !hasSpace || this.#timer === null) return
     this.#wasLow = false
     await ballast.keep().catch(onProblem)
     await this.#remeasure()

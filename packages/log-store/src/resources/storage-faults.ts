@@ -90,12 +90,12 @@ export class StorageFaults {
    *
    * @returns whether the write succeeded; if not, the store is halted or closing, or the task is abandoned
    */
-  async untilThereIsSpace(task: FlushTask, path: string, write: () => Promise<void>): Promise<boolean> {
+  async retryOutOfSpace(task: FlushTask, path: string, write: () => Promise<void>): Promise<boolean> {
     return this.#repeat(task, path, write, failedWrite)
   }
 
   /**
-   * Like `untilThereIsSpace`, for a write that includes its sync. If it lacks space, it is repeated as a whole, because
+   * Like `retryOutOfSpace`, for a write that includes its sync. If it lacks space, it is repeated as a whole, because
    * the kernel may have dropped pages of the failed attempt, and a sync alone would not write them.
    */
   async writeThrough(task: FlushTask, path: string, write: () => Promise<void>): Promise<boolean> {

@@ -46,7 +46,7 @@ export class Trash {
   #segments = 0
   /** Serializes deletions from the trash. */
   #sweeping: Promise<void> = Promise.resolve()
-  #sweepAsked = false
+  #sweepRequested = false
 
   constructor(options: TrashOptions) {
     this.#options = options
@@ -80,12 +80,12 @@ export class Trash {
 
   /** Deletes trashed items older than `keepMs`, and the oldest segments if there are too many. */
   sweep(): Promise<void> {
-    return this.#afterOthers(() => this.#sweep())
+    return this.#serialized(() => this.#sweep())
   }
 
   /** Empties the trash, oldest first, because the disk is full. */
   empty(): Promise<void> {
-    return this.#afterOthers(async () => {
+    return this.#serialized(async () => {
       for (const { name } of await this.#list()) await this.#remove(`${this.#folder}/${name}`)
       this.#segments = 0
     })
@@ -99,7 +99,7 @@ export class Trash {
   /** Durably deletes a Raft group's files and folder from the trash. */
   purge(group: number): Promise<void> {
     const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|(group|snapshots)-${group}$)`)
-    return this.#afterOthers(async () => {
+    return this.#serialized(async () => {
       for (const { name } of await this.#list()) if (isOfGroup.test(name)) await this.#remove(`${this.#folder}/${name}`)
       await this.#options.disk.syncFolder(this.#folder)
     })
@@ -130,7 +130,7 @@ export class Trash {
       .sort((one, other) => one.takenMs - other.takenMs || one.count - other.count)
   }
 
-  #afterOthers(work: () => Promise<void>): Promise<void> {
+  #serialized(work: () => Promise<void>): Promise<void> {
     const done = this.#sweeping.then(() => (this.#stopped ? undefined : work()))
     this.#sweeping = done.catch(() => undefined)
     return done
@@ -138,10 +138,10 @@ export class Trash {
 
   /** Schedules one sweep of the trash, coalescing requests until it starts. */
   #sweepSoon(): void {
-    if (this.#sweepAsked || this.#stopped) return
-    this.#sweepAsked = true
-    this.#afterOthers(() => {
-      this.#sweepAsked = false
+    if (this.#sweepRequested || this.#stopped) return
+    this.#sweepRequested = true
+    this.#serialized(() => {
+      this.#sweepRequested = false
       return this.#sweep()
     }).catch(this.#options.onProblem)
   }

@@ -18,7 +18,7 @@ import {
 } from '../files/segment-header.ts'
 import { segmentPath } from './segment.ts'
 
-const HEADERS_AT_ONCE = 8
+const CONCURRENT_HEADER_READS = 8
 /** Size of the first read of a segment header. Longer headers, with many configurations, take a second read. */
 const HEADER_READ_BYTES = 4_096
 
@@ -180,8 +180,8 @@ async function readHeaders(
   found: Map<string, FoundHeader>,
 ): Promise<void> {
   const left = live.filter(name => !found.has(segmentFileName(name)))
-  for (let at = 0; at < left.length; at += HEADERS_AT_ONCE) {
-    const some = left.slice(at, at + HEADERS_AT_ONCE)
+  for (let at = 0; at < left.length; at += CONCURRENT_HEADER_READS) {
+    const some = left.slice(at, at + CONCURRENT_HEADER_READS)
     const reads = some.map(name => readHeader(disk, segmentPath(folder, name.base, name.generation)))
     await Promise.allSettled(reads)
     for (const [i, read] of (await Promise.all(reads)).entries()) {

@@ -20,7 +20,7 @@ import {
 } from '../files/format.ts'
 import { buildRound, type RoundContent } from '../files/round.ts'
 import { SALT_BYTES } from '../files/round-record.ts'
-import type { Patch } from './log-pieces.ts'
+import type { Patch } from './log-ranges.ts'
 import { NO_GAPS } from './segment.ts'
 import { scanSegment } from './segment-scanner.ts'
 

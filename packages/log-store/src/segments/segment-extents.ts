@@ -2,7 +2,7 @@
 import type { LogPosition, SegmentExtent } from '../contract/log-store.ts'
 import { alignToSector } from '../files/format.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
-import type { LogParts } from './log-pieces.ts'
+import type { LogParts } from './log-ranges.ts'
 import type { Segment } from './segment.ts'
 
 /**

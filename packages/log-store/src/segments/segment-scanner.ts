@@ -128,8 +128,8 @@ export async function scanSegment(
     const fault = await scanner.nextRound()
     if (fault === null) continue
     const stop = await scanner.classify(fault)
-    const goesOn = stop.kind === 'damaged' && (await scanner.pass(stop)) && options.untilGap !== true
-    if (!goesOn) return scanner.result(stop)
+    const continues = stop.kind === 'damaged' && (await scanner.skipDamage(stop)) && options.untilGap !== true
+    if (!continues) return scanner.result(stop)
   }
 }
 
@@ -220,7 +220,7 @@ class SegmentScanner {
    * Skips damage by resuming at a later round record, if that is consistent with the entries read so far. The skipped
    * range becomes a gap.
    */
-  async pass({ position, detail, nextRecord }: DamagedStop): Promise<boolean> {
+  async skipDamage({ position, detail, nextRecord }: DamagedStop): Promise<boolean> {
     const record = decodeRoundRecord(await this.#window.load(nextRecord, ROUND_RECORD_BYTES))
     if (typeof record === 'string' || nextRecord === position || !this.#mayFollow(record)) return false
     const last = positionBefore(record)

@@ -88,12 +88,12 @@ export class SegmentWalk {
    * bytes.
    */
   #take(window: FileWindow): Frame | number {
-    let at = window.placeOf(this.#position, FRAME_HEADER_BYTES)
+    let at = window.offsetOf(this.#position, FRAME_HEADER_BYTES)
     if (at < 0) return FRAME_HEADER_BYTES
     if (!startsFrame(window.bytes, at)) {
-      const needed = this.#passRecord(window)
+      const needed = this.#skipRecord(window)
       if (needed > 0) return needed
-      at = window.placeOf(this.#position, FRAME_HEADER_BYTES)
+      at = window.offsetOf(this.#position, FRAME_HEADER_BYTES)
       if (at < 0) return FRAME_HEADER_BYTES
     }
     const frame = decodeFrame(window.bytes, at)
@@ -117,9 +117,9 @@ export class SegmentWalk {
    *
    * @returns 0, or the number of bytes that must be in memory first
    */
-  #passRecord(window: FileWindow): number {
+  #skipRecord(window: FileWindow): number {
     const start = alignToSector(this.#position)
-    const at = window.placeOf(start, ROUND_RECORD_BYTES)
+    const at = window.offsetOf(start, ROUND_RECORD_BYTES)
     if (at < 0) return start + ROUND_RECORD_BYTES - this.#position
     const record = decodeRoundRecord(window.bytes.subarray(at, at + ROUND_RECORD_BYTES))
     this.#position = start

@@ -1,7 +1,7 @@
 /** Collects the terms of a log's entries from its segments and patches, in any order, as runs above the base. */
 import { extendTerms } from '../contract/frame-sequence.ts'
 import type { StoredTermRun } from '../contract/log-store.ts'
-import type { Patch } from './log-pieces.ts'
+import type { Patch } from './log-ranges.ts'
 import type { SegmentGap } from './segment.ts'
 import type { SegmentScan } from './segment-scanner.ts'
 

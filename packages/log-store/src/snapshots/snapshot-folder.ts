@@ -76,8 +76,8 @@ class SnapshotFolder implements SnapshotStores {
   }
 
   async open(group: number): Promise<SnapshotStore> {
-    if (await this.#isThere(group)) return this.#openStore(group)
-    return new EmptySnapshotStore(() => this.#make(group))
+    if (await this.#exists(group)) return this.#openStore(group)
+    return new EmptySnapshotStore(() => this.#create(group))
   }
 
   async drop(group: number): Promise<void> {
@@ -105,7 +105,7 @@ class SnapshotFolder implements SnapshotStores {
     return `${this.#dir}/${group}`
   }
 
-  async #isThere(group: number): Promise<boolean> {
+  async #exists(group: number): Promise<boolean> {
     try {
       return (await listIfThere(this.#disk, this.#pathOf(group))) !== null
     } catch (error) {
@@ -113,7 +113,7 @@ class SnapshotFolder implements SnapshotStores {
     }
   }
 
-  async #make(group: number): Promise<SnapshotStore> {
+  async #create(group: number): Promise<SnapshotStore> {
     await this.#disk.makeFolder(this.#pathOf(group))
     await this.#disk.syncFolder(this.#dir)
     return this.#openStore(group)
@@ -126,36 +126,36 @@ class SnapshotFolder implements SnapshotStores {
 
 /** The store of a Raft group without snapshots. Its folder is created with the first one. */
 class EmptySnapshotStore implements SnapshotStore {
-  readonly #make: () => Promise<SnapshotStore>
-  #making: Promise<SnapshotStore> | undefined
-  #made: SnapshotStore | undefined
+  readonly #create: () => Promise<SnapshotStore>
+  #creating: Promise<SnapshotStore> | undefined
+  #created: SnapshotStore | undefined
 
-  constructor(make: () => Promise<SnapshotStore>) {
-    this.#make = make
+  constructor(create: () => Promise<SnapshotStore>) {
+    this.#create = create
   }
 
   list(): readonly SnapshotInfo[] {
-    return this.#made?.list() ?? []
+    return this.#created?.list() ?? []
   }
 
   async create(head: SnapshotHead): Promise<SnapshotSink> {
-    this.#making ??= this.#make()
+    this.#creating ??= this.#create()
     try {
-      this.#made = await this.#making
+      this.#created = await this.#creating
     } catch (error) {
       // Creating the folder may have failed for lack of space, so the next snapshot tries again.
-      this.#making = undefined
+      this.#creating = undefined
       throw error
     }
-    return this.#made.create(head)
+    return this.#created.create(head)
   }
 
   async openNewest(): Promise<SnapshotReader | null> {
-    return this.#made === undefined ? null : this.#made.openNewest()
+    return this.#created === undefined ? null : this.#created.openNewest()
   }
 
   async purge(index: number): Promise<void> {
-    await this.#made?.purge?.(index)
+    await this.#created?.purge?.(index)
   }
 }
 

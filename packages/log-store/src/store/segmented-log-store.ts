@@ -34,7 +34,7 @@ export type { SegmentedLogStoreOptions }
 /** When the store closes, how long a last write may wait for a file descriptor. */
 const CLOSING_WAIT_MS = 5_000
 /** Raft groups are recovered concurrently, so that their syncs overlap. */
-const RECOVERIES_AT_ONCE = 8
+const CONCURRENT_RECOVERIES = 8
 
 /**
  * Opens the store in a folder that this process owns, and recovers its Raft groups. A group that cannot run is listed
@@ -163,7 +163,7 @@ class SegmentedLogStore implements LogStore {
       stuckMs: Math.max(scheduler.stuckMs(), journal.stuckMs),
       diskFreeBytes: this.#context.space.freeBytes,
       diskSizeBytes: this.#context.space.sizeBytes,
-      isJournalOpen: journal.hasRoom,
+      isJournalOpen: journal.hasCapacity,
       ...(this.#check !== null && { storedData: this.#check.progress }),
     }
   }
@@ -352,7 +352,7 @@ class SegmentedLogStore implements LogStore {
  * @throws the first error, after all running recoveries have ended
  */
 async function recoverAll(groups: ReadonlySet<number>, recover: (group: number) => Promise<void>): Promise<void> {
-  const slots = new Semaphore(RECOVERIES_AT_ONCE)
+  const slots = new Semaphore(CONCURRENT_RECOVERIES)
   const errors: unknown[] = []
   const attempt = async (group: number): Promise<void> => {
     if (errors.length === 0) await recover(group).catch((error: unknown) => errors.push(error))

@@ -20,8 +20,8 @@ const CHUNK_BYTES = 131_072
 /**
  * Sleep time per unit of work time, so that the background check uses at most a tenth of the disk and the event loop.
  */
-const REST_FACTOR = 9
-const REST_MS_MAX = 5_000
+const SLEEP_FACTOR = 9
+const SLEEP_MS_MAX = 5_000
 
 export interface StoredDataCheckOptions {
   readonly disk: Disk
@@ -45,7 +45,7 @@ export class StoredDataCheck {
   readonly #options: StoredDataCheckOptions
   #running: Promise<void> = Promise.resolve()
   #stopped = false
-  #rest: { readonly timer: Timer; readonly end: () => void } | null = null
+  #sleeping: { readonly timer: Timer; readonly end: () => void } | null = null
   /** How long the last read took, plus how late it started. */
   #delayMs = 0
 
@@ -60,8 +60,8 @@ export class StoredDataCheck {
   /** Stops the background check, and resolves when no read is in flight. */
   stop(): Promise<void> {
     this.#stopped = true
-    this.#rest?.timer.cancel()
-    this.#rest?.end()
+    this.#sleeping?.timer.cancel()
+    this.#sleeping?.end()
     return this.#running
   }
 
@@ -134,9 +134,9 @@ export class StoredDataCheck {
    */
   async #waitBeforeRead(bytes: number): Promise<void> {
     const { clock, bytesPerSecondMax } = this.#options
-    const restMs = Math.min(REST_MS_MAX, (bytes / bytesPerSecondMax) * 1_000 + REST_FACTOR * this.#delayMs)
-    const dueMs = clock.monotonicMs() + restMs
-    await this.#sleep(restMs)
+    const sleepMs = Math.min(SLEEP_MS_MAX, (bytes / bytesPerSecondMax) * 1_000 + SLEEP_FACTOR * this.#delayMs)
+    const dueMs = clock.monotonicMs() + sleepMs
+    await this.#sleep(sleepMs)
     if (this.#stopped) throw new Error('the check of stored data is stopped')
     this.#delayMs = Math.max(0, clock.monotonicMs() - dueMs)
   }
@@ -145,10 +145,10 @@ export class StoredDataCheck {
     if (this.#stopped) return Promise.resolve()
     return new Promise(resolve => {
       const end = (): void => {
-        this.#rest = null
+        this.#sleeping = null
         resolve()
       }
-      this.#rest = { end, timer: this.#options.clock.after(ms, end) }
+      this.#sleeping = { end, timer: this.#options.clock.after(ms, end) }
     })
   }
 }

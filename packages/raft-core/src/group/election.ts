@@ -90,8 +90,8 @@ export function handleVoteRequest<P>(s: GroupState<P>, m: VoteRequest): void {
 
 export function refuseVote<P>(s: GroupState<P>, to: ReplicaId, type: VoteResponse['type']): void {
   const term = s.log.term(s.log.commit)
-  const tells = term !== undefined && s.log.commit > 0 && !s.tracker.isVoter(s.id)
-  s.send({ type, to, granted: false, ...(tells && { committed: { index: s.log.commit, term } }) })
+  const reportsCommit = term !== undefined && s.log.commit > 0 && !s.tracker.isVoter(s.id)
+  s.send({ type, to, granted: false, ...(reportsCommit && { committed: { index: s.log.commit, term } }) })
 }
 
 function mayVoteFor<P>(s: GroupState<P>, m: VoteRequest): boolean {

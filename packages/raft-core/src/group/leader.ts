@@ -39,8 +39,8 @@ function resetMatch(progress: Progress, hint: number): void {
 }
 
 function handleAcknowledgement<P>(s: GroupState<P>, m: AppendResponse, progress: Progress): void {
-  const news = progress.acknowledge(m.index) || progress.answersProbe(m.index)
-  if (!news) return
+  const isNew = progress.acknowledge(m.index) || progress.answersProbe(m.index)
+  if (!isNew) return
   if (progress.state === 'probe') progress.becomeReplicate()
   else if (progress.state === 'replicate') progress.inflights.freeTo(m.index)
   // The peer no longer needs the snapshot when the log continues from its match, however it got there.

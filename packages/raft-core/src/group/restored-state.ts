@@ -32,7 +32,7 @@ export function handleStateRestored<P>(s: GroupState<P>, state: RestoredState): 
 export function skipHoles<P>(s: GroupState<P>): void {
   const { restored } = s
   if (restored === undefined || s.log.snapshot !== undefined) return
-  for (let hole = nextHole(s, restored); hole !== undefined; hole = nextHole(s, restored)) pass(s, restored, hole)
+  for (let hole = nextHole(s, restored); hole !== undefined; hole = nextHole(s, restored)) skipHole(s, restored, hole)
   // If the restored state has no newer configuration, unreadable entries up to its index cannot hide one.
   if (restored.configurationIndex <= s.history.newestIndex) s.log.holes.configurationKnownAt(restored.index)
   if (s.apply.applied >= restored.index) s.restored = undefined
@@ -45,7 +45,7 @@ function nextHole<P>({ log, apply }: GroupState<P>, restored: RestoredState): Ho
   return hole !== undefined && hole.last <= Math.min(restored.index, log.appliable()) ? hole : undefined
 }
 
-function pass<P>(s: GroupState<P>, { configuration, configurationIndex }: RestoredState, hole: HoleRange): void {
+function skipHole<P>(s: GroupState<P>, { configuration, configurationIndex }: RestoredState, hole: HoleRange): void {
   if (configurationIndex > s.history.newestIndex && configurationIndex <= hole.last) {
     configurationOutsideLog(s, { index: configurationIndex, configuration }, hole.first - 1)
   }

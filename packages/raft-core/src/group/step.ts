@@ -6,7 +6,7 @@
 import { NONE } from '../interface/entry.ts'
 import type { Input, StepResult } from '../interface/input.ts'
 import type { AppendRequest, Heartbeat, InstallSnapshot, Message } from '../interface/message.ts'
-import { needsCheckQuorum } from '../interface/settings.ts'
+import { requireCheckQuorum } from '../interface/settings.ts'
 import { handleAppend, handleHeartbeat, handleSnapshot } from './append-handler.ts'
 import {
   handleVoteRequest,
@@ -73,7 +73,7 @@ function stepNotice<P>(s: GroupState<P>, input: Exclude<Input<P>, { type: Answer
       startElection(s, s.settings.preVote ? 'preElection' : 'election')
       break
     case 'leaseReads':
-      needsCheckQuorum(s.settings)
+      requireCheckQuorum(s.settings)
       s.leaseReads = true
       break
     case 'forgetLeader':

@@ -58,7 +58,7 @@ export const DEFAULTS: Omit<Settings, 'id' | 'trace'> = {
 }
 
 /** @throws RangeError when the settings do not allow lease reads */
-export function needsCheckQuorum({ checkQuorum }: Settings): void {
+export function requireCheckQuorum({ checkQuorum }: Settings): void {
   if (checkQuorum) return
   throw new RangeError('readMode lease needs checkQuorum: without it an isolated leader keeps its lease')
 }
@@ -84,7 +84,7 @@ export function resolveConfig(config: RaftConfig): Settings {
     atLeast(name, settings[name], 0)
   }
   atLeast('pendingReadsMax', settings.pendingReadsMax, 1)
-  if (settings.readMode === 'lease') needsCheckQuorum(settings)
+  if (settings.readMode === 'lease') requireCheckQuorum(settings)
   return settings
 }
 

@@ -21,7 +21,7 @@ export function leaseMsOf(timing: Required<NodeTiming>): number {
 }
 
 /** @throws RangeError if the election timeout is too short for leases */
-export function needsRoomForLeases(timing: Required<NodeTiming>): void {
+export function checkLeaseTiming(timing: Required<NodeTiming>): void {
   if (leaseMsOf(timing) > 0) return
   const { electionTimeoutMinMs, heartbeatMs } = timing
   throw new RangeError(

@@ -16,6 +16,6 @@ export interface PayloadCopies {
 /** Process-wide counters of copied bytes. */
 export const payloadCopies: PayloadCopies = { on: false, sealed: 0, received: 0, owned: 0 }
 
-export function countCopy(place: Exclude<keyof PayloadCopies, 'on'>, bytes: number): void {
-  if (payloadCopies.on) payloadCopies[place] += bytes
+export function countCopy(stage: Exclude<keyof PayloadCopies, 'on'>, bytes: number): void {
+  if (payloadCopies.on) payloadCopies[stage] += bytes
 }

@@ -81,7 +81,7 @@ export class DiskSpeeds {
   }
 
   /** Whether a timed append to the node is still unacknowledged. */
-  isAsked(node: number): boolean {
+  isMeasuring(node: number): boolean {
     return this.#peers.get(node)?.sent !== undefined
   }
 

@@ -49,7 +49,7 @@ export interface GroupOpening {
 export async function openGroup(
   log: GroupLog,
   machineApplied: AppliedPosition,
-  takesStates = false,
+  acceptsPeerState = false,
 ): Promise<GroupOpening> {
   const { recovered } = log
   if (log.end.index !== recovered.last.index || log.end.chain !== recovered.last.chain) {
@@ -57,7 +57,7 @@ export async function openGroup(
   }
   const commit = startCommit(log, machineApplied)
   const isStateMissing =
-    takesStates && recovered.base.index > BIRTH_INDEX && machineApplied.index < recovered.base.index
+    acceptsPeerState && recovered.base.index > BIRTH_INDEX && machineApplied.index < recovered.base.index
   if (!isStateMissing && machineApplied.index > 0 && machineApplied.index < recovered.base.index) {
     throw new Error(
       `state ends at index ${machineApplied.index}, the log begins after ${recovered.base.index}: a checkpoint from another replica is needed`,

@@ -80,10 +80,10 @@ export class GroupCredit {
 
   /** Reserves credit without checking the limit, for accepted entries that are being written. */
   hold(bytes: number): void {
-    this.giveBack(-bytes)
+    this.release(-bytes)
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     if (this.#closed) return
     this.#bytes -= bytes
     this.#node.add(-bytes)
@@ -91,7 +91,7 @@ export class GroupCredit {
 
   /** Releases all credit, because the replica has stopped and its writes may never complete. */
   close(): void {
-    this.giveBack(this.#bytes)
+    this.release(this.#bytes)
     this.#closed = true
   }
 }

@@ -128,12 +128,12 @@ export class Leadership {
   /**
    * Ends leadership and fails pending proposals when the replica stops. `notifyMachine` also informs the state machine.
    */
-  close(reason: string, machineToo: boolean): void {
+  close(reason: string, notifyMachine: boolean): void {
     const wasLeading = this.leading
     this.#startedTerm = 0
     this.role = 'follower'
     this.leader = NONE
-    if (wasLeading && machineToo) this.#machine.leadership({ type: 'stopped' })
+    if (wasLeading && notifyMachine) this.#machine.leadership({ type: 'stopped' })
     this.#waiters.expire(Number.POSITIVE_INFINITY, reason)
   }
 }

@@ -22,7 +22,7 @@ interface AppliedWaiter {
 }
 
 export class ReadRequests {
-  #asking: IndexWaiter[] = []
+  #queued: IndexWaiter[] = []
   readonly #rounds = new Map<number, Round>()
   /** Number of ReadIndex waiters, whether queued or in flight. */
   #indexWaiters = 0
@@ -38,21 +38,21 @@ export class ReadRequests {
 
   /** Whether no ReadIndex request is pending. */
   get idle(): boolean {
-    return this.#asking.length === 0 && this.#rounds.size === 0
+    return this.#queued.length === 0 && this.#rounds.size === 0
   }
 
   /** Resolves with a read index. `flush` sends one request for all callers of this turn. */
   readIndex(): Promise<LogIndex> {
     if (this.#indexWaiters >= READ_WAITERS_MAX) return Promise.reject(tooMany('a read index'))
     this.#indexWaiters += 1
-    return new Promise((resolve, reject) => this.#asking.push({ resolve, reject }))
+    return new Promise((resolve, reject) => this.#queued.push({ resolve, reject }))
   }
 
   /** Starts one ReadIndex round for all queued requests. */
   flush(ask: (context: number) => StepResult, deadlineMs: number): void {
-    if (this.#asking.length === 0) return
-    const waiters = this.#asking
-    this.#asking = []
+    if (this.#queued.length === 0) return
+    const waiters = this.#queued
+    this.#queued = []
     this.#lastContext += 1
     this.#rounds.set(this.#lastContext, { waiters, deadlineMs })
     const result = ask(this.#lastContext)
@@ -95,8 +95,8 @@ export class ReadRequests {
 
   /** Rejects all read waiters, because the replica has stopped applying. */
   close(error: Error): void {
-    const waiters = [...this.#asking, ...[...this.#rounds.values()].flatMap(round => round.waiters), ...this.#waiting]
-    this.#asking = []
+    const waiters = [...this.#queued, ...[...this.#rounds.values()].flatMap(round => round.waiters), ...this.#waiting]
+    this.#queued = []
     this.#rounds.clear()
     this.#indexWaiters = 0
     this.#waiting = []

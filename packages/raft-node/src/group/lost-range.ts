@@ -56,7 +56,7 @@ export function findLostRange(
   from: LogIndex,
   to: LogIndex,
 ): Promise<Frame | undefined> {
-  return findRange(log, from, to, range => givesUp(range, obstacle))
+  return findRange(log, from, to, range => abandons(range, obstacle))
 }
 
 /**
@@ -89,7 +89,7 @@ async function findRange(
   return undefined
 }
 
-function givesUp({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
+function abandons({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
   // An abandoned range with a different end refers to other records.
   return first <= before.index + 1 && last === end.index && nextOffset === end.nextOffset
 }

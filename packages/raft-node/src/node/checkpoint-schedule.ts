@@ -10,7 +10,7 @@ import type { GroupReplica } from '../replica/group-replica.ts'
 /** Maximum time for which checkpoints are postponed while the disk is slow. */
 const POSTPONED_MS_MAX = 600_000
 /** Number of Raft groups checkpointed concurrently. */
-const TOGETHER = 256
+const BATCH_SIZE = 256
 
 export interface CheckpointScheduleOptions {
   readonly clock: Clock
@@ -64,8 +64,8 @@ export async function checkpointAll(
   report: (event: NodeEvent) => void,
   stopped: () => boolean = () => false,
 ): Promise<void> {
-  for (let at = 0; at < replicas.length && !stopped(); at += TOGETHER) {
-    await Promise.all(replicas.slice(at, at + TOGETHER).map(replica => checkpoint(replica, report)))
+  for (let at = 0; at < replicas.length && !stopped(); at += BATCH_SIZE) {
+    await Promise.all(replicas.slice(at, at + BATCH_SIZE).map(replica => checkpoint(replica, report)))
   }
 }
 

@@ -19,7 +19,7 @@ export class DiskHealth {
   /** Replicas that have started a leadership transfer since the disk got stuck. */
   readonly #leaving = new Set<GroupReplica>()
   /** Per node, how long the local disk had been stuck when that node's disk was last probed with an entry. */
-  readonly #askedAfterMs = new Map<number, number>()
+  readonly #probedAfterMs = new Map<number, number>()
   #reportAtMs = Number.NEGATIVE_INFINITY
 
   constructor(services: HostServices, replicas: () => Iterable<GroupReplica>) {
@@ -31,7 +31,7 @@ export class DiskHealth {
   /** Checks whether the disk is stuck. Call several times per heartbeat interval. */
   check(): void {
     const stuckMs = this.#services.disks.observe()
-    if (stuckMs >= this.#services.timing.electionTimeoutMinMs) this.#giveAway(stuckMs)
+    if (stuckMs >= this.#services.timing.electionTimeoutMinMs) this.#transferLeaderships(stuckMs)
     else this.#recovered()
   }
 
@@ -41,13 +41,13 @@ export class DiskHealth {
   }
 
   #recovered(): void {
-    this.#askedAfterMs.clear()
+    this.#probedAfterMs.clear()
     if (this.#leaving.size === 0) return
     this.#leaving.clear()
     this.#services.report({ level: 'info', message: 'the disk writes again' })
   }
 
-  #giveAway(stuckMs: number): void {
+  #transferLeaderships(stuckMs: number): void {
     const better = this.#services.disks.betterThan(stuckMs)
     const before = this.#leaving.size
     let stays = false
@@ -56,7 +56,7 @@ export class DiskHealth {
       if (better.size > 0 && this.#handOver.start(replica, node => better.has(node))) this.#leaving.add(replica)
       else {
         stays = true
-        this.#ask(replica, stuckMs)
+        this.#probeDisks(replica, stuckMs)
       }
     }
     if (before === 0 && this.#leaving.size > 0) this.#report('error', stuckMs, 'leaderships are handed over')
@@ -64,17 +64,17 @@ export class DiskHealth {
   }
 
   /** Appends a no-op to measure the followers' disks, unless recent measurements exist. */
-  #ask(replica: GroupReplica, stuckMs: number): void {
+  #probeDisks(replica: GroupReplica, stuckMs: number): void {
     const { disks, isConnected } = this.#services
     const nodes = replica.configuration.voters
       .filter(voter => voter !== replica.replicaId)
       .map(voter => replica.places.nodeOf(voter))
     // A probe of a peer's disk is valid until the local disk has been stuck twice as long. By then even a slow disk may
     // be better.
-    const isKnown = (node: number): boolean => stuckMs < 2 * (this.#askedAfterMs.get(node) ?? 0)
-    const unknown = nodes.filter(node => isConnected(node) && !disks.isAsked(node) && !isKnown(node))
-    if (unknown.length === 0 || !replica.proposals.proposeNothing()) return
-    for (const node of nodes) this.#askedAfterMs.set(node, stuckMs)
+    const isKnown = (node: number): boolean => stuckMs < 2 * (this.#probedAfterMs.get(node) ?? 0)
+    const unknown = nodes.filter(node => isConnected(node) && !disks.isMeasuring(node) && !isKnown(node))
+    if (unknown.length === 0 || !replica.proposals.proposeNoop()) return
+    for (const node of nodes) this.#probedAfterMs.set(node, stuckMs)
   }
 
   #reportStay(stuckMs: number): void {

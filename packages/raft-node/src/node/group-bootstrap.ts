@@ -27,9 +27,9 @@ export interface BootstrapOptions {
 }
 
 const TIMEOUT_MS = 60_000
-const ASK_AGAIN_MS = 50
+const BACKOFF_MIN_MS = 50
 /** Maximum backoff between polls of the founding nodes. */
-const ASK_AGAIN_LATE_MS = 1_000
+const BACKOFF_MAX_MS = 1_000
 
 /**
  * Why a Raft group was not bootstrapped. `exists`: `node` already has it, and a second bootstrap would lose votes and
@@ -146,7 +146,7 @@ export class GroupBootstrap {
   ): Promise<void> {
     const { clock } = this.#options
     const others = nodes.filter(node => node !== nodeId)
-    for (let pauseMs = ASK_AGAIN_MS; ; ) {
+    for (let pauseMs = BACKOFF_MIN_MS; ; ) {
       signal.throwIfAborted()
       const asked = await Promise.all(others.map(async node => ({ node, presence: await this.#ask(node, group) })))
       signal.throwIfAborted()
@@ -163,7 +163,7 @@ export class GroupBootstrap {
       }
       report(names)
       const cutShort = await this.#pause(pauseMs, signal)
-      pauseMs = cutShort ? ASK_AGAIN_MS : Math.min(pauseMs * 1.5, ASK_AGAIN_LATE_MS)
+      pauseMs = cutShort ? BACKOFF_MIN_MS : Math.min(pauseMs * 1.5, BACKOFF_MAX_MS)
     }
   }
 

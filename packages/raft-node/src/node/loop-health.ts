@@ -19,7 +19,7 @@ export class LoopHealth {
   readonly #replicas: () => Iterable<GroupReplica>
   readonly #handOver: HandOver
   /** Leadership transfers in progress, with their deadlines. */
-  readonly #underWay = new Map<GroupReplica, number>()
+  readonly #inProgress = new Map<GroupReplica, number>()
   #toHandOver: GroupReplica[] = []
   #lastMs: number
 
@@ -34,35 +34,36 @@ export class LoopHealth {
   check(): void {
     const { clock, timing } = this.#services
     const nowMs = clock.monotonicMs()
-    const stoodMs = nowMs - this.#lastMs
+    const stallMs = nowMs - this.#lastMs
     this.#lastMs = nowMs
-    if (stoodMs >= Math.max(timing.electionTimeoutMinMs, STALL_MS_MIN)) this.#stoodStill(stoodMs)
+    if (stallMs >= Math.max(timing.electionTimeoutMinMs, STALL_MS_MIN)) this.#handleStall(stallMs)
     this.#handOverSome(nowMs)
   }
 
-  #stoodStill(stoodMs: number): void {
+  #handleStall(stallMs: number): void {
     const { report } = this.#services
     // Checkpoints on a slow disk block the process, and other nodes may be just as slow, so leave the decision to
     // disk-health.ts.
     if (this.#services.disks.isSlowHere) {
-      report({ level: 'warn', message: `the event loop stood still for ${Math.round(stoodMs)} ms, with a slow disk` })
+      report({ level: 'warn', message: `the event loop stood still for ${Math.round(stallMs)} ms, with a slow disk` })
       return
     }
     this.#toHandOver = [...this.#replicas()].filter(({ leadership }) => leadership.role === 'leader')
     report({
       level: 'error',
-      message: `the event loop stood still for ${Math.round(stoodMs)} ms: ${this.#toHandOver.length} leaderships are handed over`,
+      message: `the event loop stood still for ${Math.round(stallMs)} ms: ${this.#toHandOver.length} leaderships are handed over`,
     })
   }
 
   #handOverSome(nowMs: number): void {
-    for (const [replica, untilMs] of this.#underWay) {
+    for (const [replica, untilMs] of this.#inProgress) {
       const hasSuccessor = replica.leaderNode !== 0 && replica.leaderNode !== this.#services.nodeId
-      if (hasSuccessor || nowMs >= untilMs) this.#underWay.delete(replica)
+      if (hasSuccessor || nowMs >= untilMs) this.#inProgress.delete(replica)
     }
-    while (this.#underWay.size < HAND_OVERS_MAX && this.#toHandOver.length > 0) {
+    while (this.#inProgress.size < HAND_OVERS_MAX && this.#toHandOver.length > 0) {
       const replica = this.#toHandOver.shift()!
-      if (this.#handOver.start(replica)) this.#underWay.set(replica, nowMs + this.#services.timing.electionTimeoutMinMs)
+      if (this.#handOver.start(replica))
+        this.#inProgress.set(replica, nowMs + this.#services.timing.electionTimeoutMinMs)
     }
   }
 }

@@ -5,18 +5,18 @@
  */
 import type { GroupLog } from '@millrace/log-store'
 import { LeaseClock } from '../base/lease-clock.ts'
-import { leaseMsOf, needsRoomForLeases } from '../base/lease-duration.ts'
+import { checkLeaseTiming, leaseMsOf } from '../base/lease-duration.ts'
 import { systemClock, systemRandomInt } from '../base/system-clock.ts'
 import { electionTicksOf, resolveTiming } from '../base/timing.ts'
 import { DiskSpeeds } from '../consensus/disk-speeds.ts'
-import { ElectionPlaces } from '../consensus/election-places.ts'
+import { ElectionSlots } from '../consensus/election-slots.ts'
 import { openGroup } from '../consensus/group-opening.ts'
 import { InboundCredit } from '../consensus/inbound-credit.ts'
 import type { GroupFounding } from '../group/group-founding.ts'
 import type { GroupHandle } from '../group/group-handle.ts'
 import type { StateMachine } from '../group/state-machine.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
-import { Outbox } from '../peers/outbox.ts'
+import { PeerSendQueues } from '../peers/peer-send-queues.ts'
 import { QuietPeers } from '../peers/quiet-peers.ts'
 import type { IncomingSnapshot, SnapshotAnswer, SnapshotOffer } from '../peers/snapshot-calls.ts'
 import type { StateAnswer, StateRequest } from '../peers/state-calls.ts'
@@ -45,7 +45,7 @@ const QUIET_SILENCE_SHARE = 0.4
  * Maximum ticks per batch when many Raft groups are active. A batch is also limited to a third of an election timeout,
  * so that two heartbeats may be lost.
  */
-const TICKS_TOGETHER_MAX = 3
+const TICKS_PER_BATCH_MAX = 3
 
 /**
  * Starts a node: listens for peers and connects to them. Raft groups are opened one by one afterwards.
@@ -82,7 +82,7 @@ class RaftHost implements RaftNode, TransportHandler {
     this.nodeId = options.nodeId
     this.#options = options
     const clock = options.clock ?? systemClock
-    const outbox = new Outbox()
+    const sendQueues = new PeerSendQueues()
     const report = options.log ?? (() => undefined)
     const randomInt = options.randomInt ?? systemRandomInt
     const timing = resolveTiming(options.timing)
@@ -124,11 +124,11 @@ class RaftHost implements RaftNode, TransportHandler {
       }),
       repairs: new RepairBudget(clock),
       elections: { started: 0, won: 0 },
-      electionPlaces: new ElectionPlaces(),
+      electionSlots: new ElectionSlots(),
       urgentGroups: options.urgentGroups ?? [],
       fetchFrames: (node, request) => options.transport.fetchFrames(node, request),
       fetchState: (node, request) => options.transport.fetchState(node, request),
-      post: (node, message) => outbox.post(node, message),
+      post: (node, message) => sendQueues.post(node, message),
       report,
     }
     this.#services = services
@@ -140,14 +140,14 @@ class RaftHost implements RaftNode, TransportHandler {
       clock,
       isLive: group => this.#opened.has(group) || options.isFounded?.(group) === true,
     })
-    this.#turns = new TurnLoop(clock, outbox, options.transport)
+    this.#turns = new TurnLoop(clock, sendQueues, options.transport)
     const replicas = (): Iterable<GroupReplica> => this.#replicas()
     const health = new DiskHealth(services, replicas)
     const loopHealth = new LoopHealth(services, replicas)
     this.#ticker = new Ticker({
       clock,
       tickMs: services.timing.heartbeatMs,
-      ticksTogether: Math.max(1, Math.min(TICKS_TOGETHER_MAX, Math.floor(electionTicks / 3))),
+      ticksPerBatch: Math.max(1, Math.min(TICKS_PER_BATCH_MAX, Math.floor(electionTicks / 3))),
       groupsTickedSinglyMax: options.groupsTickedSinglyMax,
       replicas: this.#ticking,
       quietTick: () => quiet?.tick(),
@@ -175,7 +175,7 @@ class RaftHost implements RaftNode, TransportHandler {
   }
 
   async bootstrap(founding: Omit<GroupFounding, 'nodeId'>, options: BootstrapOptions = {}): Promise<GroupLog> {
-    if (founding.leaseReads === true) needsRoomForLeases(this.#services.timing)
+    if (founding.leaseReads === true) checkLeaseTiming(this.#services.timing)
     return await this.#bootstrap.found(founding, options)
   }
 

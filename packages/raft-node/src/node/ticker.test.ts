@@ -54,7 +54,7 @@ function started(
   new Ticker({
     clock,
     tickMs: TICK_MS,
-    ticksTogether: 3,
+    ticksPerBatch: 3,
     replicas,
     quietTick,
     beforeTicks: () => undefined,

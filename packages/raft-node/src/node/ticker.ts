@@ -24,7 +24,7 @@ export interface TickerOptions {
   /** The tick interval in milliseconds. */
   readonly tickMs: number
   /** Ticks per batch when many Raft groups are active: a positive integer. */
-  readonly ticksTogether: number
+  readonly ticksPerBatch: number
   /** Number of active Raft groups above which ticks are batched. Default: `GROUPS_TICKED_SINGLY_MAX`. */
   readonly groupsTickedSinglyMax?: number | undefined
   /** The replicas that are not quiescent. */
@@ -39,10 +39,10 @@ export interface TickerOptions {
 export class Ticker {
   readonly #options: TickerOptions
   #timer: { cancel(): void } | undefined
-  /** The current timer phase within a cycle of `ticksTogether` ticks. */
+  /** The current timer phase within a cycle of `ticksPerBatch` ticks. */
   #phase = 0
   /** The current tick batch size. Changes only after all Raft groups have had their batch. */
-  #together = 1
+  #batchSize = 1
   /** Number of phases by which the timer advances when it next fires. */
   #steps = 1
   #dueMs: number
@@ -68,17 +68,17 @@ export class Ticker {
   #fire(): void {
     const {
       replicas,
-      ticksTogether,
+      ticksPerBatch,
       groupsTickedSinglyMax = GROUPS_TICKED_SINGLY_MAX,
       beforeTicks,
       mayTick,
       quietTick,
     } = this.#options
-    this.#phase = (this.#phase + this.#steps) % (TICK_PHASES * ticksTogether)
-    if (this.#phase === 0) this.#together = replicas.size > groupsTickedSinglyMax ? ticksTogether : 1
+    this.#phase = (this.#phase + this.#steps) % (TICK_PHASES * ticksPerBatch)
+    if (this.#phase === 0) this.#batchSize = replicas.size > groupsTickedSinglyMax ? ticksPerBatch : 1
     beforeTicks()
     for (const replica of replicas) {
-      const ticks = replica.leased ? 1 : this.#together
+      const ticks = replica.leased ? 1 : this.#batchSize
       const phases = TICK_PHASES * ticks
       if (replica.group % phases === this.#phase % phases && mayTick(replica)) replica.tick(ticks)
     }

@@ -3,7 +3,7 @@ import type { LogIndex, ReplicaId, Term } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 
 /** Maximum frame bytes in one repair response. A single larger frame is still sent. */
-export const FETCH_PIECE_BYTES_MAX: number = 1_048_576
+export const FETCH_CHUNK_BYTES_MAX: number = 1_048_576
 
 /** Requests the entries from `first` on, provided that the peer's log contains the entry `last`. */
 export interface FrameRequest {

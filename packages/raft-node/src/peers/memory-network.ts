@@ -57,7 +57,7 @@ export interface MemoryNetwork {
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024
 const MESSAGE_BYTES = 64
 /** Timeout of a unary request. */
-const ASK_MS = 1_000
+const REQUEST_TIMEOUT_MS = 1_000
 
 export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {
   return new Network(options)
@@ -180,15 +180,15 @@ class Network implements MemoryNetwork {
     return this.ends.get(node)?.handler
   }
 
-  fate(from: number, to: number): 'arrives' | 'lost' | 'broken' {
+  outcome(from: number, to: number): 'arrives' | 'lost' | 'broken' {
     if (this.#cuts.has(`${from}>${to}`)) return 'lost'
     const { dropPermille = 0 } = this.#faults
     return dropPermille > 0 && this.randomInt(1_000) < dropPermille ? 'broken' : 'arrives'
   }
 
   call(from: number, to: number, offer: SnapshotOffer, events: SnapshotCallEvents): SnapshotCall {
-    const over = (ended: MemorySnapshotCall): void => void this.#calls.delete(ended)
-    const call = new MemorySnapshotCall(this, { from, to }, offer, events, over)
+    const onEnded = (ended: MemorySnapshotCall): void => void this.#calls.delete(ended)
+    const call = new MemorySnapshotCall(this, { from, to }, offer, events, onEnded)
     if (call.isOpen) this.#calls.add(call)
     return call
   }
@@ -259,8 +259,8 @@ class MemoryTransport implements Transport {
   #ask<T>(node: number, question: (handler: TransportHandler) => Promise<T>): Promise<T> {
     const { clock } = this.#network
     return new Promise((resolve, reject) => {
-      const timer = clock.setTimer(ASK_MS, () => reject(new Error(`node ${node} does not answer`)))
-      const lost = (from: number, to: number): boolean => this.#network.fate(from, to) !== 'arrives'
+      const timer = clock.setTimer(REQUEST_TIMEOUT_MS, () => reject(new Error(`node ${node} does not answer`)))
+      const lost = (from: number, to: number): boolean => this.#network.outcome(from, to) !== 'arrives'
       const answered = (end: () => void): void => {
         if (lost(node, this.#nodeId)) return
         this.#network.carry(() => {

@@ -10,7 +10,7 @@ export interface PipeNetwork {
   /** The handler of a node; undefined while the node is down. */
   handlerOf(node: number): TransportHandler | undefined
   /** Decides the outcome of sending a message now: `lost` goes unnoticed, `broken` is seen by both ends. */
-  fate(from: number, to: number): 'arrives' | 'lost' | 'broken'
+  outcome(from: number, to: number): 'arrives' | 'lost' | 'broken'
   carry(deliver: () => void): void
 }
 
@@ -19,13 +19,13 @@ export class MemorySnapshotCall implements SnapshotCall {
   readonly to: number
   readonly #network: PipeNetwork
   readonly #events: SnapshotCallEvents
-  readonly #over: (call: MemorySnapshotCall) => void
+  readonly #onEnded: (call: MemorySnapshotCall) => void
   /**
    * Deliveries in flight in each direction. Each network callback runs the oldest, which keeps the order despite random
    * delays.
    */
-  readonly #there: (() => void)[] = []
-  readonly #back: (() => void)[] = []
+  readonly #toReceiver: (() => void)[] = []
+  readonly #toSender: (() => void)[] = []
   #incoming: IncomingSnapshot | undefined
   #state: 'open' | 'broken' | 'closed' = 'open'
 
@@ -34,13 +34,13 @@ export class MemorySnapshotCall implements SnapshotCall {
     ends: { readonly from: number; readonly to: number },
     offer: SnapshotOffer,
     events: SnapshotCallEvents,
-    over: (call: MemorySnapshotCall) => void,
+    onEnded: (call: MemorySnapshotCall) => void,
   ) {
     this.#network = network
     this.from = ends.from
     this.to = ends.to
     this.#events = events
-    this.#over = over
+    this.#onEnded = onEnded
     this.#send(() => this.#offered(offer))
   }
 
@@ -68,7 +68,7 @@ export class MemorySnapshotCall implements SnapshotCall {
   }
 
   #end(): void {
-    this.#over(this)
+    this.#onEnded(this)
     this.#network.carry(() => this.#incoming?.ended())
   }
 
@@ -76,19 +76,19 @@ export class MemorySnapshotCall implements SnapshotCall {
     const handler = this.#network.handlerOf(this.to)
     if (handler === undefined) this.break(`node ${this.to} is not there`)
     this.#incoming = handler?.snapshotOffered(this.from, offer, answer =>
-      this.#carry(this.#back, this.to, this.from, () => this.#events.answered(answer)),
+      this.#carry(this.#toSender, this.to, this.from, () => this.#events.answered(answer)),
     )
   }
 
   #send(deliver: () => void): void {
-    this.#carry(this.#there, this.from, this.to, deliver)
+    this.#carry(this.#toReceiver, this.from, this.to, deliver)
   }
 
   #carry(queue: (() => void)[], from: number, to: number, deliver: () => void): void {
     if (this.#state !== 'open') return
-    const fate = this.#network.fate(from, to)
-    if (fate === 'broken') this.break('the connection broke')
-    if (fate !== 'arrives') return
+    const outcome = this.#network.outcome(from, to)
+    if (outcome === 'broken') this.break('the connection broke')
+    if (outcome !== 'arrives') return
     queue.push(deliver)
     this.#network.carry(() => {
       const oldest = queue.shift()

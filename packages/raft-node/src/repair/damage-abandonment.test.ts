@@ -186,31 +186,31 @@ test('each replica is asked again, and one that may still have the entries is na
   const abandonment = new DamageAbandonment({
     log: (await new MemoryLogStore().create(7, { replicaId: 1, base: testBase({}) })) satisfies GroupLog,
     clock: systemClock,
-    patienceMs: 1,
+    timeoutMs: 1,
     obstacle: () => hole,
     commit: () => 9,
     applied: () => 7,
     leads: () => leads,
     hidesConfiguration: () => false,
     propose: () => 'not in this test',
-    pass: () => undefined,
+    skip: () => undefined,
     peers: () => [2, 3].map(node => ({ node, replica: 10 + node })),
-    askFrames: async ({ node }) => {
+    requestFrames: async ({ node }) => {
       asked.push(node)
       return frames
     },
-    askState: async () => state,
+    requestState: async () => state,
   })
   const range = { first: 8, last: 9, firstOffset: 10, nextOffset: 14 }
   expect([await abandonment.examine([]), asked.splice(0)]).toEqual([range, [2, 3]])
   expect([await abandonment.examine([2]), asked.splice(0)]).toEqual([range, [3]])
   for (const has of ['frames', 'busy'] as const) {
     frames = has
-    await expect(abandonment.giveUp([])).rejects.toThrow('nothing was given up: node 2 has the entries')
+    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 has the entries')
   }
   frames = 'absent'
   state = 'coming'
-  await expect(abandonment.giveUp([2])).rejects.toThrow('nothing was given up: node 3 has a state that is past them')
+  await expect(abandonment.abandon([2])).rejects.toThrow('nothing was given up: node 3 has a state that is past them')
   leads = false
-  await expect(abandonment.giveUp([2, 3])).rejects.toMatchObject({ code: 'NOT_LEADER' })
+  await expect(abandonment.abandon([2, 3])).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })

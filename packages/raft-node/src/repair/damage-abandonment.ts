@@ -18,7 +18,7 @@ import type { StateAnswer } from '../peers/state-calls.ts'
 const POLL_MS = 20
 
 /** A replica that may still have the damaged entries. */
-export interface AskedPeer {
+export interface PeerReplica {
   readonly replica: number
   readonly node: number
 }
@@ -26,7 +26,7 @@ export interface AskedPeer {
 export interface DamageAbandonmentOptions {
   readonly log: GroupLog
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
-  readonly patienceMs: number
+  readonly timeoutMs: number
   /** The unreadable or failing entries that block apply, if any. */
   readonly obstacle: () => Obstacle | undefined
   readonly commit: () => LogIndex
@@ -34,16 +34,16 @@ export interface DamageAbandonmentOptions {
   readonly leads: () => boolean
   /** Whether the current configuration may be in an unreadable log range. */
   readonly hidesConfiguration: () => boolean
-  readonly peers: () => readonly AskedPeer[]
-  readonly askFrames: (peer: AskedPeer, obstacle: Obstacle) => Promise<FrameAnswer['status']>
-  readonly askState: (peer: AskedPeer, least: LogIndex) => Promise<StateAnswer>
+  readonly peers: () => readonly PeerReplica[]
+  readonly requestFrames: (peer: PeerReplica, obstacle: Obstacle) => Promise<FrameAnswer['status']>
+  readonly requestState: (peer: PeerReplica, least: LogIndex) => Promise<StateAnswer>
   /**
    * Proposes a `lostRange` entry.
    * @returns its index, or the reason for the refusal
    */
   readonly propose: (payload: Uint8Array) => LogIndex | string
   /** Skips the blocking entries, which the entry at `givenUpAt` has abandoned. */
-  readonly pass: (obstacle: Obstacle, givenUpAt: LogIndex) => void
+  readonly skip: (obstacle: Obstacle, givenUpAt: LogIndex) => void
 }
 
 export class DamageAbandonment {
@@ -57,8 +57,8 @@ export class DamageAbandonment {
   }
 
   /** Skips the entries that block apply, if a committed entry has abandoned them. */
-  async passIfGivenUp(): Promise<void> {
-    const { obstacle: obstacleNow, log, commit, applied, hidesConfiguration, pass } = this.#options
+  async skipIfAbandoned(): Promise<void> {
+    const { obstacle: obstacleNow, log, commit, applied, hidesConfiguration, skip } = this.#options
     const obstacle = obstacleNow()
     if (obstacle === undefined || this.#searching || hidesConfiguration()) return
     this.#searching = true
@@ -70,7 +70,7 @@ export class DamageAbandonment {
       this.#searched = { first, to: found === undefined ? Math.max(to, from - 1) : found.header.index - 1 }
       // During the search, the blocking entries may have been repaired or covered by a peer's state.
       const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
-      if (found !== undefined && isSame) pass(obstacle, found.header.index)
+      if (found !== undefined && isSame) skip(obstacle, found.header.index)
     } finally {
       this.#searching = false
     }
@@ -111,16 +111,16 @@ export class DamageAbandonment {
    *
    * @throws the errors of {@link examine}; MillraceError LEADERSHIP_LOST if the outcome is unknown
    */
-  async giveUp(without: readonly number[], includesApplied = false): Promise<GivenUp> {
+  async abandon(without: readonly number[], includesApplied = false): Promise<GivenUp> {
     const range = await this.examine(without, includesApplied)
-    const { propose, applied, obstacle, clock, patienceMs } = this.#options
+    const { propose, applied, obstacle, clock, timeoutMs } = this.#options
     const proposed = propose(encodeLostRange(range))
     if (typeof proposed === 'string') throw new MillraceError('NOT_LEADER', proposed)
-    const deadlineMs = clock.monotonicMs() + patienceMs
+    const deadlineMs = clock.monotonicMs() + timeoutMs
     // Further damage may block apply before the proposed entry. Then it suffices to pass the abandoned range.
     while (applied() < (obstacle() === undefined ? proposed : range.last)) {
       await new Promise<void>(resolve => void clock.setTimer(POLL_MS, resolve))
-      await this.passIfGivenUp()
+      await this.skipIfAbandoned()
       if (clock.monotonicMs() > deadlineMs) {
         const message = `entry ${proposed}, which gives up entries ${range.first} to ${range.last}, may be committed or not; check again`
         throw new MillraceError('LEADERSHIP_LOST', message)
@@ -137,16 +137,16 @@ export class DamageAbandonment {
     return undefined
   }
 
-  async #ask(peer: AskedPeer, obstacle: Obstacle, appliedBefore: LogIndex): Promise<void> {
+  async #ask(peer: PeerReplica, obstacle: Obstacle, appliedBefore: LogIndex): Promise<void> {
     const refuse = (why: string): never => {
       throw new MillraceError('REPLICA_BEHIND', `nothing was given up: node ${peer.node} ${why}`)
     }
     try {
       const isHole = obstacle.reason === undefined
-      const frames = isHole ? await this.#options.askFrames(peer, obstacle) : undefined
+      const frames = isHole ? await this.#options.requestFrames(peer, obstacle) : undefined
       if (frames === 'frames' || frames === 'busy') refuse('has the entries, or may have: they are fetched from there')
       if (obstacle.last.index <= appliedBefore) return
-      const state = await this.#options.askState(peer, obstacle.last.index)
+      const state = await this.#options.requestState(peer, obstacle.last.index)
       if (state === 'coming') refuse('has a state that is past them: it is fetched from there')
       if (state === 'behind' && !isHole) refuse('has not reached the entry yet, and may be able to apply it')
     } catch (error) {

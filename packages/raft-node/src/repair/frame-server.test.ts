@@ -4,7 +4,7 @@ import { type Frame, FrameKind, sealFrame } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { plainBody } from '../group/entry-frame.ts'
 import { birthRecord } from '../group/initial-record.ts'
-import { ReplicaPlaces } from '../group/replica-places.ts'
+import { ReplicaPlacements } from '../group/replica-placements.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
 import { configurationOf } from '../testing/test-cluster.ts'
 import { type FrameHolder, FrameServer } from './frame-server.ts'
@@ -31,7 +31,7 @@ async function served(over: Partial<FrameHolder> = {}): Promise<Served> {
     frames.push(sealFrame(plainBody(FrameKind.noop, new Uint8Array(0)), at))
   }
   await new Promise<void>(done => storedLog.write({ frames, commit: 11 }, done))
-  const places = new ReplicaPlaces()
+  const places = new ReplicaPlacements()
   places.learn(configuration)
   let looks = 0
   const holder = {

@@ -6,8 +6,8 @@
  * limited; excess requests get the response `busy`.
  */
 import { type GroupLog, LogDamaged, LogError } from '@millrace/log-store'
-import type { ReplicaPlaces } from '../group/replica-places.ts'
-import { FETCH_PIECE_BYTES_MAX, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
+import type { ReplicaPlacements } from '../group/replica-placements.ts'
+import { FETCH_CHUNK_BYTES_MAX, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
 import type { RepairTraffic } from './repair-budget.ts'
 
 /** Maximum concurrent disk reads for peers' repair requests. */
@@ -17,7 +17,7 @@ const FRAME_READS_MAX = 4
 export interface FrameHolder {
   readonly replicaId: number
   readonly halted: string | undefined
-  readonly places: Pick<ReplicaPlaces, 'admits'>
+  readonly places: Pick<ReplicaPlacements, 'admits'>
   /** The raw log, whose reads fail immediately on damage. Two replicas that waited for repairs could deadlock. */
   readonly storedLog: GroupLog
   readonly repair: { repairIfNeeded(): void }
@@ -62,6 +62,6 @@ async function read(replica: FrameHolder, { first, last, bytesMax }: FrameReques
     const { term, chain } = end!.header
     if (term !== last.term || chain !== last.chain) return { status: 'differs' }
   }
-  const frames = await log.read(first, last.index + 1, Math.min(bytesMax, FETCH_PIECE_BYTES_MAX))
+  const frames = await log.read(first, last.index + 1, Math.min(bytesMax, FETCH_CHUNK_BYTES_MAX))
   return { status: 'frames', frames }
 }

@@ -8,7 +8,7 @@
 import { frameMisfit, type GroupLog, type Hole, type LogPosition, positionAfter } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
-import { FETCH_PIECE_BYTES_MAX, type FrameAnswer, type FrameRefusal, type FrameRequest } from '../peers/frame-calls.ts'
+import { FETCH_CHUNK_BYTES_MAX, type FrameAnswer, type FrameRefusal, type FrameRequest } from '../peers/frame-calls.ts'
 
 /** Maximum repair bytes held in memory. A longer damaged range is repaired in parts. */
 const REPAIR_PART_BYTES_MAX = 16_777_216
@@ -63,7 +63,7 @@ export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, 
   // No entry has term 0, so the peer answers only if it has committed that index too.
   const last = { index: commit, term: 0, chain: 0 }
   for (let at = hole.before; at.index < commit; ) {
-    const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_PIECE_BYTES_MAX })
+    const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_CHUNK_BYTES_MAX })
     if (answer.status !== 'frames' || answer.frames.length === 0) return
     at = positionAfter(answer.frames.at(-1)!)
     if (!(await patch(options, hole, answer.frames, at))) return
@@ -88,7 +88,7 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
   let bytes = 0
   let at = hole.before
   while (at.index < hole.last.index) {
-    const bytesMax = Math.min(FETCH_PIECE_BYTES_MAX, partBytesMax)
+    const bytesMax = Math.min(FETCH_CHUNK_BYTES_MAX, partBytesMax)
     const answer = await source.ask({ first: at.index + 1, last: anchor, bytesMax })
     if (answer.status !== 'frames') return answer.status
     if (answer.frames.length === 0) return 'absent'

@@ -52,7 +52,7 @@ export class ApplyHalt {
   }
 
   /** Called when `peer` has applied the entry that failed here. Transfers any leadership to it. */
-  passedBy(peer: ReplicaId): void {
+  appliedBy(peer: ReplicaId): void {
     this.#everywhereAt = undefined
     if (this.#replica.applier.failure !== undefined) this.#replica.proposals.transferTo(peer)
   }

@@ -50,7 +50,7 @@ export class Failover {
   }
 
   /** Whether the leader's death has not been reported yet in the current term. */
-  get takesEvidence(): boolean {
+  get acceptsEvidence(): boolean {
     return this.#evidenceTerm !== this.#term
   }
 

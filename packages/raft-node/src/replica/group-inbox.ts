@@ -41,7 +41,7 @@ export class GroupInbox {
     if (!places.admits(message.from, fromNode)) {
       return `replica ${message.from} is on node ${places.nodeOf(message.from)}`
     }
-    if (message.type === 'append' && !this.#closed && !this.#hasRoomFor(message)) {
+    if (message.type === 'append' && !this.#closed && !this.#reserveCapacity(message)) {
       this.#answerBusy(message)
       return undefined
     }
@@ -85,7 +85,7 @@ export class GroupInbox {
   /** Dequeues a bounded number of the oldest messages, and releases their inbound credit. */
   takeMessages(): readonly Message<Frame>[] {
     const taken = this.#takeMessages()
-    for (const message of taken) if (message.type === 'append') this.#replica.credit.giveBack(entryBytes(message))
+    for (const message of taken) if (message.type === 'append') this.#replica.credit.release(entryBytes(message))
     return taken
   }
 
@@ -93,7 +93,7 @@ export class GroupInbox {
   close(): void {
     this.#closed = true
     for (const message of this.#messages) {
-      if (message.type === 'append') this.#replica.credit.giveBack(entryBytes(message))
+      if (message.type === 'append') this.#replica.credit.release(entryBytes(message))
     }
     this.#messages = []
     this.#inputs = []
@@ -104,7 +104,7 @@ export class GroupInbox {
    * Reserves inbound credit for an append. Returns false without enough credit or disk space; control entries need no
    * disk space check, since they may free space.
    */
-  #hasRoomFor(append: AppendRequest<Frame>): boolean {
+  #reserveCapacity(append: AppendRequest<Frame>): boolean {
     const { credit, services } = this.#replica
     return (services.store.acceptsRecords || this.#isControl(append)) && credit.take(entryBytes(append))
   }

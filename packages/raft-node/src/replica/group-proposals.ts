@@ -58,7 +58,7 @@ export class GroupProposals {
    * Proposes a no-op without waiting for its outcome.
    * @returns whether it was accepted
    */
-  proposeNothing(): boolean {
+  proposeNoop(): boolean {
     if (this.#refusal() !== undefined) return false
     const entry = { size: frameBytes(0), payload: plainBody(FrameKind.noop, new Uint8Array(0)) }
     const result = this.#replica.stepper.step({ type: 'propose', entries: [entry] })

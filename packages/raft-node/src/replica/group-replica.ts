@@ -21,7 +21,7 @@ import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupConfiguration, GroupObserver, ReplicaPlace } from '../group/group-handle.ts'
 import { losesVote } from '../group/loses-vote.ts'
 import { haltedError } from '../group/proposal-refusals.ts'
-import { ReplicaPlaces } from '../group/replica-places.ts'
+import { ReplicaPlacements } from '../group/replica-placements.ts'
 import type { EntryContent, StateMachine } from '../group/state-machine.ts'
 import type { GroupMessage } from '../peers/transport.ts'
 import { ApplyHalt } from './apply-halt.ts'
@@ -34,7 +34,7 @@ import { HoleRepair } from './hole-repair.ts'
 import type { HostServices } from './host-services.ts'
 import { LimitedElection } from './limited-election.ts'
 import { RepairedLog } from './repaired-log.ts'
-import { ReplicaState } from './replica-state.ts'
+import { StateRecovery } from './state-recovery.ts'
 import type { TurnLoop } from './turn-loop.ts'
 
 export interface GroupReplicaOptions {
@@ -55,7 +55,7 @@ export class GroupReplica {
   readonly storedLog: GroupLog
   /** The log, wrapped so that reads of damaged entries wait for their repair. */
   readonly log: GroupLog
-  readonly places: ReplicaPlaces
+  readonly places: ReplicaPlacements
   readonly credit: GroupCredit
   readonly inbox: GroupInbox
   readonly stepper: GroupStepper
@@ -66,7 +66,7 @@ export class GroupReplica {
   readonly applyHalt: ApplyHalt = new ApplyHalt(this)
   readonly repair: HoleRepair
   readonly snapshots: GroupSnapshots
-  readonly state: ReplicaState
+  readonly state: StateRecovery
   readonly failover: Failover
   readonly election: LimitedElection = new LimitedElection(this)
   readonly observers: Observers<Parameters<GroupObserver>[0]> = new Observers()
@@ -96,7 +96,7 @@ export class GroupReplica {
     this.storedLog = log
     this.#configuration = opening.configuration
     this.#configurationIndex = opening.configurationIndex
-    this.places = new ReplicaPlaces((node, address) => services.reach(node, address))
+    this.places = new ReplicaPlacements((node, address) => services.reach(node, address))
     for (const configuration of [opening.configuration, ...opening.unapplied]) this.places.learn(configuration)
     const { electedAtCreation, hardState } = opening.initial
     this.initialLeaderNode = electedAtCreation === true ? this.places.nodeOf(hardState.vote) : 0
@@ -110,7 +110,7 @@ export class GroupReplica {
     this.repair = new HoleRepair(this)
     this.log = new RepairedLog(log, this.repair)
     this.snapshots = new GroupSnapshots(this, machine.snapshots, opening)
-    this.state = new ReplicaState(this, machine)
+    this.state = new StateRecovery(this, machine)
     this.failover = new Failover(this)
     this.repair.start()
     this.state.start()
@@ -169,7 +169,7 @@ export class GroupReplica {
   }
 
   /** Whether the replica may quiesce: no pending work needs ticks, and no lease needs heartbeats. */
-  get mayRest(): boolean {
+  get mayQuiesce(): boolean {
     const waits = this.#campaignDue || !this.reads.idle || this.leadership.pendingProposals > 0
     return !waits && !this.repair.isNeeded && !this.leased
   }
@@ -214,7 +214,7 @@ export class GroupReplica {
     // A replica with an apply failure ignores TimeoutNow, so that it does not take leadership from one that can apply
     // entries.
     if (message.type === 'timeoutNow' && this.applyHalt.status?.isEverywhere === false) return
-    if (quiet !== undefined) this.stepper.quietness.marked(message, quiet)
+    if (quiet !== undefined) this.stepper.quiescence.marked(message, quiet)
     const refusal = this.inbox.receive(fromNode, message)
     if (refusal !== undefined) this.reportOnce('warn', `dropped a message of node ${fromNode}: ${refusal}`)
   }
@@ -225,14 +225,14 @@ export class GroupReplica {
 
   /** Wakes the local replica from quiescence. */
   wake(): void {
-    const { quietness } = this.stepper
-    if (quietness.rests) this.inbox.tick(1)
-    else quietness.disturb()
+    const { quiescence } = this.stepper
+    if (quiescence.isQuiescent) this.inbox.tick(1)
+    else quiescence.wake()
   }
 
   /** A node that may have a replica of this Raft group is connected again. */
   nodeConnected(node: number): void {
-    if (!this.stepper.quietness.concerns(node) && this.places.replicasOn(node).length > 0) this.wake()
+    if (!this.stepper.quiescence.concerns(node) && this.places.replicasOn(node).length > 0) this.wake()
     this.repair.nodeConnected(node)
     this.state.fetch.nodeConnected(node)
     this.failover.connectivity()
@@ -242,7 +242,7 @@ export class GroupReplica {
   unreachable(node: number): void {
     // A frozen node, or one whose machine is down, is never reported as gone.
     if (node === this.initialLeaderNode) this.failover.connectivity()
-    if (this.leadership.role !== 'leader' || !this.stepper.quietness.concerns(node)) return
+    if (this.leadership.role !== 'leader' || !this.stepper.quiescence.concerns(node)) return
     for (const peer of this.places.replicasOn(node)) this.inbox.input({ type: 'unreachable', peer })
   }
 
@@ -251,7 +251,7 @@ export class GroupReplica {
     if (this.#halted !== undefined || node === this.services.nodeId) return
     if (node === this.initialLeaderNode) this.failover.connectivity()
     if (this.leaderNode !== node) return
-    if (!this.failover.takesEvidence) return
+    if (!this.failover.acceptsEvidence) return
     this.inbox.input({ type: 'forgetLeader' })
     this.failover.leaderGone(node)
   }
@@ -308,7 +308,7 @@ export class GroupReplica {
       const { entries, responses } = batch.task
       for (const entry of entries) bytes += entry.size
       // State restored from a peer may already cover the first entry of this leader's term.
-      if (this.leadership.appliedTerm(entries.at(-1)?.term ?? 0, this.stepper.nextOffset)) this.#leaderNews()
+      if (this.leadership.appliedTerm(entries.at(-1)?.term ?? 0, this.stepper.nextOffset)) this.#announceLeader()
       this.stepper.deliver(responses)
       if (this.stepper.hasOutput || this.applier.hasWork) this.requestTurn()
     })
@@ -321,12 +321,12 @@ export class GroupReplica {
     const { clock, timing } = this.services
     const expireAtMs = clock.monotonicMs() + 2 * timing.electionTimeoutMinMs
     const before = this.leadership.role
-    const isNews = this.leadership.update(soft, term, expireAtMs)
+    const hasChanged = this.leadership.update(soft, term, expireAtMs)
     const { role } = this.leadership
     if (role !== before && role === 'candidate') this.services.elections.started++
     if (role !== before && role === 'leader') this.services.elections.won++
     if (role !== before && before === 'leader') this.services.disks.stoppedLeading(this.group)
-    if (isNews) this.#leaderNews()
+    if (hasChanged) this.#announceLeader()
   }
 
   /** Adopts the configuration committed at `index`, unless a later one is already in force. */
@@ -375,17 +375,17 @@ export class GroupReplica {
     await Promise.all([this.snapshots.close(), this.state.close()])
   }
 
-  #end(reason: string, machineToo: boolean, error: MillraceError): void {
+  #end(reason: string, notifyMachine: boolean, error: MillraceError): void {
     this.#halted = reason
     this.services.disks.stoppedLeading(this.group)
     void this.filesClosed()
     this.repair.close()
     this.failover.stop()
     this.election.end()
-    this.stepper.quietness.end()
+    this.stepper.quiescence.end()
     this.inbox.close()
     this.credit.close()
-    this.leadership.close(reason, machineToo)
+    this.leadership.close(reason, notifyMachine)
     this.reads.close(error)
   }
 
@@ -397,7 +397,7 @@ export class GroupReplica {
     if (this.leaderless && this.failover.mayCampaign) this.stepper.step({ type: 'campaign' })
   }
 
-  #leaderNews(): void {
+  #announceLeader(): void {
     const { role, term, leading } = this.leadership
     if (leading) this.election.end()
     this.snapshots.leadershipChanged()
@@ -417,7 +417,7 @@ export class GroupReplica {
 
   #applied(frames: readonly Frame[], results: readonly unknown[] | undefined): void {
     const last = frames[frames.length - 1]!.header
-    if (this.leadership.appliedTerm(last.term, this.stepper.nextOffset)) this.#leaderNews()
+    if (this.leadership.appliedTerm(last.term, this.stepper.nextOffset)) this.#announceLeader()
     if (this.leadership.pendingProposals > 0) {
       for (let i = 0; i < frames.length; i++) this.leadership.applied(frames[i]!, results?.[i])
     }

@@ -20,7 +20,7 @@ import { leaseMsOf } from '../base/lease-duration.ts'
 import { electionTicksOf } from '../base/timing.ts'
 import { type GroupOpening, trimmedTo } from '../consensus/group-opening.ts'
 import type { LogTail } from '../consensus/log-tail.ts'
-import { Quietness } from '../consensus/quietness.ts'
+import { Quiescence } from '../consensus/quiescence.ts'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
 import type { GroupMessage } from '../peers/transport.ts'
@@ -42,7 +42,7 @@ const CORE_CACHE_BYTES_MAX = 256 * 1024
 const TRIM_CHECK_TURNS = 8
 
 export class GroupStepper {
-  readonly quietness: Quietness
+  readonly quiescence: Quiescence
   readonly #replica: GroupReplica
   readonly #core: RaftGroup<EntryPayload>
   readonly #tail: LogTail
@@ -79,10 +79,10 @@ export class GroupStepper {
       step: (input: Input<never>) => this.#core.step(input),
       nodeOf: (id: number) => places.nodeOf(id),
       isConnected: services.isConnected,
-      mayRest: () => replica.mayRest,
-      rests: (resting: boolean) => replica.setTicking(!resting),
+      mayQuiesce: () => replica.mayQuiesce,
+      setQuiescent: (quiescent: boolean) => replica.setTicking(!quiescent),
     }
-    this.quietness = new Quietness(subject, services.quiet)
+    this.quiescence = new Quiescence(subject, services.quiet)
     const isLearner = (id: ReplicaId): boolean => this.#core.status().configuration.learners.includes(id)
     this.#storage = new GroupStorage(replica, opening, isLearner)
   }
@@ -124,7 +124,7 @@ export class GroupStepper {
   }
 
   step(input: Input<EntryPayload>): StepResult {
-    this.quietness.disturb()
+    this.quiescence.wake()
     return this.#core.step(input)
   }
 
@@ -136,7 +136,7 @@ export class GroupStepper {
     const { inbox, services } = this.#replica
     for (const responses of inbox.takeReleased()) this.deliver(responses)
     const ticks = inbox.takeTicks()
-    if (ticks > 0 && this.quietness.rests) this.quietness.disturb()
+    if (ticks > 0 && this.quiescence.isQuiescent) this.quiescence.wake()
     const nowMs = ticks > 0 ? services.leaseClock.nowMs() : 0
     const timePasses = ticks > 0 && !(this.#replica.leaderless && this.awaitsVotes)
     for (let i = 0; timePasses && i < ticks; i++) this.#core.step({ type: 'tick', nowMs })
@@ -147,7 +147,7 @@ export class GroupStepper {
   }
 
   #ticked(): void {
-    this.quietness.ticked()
+    this.quiescence.ticked()
     this.#turnsWithTicks += 1
     if (this.#turnsWithTicks % TRIM_CHECK_TURNS === 0) this.#noticeTrim()
   }
@@ -199,10 +199,10 @@ export class GroupStepper {
       services.disks.stored(places.nodeOf(message.from), group, message.index)
     }
     if (message.type === 'preVoteResponse' && this.#replica.election.keeps(message)) return
-    this.quietness.beforeStep(message)
+    this.quiescence.beforeStep(message)
     if (message.type !== 'append' || message.entries.length === 0) {
       this.#core.step({ type: 'message', message })
-      this.quietness.afterStep(message)
+      this.quiescence.afterStep(message)
       return
     }
     const fault = this.#tail.check(message.prevIndex, message.prevTerm, message.entries)
@@ -239,7 +239,7 @@ export class GroupStepper {
       this.#replica.reportOnce('warn', `replica ${message.to} has no known node: its messages are dropped`)
     } else {
       // Outgoing entries are already frames: they were encoded when their append task was stored.
-      const quiet = this.quietness.markFor(message)
+      const quiet = this.quiescence.markFor(message)
       // Time only appends sent during a local write. Older entries may be resends that the peer has already stored.
       const isNew = message.type === 'append' && message.entries.length > 0 && !this.#storage.idle
       if (isNew) services.disks.sent(node, group, message.entries.at(-1)!.index)

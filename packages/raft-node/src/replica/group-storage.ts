@@ -163,7 +163,7 @@ export class GroupStorage {
       storedLog.write(write, () => {
         this.#writesOutstanding -= 1
         if (write.ballot !== undefined) this.#ballotDurable(startedMs)
-        credit.giveBack(inboundBytes)
+        credit.release(inboundBytes)
         inbox.release(responses)
       })
     }

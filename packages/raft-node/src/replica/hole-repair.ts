@@ -105,8 +105,8 @@ export class HoleRepair {
     const { leadership, services } = this.#replica
     if (leadership.role !== 'leader') return
     const nowMs = services.clock.monotonicMs()
-    const goesOn = this.#missed !== undefined && nowMs - this.#missed.lastMs < services.timing.electionTimeoutMinMs
-    this.#missed = { sinceMs: goesOn ? this.#missed!.sinceMs : nowMs, lastMs: nowMs }
+    const continues = this.#missed !== undefined && nowMs - this.#missed.lastMs < services.timing.electionTimeoutMinMs
+    this.#missed = { sinceMs: continues ? this.#missed!.sinceMs : nowMs, lastMs: nowMs }
   }
 
   /**

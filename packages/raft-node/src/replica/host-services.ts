@@ -6,7 +6,7 @@ import type { LeaseClock } from '../base/lease-clock.ts'
 import type { NodeEvent } from '../base/node-event.ts'
 import type { NodeTiming } from '../base/timing.ts'
 import type { DiskSpeeds } from '../consensus/disk-speeds.ts'
-import type { ElectionPlaces } from '../consensus/election-places.ts'
+import type { ElectionSlots } from '../consensus/election-slots.ts'
 import type { InboundCredit } from '../consensus/inbound-credit.ts'
 import type { EntryTime } from '../consensus/log-tail.ts'
 import type { EntryPayload } from '../group/entry-frame.ts'
@@ -29,7 +29,7 @@ export interface HostServices {
   readonly repairs: RepairBudget
   /** Election counts of all Raft groups since the node started. */
   readonly elections: { started: number; won: number }
-  readonly electionPlaces: ElectionPlaces
+  readonly electionSlots: ElectionSlots
   /** Raft groups exempt from the limit on concurrent elections. */
   readonly urgentGroups: readonly number[]
   fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer>

@@ -7,20 +7,20 @@
  * The slot is held until the first entry of the new term is applied, since that entry causes most of the disk work.
  */
 import type { ReplicaId, VoteResponse } from '@millrace/raft-core'
-import type { ElectionPlace } from '../consensus/election-places.ts'
+import type { ElectionSlot } from '../consensus/election-slots.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 /** Election timeouts for which a granted pre-vote is kept. A waiting pre-candidate requests new ones within two. */
 const GRANT_TIMEOUTS = 3
 /** Election timeouts after which an election releases its slot, if it waits only for other nodes' disks. */
-const PLACE_TIMEOUTS = 2
+const SLOT_TIMEOUTS = 2
 /** An election counts as fast if it takes at most this fraction of an election timeout. */
 const QUICK_SHARE = 1 / 4
 
 type State =
   | { readonly type: 'none' }
-  | { readonly type: 'waiting' | 'granted'; readonly place: ElectionPlace }
-  | { readonly type: 'running'; readonly place: ElectionPlace; readonly sinceMs: number }
+  | { readonly type: 'waiting' | 'granted'; readonly slot: ElectionSlot }
+  | { readonly type: 'running'; readonly slot: ElectionSlot; readonly sinceMs: number }
 
 export class LimitedElection {
   readonly #replica: GroupReplica
@@ -44,14 +44,14 @@ export class LimitedElection {
   /** Acquires or releases the election slot. Call in each turn, after executing the core's outputs. */
   advance(): void {
     if (this.#state.type === 'none' && this.#grants.size === 0) return
-    if (this.#state.type === 'running' && this.#isOver(this.#state.sinceMs)) this.end()
+    if (this.#state.type === 'running' && this.#hasEnded(this.#state.sinceMs)) this.end()
     this.#forgetOldGrants()
     if (this.#state.type === 'running') return
     const [first] = this.#grants.keys()
     // A replica with pending writes gets no election slot, because its own vote would queue behind them.
     if (first === undefined || !this.#replica.stepper.idle) this.end()
-    else if (this.#state.type === 'none') this.#ask(this.#replica.places.nodeOf(first))
-    if (this.#state.type === 'granted') this.#begin(this.#state.place)
+    else if (this.#state.type === 'none') this.#requestSlot(this.#replica.places.nodeOf(first))
+    if (this.#state.type === 'granted') this.#begin(this.#state.slot)
   }
 
   /** Releases the election slot, or cancels the wait for one. */
@@ -59,19 +59,17 @@ export class LimitedElection {
     const state = this.#state
     if (state.type === 'none') return
     this.#state = { type: 'none' }
-    const { electionPlaces, clock, timing } = this.#replica.services
-    if (state.type !== 'running') electionPlaces.leave(state.place, 'none')
+    const { electionSlots, clock, timing } = this.#replica.services
+    if (state.type !== 'running') electionSlots.release(state.slot, 'none')
     else if (clock.monotonicMs() - state.sinceMs > QUICK_SHARE * timing.electionTimeoutMinMs)
-      electionPlaces.leave(state.place, 'slow')
-    else electionPlaces.leave(state.place, this.#replica.leadership.leading ? 'quick' : 'none')
+      electionSlots.release(state.slot, 'slow')
+    else electionSlots.release(state.slot, this.#replica.leadership.leading ? 'quick' : 'none')
   }
 
-  #isOver(sinceMs: number): boolean {
+  #hasEnded(sinceMs: number): boolean {
     const { leadership, stepper, services } = this.#replica
     if (leadership.role !== 'candidate' && leadership.role !== 'leader') return true
-    return (
-      stepper.idle && services.clock.monotonicMs() - sinceMs > PLACE_TIMEOUTS * services.timing.electionTimeoutMinMs
-    )
+    return stepper.idle && services.clock.monotonicMs() - sinceMs > SLOT_TIMEOUTS * services.timing.electionTimeoutMinMs
   }
 
   #forgetOldGrants(): void {
@@ -83,24 +81,24 @@ export class LimitedElection {
     }
   }
 
-  #ask(voterNode: number): void {
-    const place: ElectionPlace = {
+  #requestSlot(voterNode: number): void {
+    const slot: ElectionSlot = {
       voterNode,
       granted: () => {
-        this.#state = { type: 'granted', place }
+        this.#state = { type: 'granted', slot }
         this.#replica.requestTurn()
       },
     }
-    this.#state = { type: this.#replica.services.electionPlaces.take(place) ? 'granted' : 'waiting', place }
+    this.#state = { type: this.#replica.services.electionSlots.acquire(slot) ? 'granted' : 'waiting', slot }
   }
 
-  #begin(place: ElectionPlace): void {
+  #begin(slot: ElectionSlot): void {
     const { stepper, leadership, services } = this.#replica
     for (const { message } of this.#grants.values()) stepper.step({ type: 'message', message })
     this.#grants.clear()
     stepper.drain()
     // In a larger Raft group, the pre-votes delivered so far may not be a quorum yet.
-    if (leadership.role === 'candidate') this.#state = { type: 'running', place, sinceMs: services.clock.monotonicMs() }
+    if (leadership.role === 'candidate') this.#state = { type: 'running', slot, sinceMs: services.clock.monotonicMs() }
     else this.end()
   }
 }

@@ -157,7 +157,7 @@ export class RaftGroupHandle implements GroupHandle {
 
   giveUpDamage(without: readonly number[], accept: boolean, includesApplied = false): Promise<GivenUp> {
     const { abandonment } = this.replica.state
-    return accept ? abandonment.giveUp(without, includesApplied) : abandonment.examine(without, includesApplied)
+    return accept ? abandonment.abandon(without, includesApplied) : abandonment.examine(without, includesApplied)
   }
 
   observe(observer: GroupObserver): () => void {

@@ -12,7 +12,7 @@ import type { IncomingSnapshot, SnapshotAnswer, SnapshotOffer } from '../peers/s
 import type { StateAnswer } from '../peers/state-calls.ts'
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts'
 import type { GroupReplica } from './group-replica.ts'
-import type { ReplicaState } from './replica-state.ts'
+import type { StateRecovery } from './state-recovery.ts'
 
 /** Backoff range between attempts to fetch a state, each of which tries all peers. */
 const RETRY_MS_MIN = 200
@@ -27,7 +27,7 @@ const SILENCE_MS_MAX = 10_000
 
 export class StateFetch {
   readonly #replica: GroupReplica
-  readonly #state: ReplicaState
+  readonly #state: StateRecovery
   readonly #receiver: SnapshotReceiver
   #running = false
   #closed = false
@@ -40,7 +40,7 @@ export class StateFetch {
   #transferEnded: (() => void) | undefined
   #installing = false
 
-  constructor(replica: GroupReplica, state: ReplicaState) {
+  constructor(replica: GroupReplica, state: StateRecovery) {
     const { services, replicaId, places } = replica
     this.#replica = replica
     this.#state = state
@@ -134,7 +134,7 @@ export class StateFetch {
       await this.#pause(HALTED_RETRY_MS_MAX)
     for (let delayMs = RETRY_MS_MIN; this.#isNeeded(); ) {
       const before = this.#restored
-      if (this.#isHalted) await this.#state.passIfGivenUp()
+      if (this.#isHalted) await this.#state.skipIfAbandoned()
       await this.#replica.services.repairs.run(() => this.#round())
       if (!this.#isNeeded()) return
       if (this.#restored > before) delayMs = RETRY_MS_MIN
@@ -172,7 +172,7 @@ export class StateFetch {
       const answer = await this.#ask(replica, node)
       answers.set(replica, answer)
       if (answer !== 'coming') continue
-      applyHalt.passedBy(replica)
+      applyHalt.appliedBy(replica)
       await this.#waitForTransfer()
     }
     applyHalt.asked(answers, commit)

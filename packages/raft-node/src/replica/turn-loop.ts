@@ -7,7 +7,7 @@
  */
 
 import type { Clock } from '../base/clock.ts'
-import type { Outbox } from '../peers/outbox.ts'
+import type { PeerSendQueues } from '../peers/peer-send-queues.ts'
 import type { Transport } from '../peers/transport.ts'
 import type { GroupReplica } from './group-replica.ts'
 
@@ -18,21 +18,21 @@ const APPLY_BYTES_PER_TURN_MAX = 16 * 1024 * 1024
  * How long a commit index update waits to piggyback on an append. Only follower reads depend on it. Without the delay,
  * every lone append would cost each follower two messages and two responses.
  */
-const COMMIT_NEWS_DELAY_MS = 2
+const COMMIT_UPDATE_DELAY_MS = 2
 
 export class TurnLoop {
   readonly #clock: Clock
-  readonly #outbox: Outbox
+  readonly #sendQueues: PeerSendQueues
   readonly #transport: Transport
   /** Replicas scheduled for the next turn. */
   #next: GroupReplica[] = []
   #scheduled = false
   #stopped = false
-  #commitNews: { cancel(): void } | undefined
+  #commitUpdate: { cancel(): void } | undefined
 
-  constructor(clock: Clock, outbox: Outbox, transport: Transport) {
+  constructor(clock: Clock, sendQueues: PeerSendQueues, transport: Transport) {
     this.#clock = clock
-    this.#outbox = outbox
+    this.#sendQueues = sendQueues
     this.#transport = transport
   }
 
@@ -49,15 +49,15 @@ export class TurnLoop {
   stop(): void {
     this.#stopped = true
     this.#next = []
-    this.#commitNews?.cancel()
-    this.#commitNews = undefined
+    this.#commitUpdate?.cancel()
+    this.#commitUpdate = undefined
   }
 
-  #scheduleCommitNews(): void {
+  #scheduleCommitUpdate(): void {
     if (this.#stopped) return
-    this.#commitNews ??= this.#clock.setTimer(COMMIT_NEWS_DELAY_MS, () => {
-      this.#commitNews = undefined
-      this.#outbox.flushAll(this.#transport)
+    this.#commitUpdate ??= this.#clock.setTimer(COMMIT_UPDATE_DELAY_MS, () => {
+      this.#commitUpdate = undefined
+      this.#sendQueues.flushAll(this.#transport)
     })
   }
 
@@ -69,7 +69,7 @@ export class TurnLoop {
       replica.isInNextTurn = false
       replica.turn()
     }
-    if (this.#outbox.flush(this.#transport)) this.#scheduleCommitNews()
+    if (this.#sendQueues.flush(this.#transport)) this.#scheduleCommitUpdate()
     let bytes = 0
     for (const replica of replicas) {
       if (bytes < APPLY_BYTES_PER_TURN_MAX) bytes += replica.apply()

@@ -143,9 +143,9 @@ export class LogTrimmer {
     const isReleased = pin.untilMs < Number.POSITIVE_INFINITY
     if (isReleased) pin.index = Math.max(pin.index, matchOf(follower) ?? 0)
     const behind = wanted - pin.index
-    const comesNearer = behind < pin.behind
-    if (!isReleased || comesNearer) pin.behind = behind
-    if (isReleased && comesNearer) pin.untilMs = nowMs + pinMs
+    const isCatchingUp = behind < pin.behind
+    if (!isReleased || isCatchingUp) pin.behind = behind
+    if (isReleased && isCatchingUp) pin.untilMs = nowMs + pinMs
     return pin.untilMs > nowMs
   }
 }

@@ -82,7 +82,7 @@ export class SnapshotReceiver {
       chunk: chunk => this.#chunk(call, chunk),
       ended: () => {
         if (this.#call === call) this.#ended()
-        call.over = true
+        call.hasEnded = true
       },
     }
   }
@@ -132,7 +132,7 @@ export class SnapshotReceiver {
   }
 
   #chunk(call: ReceivingCall, chunk: SnapshotChunk): void {
-    if (this.#call !== call || call.over) return
+    if (this.#call !== call || call.hasEnded) return
     const { offset, data, crc } = chunk
     const { info } = call.offer
     const wrong =
@@ -192,7 +192,7 @@ export class SnapshotReceiver {
   /** Queues an operation behind earlier ones, and skips it if the call has ended by then. */
   #later(call: ReceivingCall, run: () => void | Promise<void>): void {
     this.#work = this.#work.then(async () => {
-      if (call.over || this.#closed) return
+      if (call.hasEnded || this.#closed) return
       try {
         await run()
       } catch (error) {
@@ -217,7 +217,7 @@ class ReceivingCall {
   /** Expected byte offset of the next chunk. */
   expected = 0
   queued = 0
-  over = false
+  hasEnded = false
   readonly #answer: (answer: SnapshotAnswer) => void
   readonly #term: () => Term
 
@@ -233,17 +233,17 @@ class ReceivingCall {
   }
 
   progress(received: number): void {
-    if (!this.over) this.#answer({ term: this.#term(), received, done: false })
+    if (!this.hasEnded) this.#answer({ term: this.#term(), received, done: false })
   }
 
   done(): void {
     this.#answer({ term: this.#term(), received: this.offer.info.contentBytes, done: true })
-    this.over = true
+    this.hasEnded = true
   }
 
   refuse(reason: string): void {
-    if (!this.over) this.#answer({ term: this.#term(), received: this.expected, done: false, refused: reason })
-    this.over = true
+    if (!this.hasEnded) this.#answer({ term: this.#term(), received: this.expected, done: false, refused: reason })
+    this.hasEnded = true
   }
 }
 

@@ -13,7 +13,7 @@ import type { SnapshotAnswer, SnapshotCall, SnapshotCallEvents, SnapshotOffer } 
 /** Maximum unacknowledged snapshot chunks. */
 const WINDOW_CHUNKS = 4
 /** Consecutive calls without progress before a snapshot transfer fails. The core then requests it again. */
-const FRUITLESS_CALLS_MAX = 6
+const CALLS_WITHOUT_PROGRESS_MAX = 6
 const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 1_000
 /** A snapshot call counts as broken after this long without a response. The final response waits for an fsync. */
@@ -36,11 +36,11 @@ export class SnapshotSender {
   readonly #resolve: (end: TransferEnd) => void
   /** Resolves with the transfer's outcome. Never rejects. */
   readonly ended: Promise<TransferEnd>
-  #over = false
+  #hasEnded = false
   #call: SnapshotCall | undefined
   /** Number of the current call attempt. Events from older ones are ignored. */
   #attempt = 0
-  #fruitless = 0
+  #callsWithoutProgress = 0
   /** Bytes that the receiver has acknowledged in the current call, and the maximum over all calls. */
   #received = 0
   #receivedMax = 0
@@ -76,7 +76,7 @@ export class SnapshotSender {
     this.#started = false
     this.#lastSent = false
     const attempt = this.#attempt
-    const current = (): boolean => attempt === this.#attempt && !this.#over
+    const current = (): boolean => attempt === this.#attempt && !this.#hasEnded
     this.#watch()
     this.#call = this.#options.call({
       answered: answer => current() && this.#answered(answer),
@@ -103,7 +103,7 @@ export class SnapshotSender {
     this.#received = received
     if (received > this.#receivedMax) {
       this.#receivedMax = received
-      this.#fruitless = 0
+      this.#callsWithoutProgress = 0
     }
     this.#watch()
     this.#pump()
@@ -118,7 +118,7 @@ export class SnapshotSender {
     const offset = this.#next
     reader.read(offset, chunkBytes).then(
       data => {
-        if (this.#over) return
+        if (this.#hasEnded) return
         this.#granted = rate.after(data.length, () => this.#send(offset, data))
       },
       (error: unknown) => this.abort(`the snapshot cannot be read: ${String(error)}`),
@@ -127,7 +127,7 @@ export class SnapshotSender {
 
   #send(offset: number, data: Uint8Array): void {
     this.#reading = false
-    if (this.#over || !this.#started) return
+    if (this.#hasEnded || !this.#started) return
     // The call that this chunk was read for may have broken meanwhile, and the next one may begin elsewhere.
     if (offset === this.#next && !this.#lastSent) {
       this.#next += data.length
@@ -143,12 +143,12 @@ export class SnapshotSender {
     this.#call = undefined
     this.#started = false
     this.#attempt += 1
-    this.#fruitless += 1
-    if (this.#fruitless >= FRUITLESS_CALLS_MAX) {
+    this.#callsWithoutProgress += 1
+    if (this.#callsWithoutProgress >= CALLS_WITHOUT_PROGRESS_MAX) {
       this.#end({ status: 'failed', reason })
       return
     }
-    const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** (this.#fruitless - 1))
+    const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** (this.#callsWithoutProgress - 1))
     this.#setTimer(delayMs, () => this.#connect())
   }
 
@@ -162,8 +162,8 @@ export class SnapshotSender {
   }
 
   #end(end: TransferEnd): void {
-    if (this.#over) return
-    this.#over = true
+    if (this.#hasEnded) return
+    this.#hasEnded = true
     this.#timer?.cancel()
     this.#granted?.cancel()
     this.#call?.close()

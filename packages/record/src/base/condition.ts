@@ -25,7 +25,7 @@ export class Condition {
 
   /** Makes all waiters recheck their conditions. Nearly free without waiters. */
   readonly notify = (): void => {
-    for (const look of this.#waiting) look()
+    for (const check of this.#waiting) check()
   }
 
   /**
@@ -38,15 +38,15 @@ export class Condition {
     if (holds() || signal?.aborted === true) return nextTurn().then(holds)
     return new Promise(resolve => {
       const end = (): void => {
-        this.#waiting.delete(look)
+        this.#waiting.delete(check)
         clearTimeout(timer)
         signal?.removeEventListener('abort', end)
         resolve(holds())
       }
-      const look = (): void => {
+      const check = (): void => {
         if (holds()) end()
       }
-      this.#waiting.add(look)
+      this.#waiting.add(check)
       const timer = ms === undefined ? undefined : setTimeout(end, ms)
       signal?.addEventListener('abort', end, { once: true })
     })

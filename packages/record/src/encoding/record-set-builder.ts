@@ -133,7 +133,7 @@ export class RecordSetBuilder {
   add(record: RecordInput): boolean {
     const headerBytes = checkRecordParts(record)
     if (this.#count >= LIMITS.recordsPerSetMax) return false
-    if (!this.takesTime(record.createTime)) return false
+    if (!this.acceptsTime(record.createTime)) return false
     const delta = this.#count === 0 ? 0 : record.createTime - this.#lastTime
     const key = record.key ?? null
     const values = this.#values
@@ -163,7 +163,7 @@ export class RecordSetBuilder {
   }
 
   /** Whether `createTime` is close enough to the previous record's to be delta-encoded. */
-  takesTime(createTime: number): boolean {
+  acceptsTime(createTime: number): boolean {
     return this.#count === 0 || Math.abs(createTime - this.#lastTime) <= this.#timeStepMax
   }
 
@@ -416,7 +416,7 @@ export function encodeRecordSet(
 /** The error for records that must fit into one set, after `add` has returned false for `refused`. */
 export function fullSetError(builder: RecordSetBuilder, refused?: RecordInput): MillraceError {
   const { count, byteLength } = builder
-  if (refused !== undefined && !builder.takesTime(refused.createTime)) {
+  if (refused !== undefined && !builder.acceptsTime(refused.createTime)) {
     const message = `record ${count}: its createTime is more than 24 days from that of the record before it; append them apart`
     return new MillraceError('INVALID_ARGUMENT', message)
   }

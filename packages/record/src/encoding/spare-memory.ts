@@ -10,7 +10,7 @@ const spare: Uint8Array[] = []
 let spareBytes = 0
 
 /** Returns a buffer of at least `bytes` bytes, with arbitrary content. */
-export function takeMemory(bytes: number): Uint8Array {
+export function acquireMemory(bytes: number): Uint8Array {
   const at = spare.findLastIndex(({ length }) => length >= bytes)
   const [memory] = at === -1 ? [] : spare.splice(at, 1)
   if (memory === undefined) return new Uint8Array(bytes)
@@ -19,7 +19,7 @@ export function takeMemory(bytes: number): Uint8Array {
 }
 
 /** Returns a buffer to the pool. The caller must keep no reference to it. */
-export function giveMemory(memory: Uint8Array): void {
+export function releaseMemory(memory: Uint8Array): void {
   spare.push(memory)
   spareBytes += memory.length
   while (spareBytes > SPARE_BYTES_MAX) spareBytes -= spare.shift()!.length

@@ -5,7 +5,7 @@
  * field in every error. This module does not depend on the structure of records.
  */
 import { MillraceError } from '../base/errors.ts'
-import { giveMemory, takeMemory } from './spare-memory.ts'
+import { acquireMemory, releaseMemory } from './spare-memory.ts'
 
 /** The protobuf wire types that record sets use. */
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const
@@ -44,14 +44,14 @@ export class ByteSink {
   #grow(needed: number): void {
     const capacity = Math.max(needed, this.bytes.length * 2)
     const isKept = capacity <= SINK_BYTES_KEPT
-    const grown = isKept ? new Uint8Array(capacity) : takeMemory(capacity)
+    const grown = isKept ? new Uint8Array(capacity) : acquireMemory(capacity)
     grown.set(this.view())
     this.#replace(grown)
     if (isKept) this.#kept = grown
   }
 
   #replace(bytes: Uint8Array): void {
-    if (this.bytes !== this.#kept) giveMemory(this.bytes)
+    if (this.bytes !== this.#kept) releaseMemory(this.bytes)
     this.bytes = bytes
   }
 

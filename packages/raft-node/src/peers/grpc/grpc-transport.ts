@@ -23,10 +23,10 @@ import {
   encodeHeartbeats,
 } from '../wire/control-codec.ts'
 import { encodeHello, levelIn, type PeerIdentity, refuseLevel } from '../wire/handshake.ts'
-import { askFrames } from './calls/frames-call.ts'
-import { askPresence } from './calls/presence-call.ts'
+import { requestFrames } from './calls/frames-call.ts'
+import { requestPresence } from './calls/presence-call.ts'
 import { type CalledPeer, SnapshotClient } from './calls/snapshot-client.ts'
-import { askState } from './calls/state-call.ts'
+import { requestState } from './calls/state-call.ts'
 import { VoteCaller } from './calls/vote-calls.ts'
 import { PeerConnection } from './peer-connection.ts'
 import { type CheckedSecurity, checkedSecurity, type PeerSecurity } from './server/peer-security.ts'
@@ -78,9 +78,9 @@ export function createGrpcTransport(options: GrpcTransportOptions): GrpcTranspor
 }
 
 /** The connection on which a message is sent. */
-type Way = 'appends' | 'control' | 'votes' | 'appendAnswers' | 'controlAnswers' | 'voteAnswers'
+type Route = 'appends' | 'control' | 'votes' | 'appendAnswers' | 'controlAnswers' | 'voteAnswers'
 
-const WAYS: Readonly<Record<Message['type'], Way | undefined>> = {
+const ROUTES: Readonly<Record<Message['type'], Route | undefined>> = {
   append: 'appends',
   appendResponse: 'appendAnswers',
   heartbeat: 'control',
@@ -218,19 +218,19 @@ class PeerTransport implements GrpcTransport {
   }
 
   send(toNode: number, messages: readonly GroupMessage[]): void {
-    const ways = new Map<Way, GroupMessage[]>()
+    const routes = new Map<Route, GroupMessage[]>()
     for (const message of messages) {
-      const way = WAYS[message.message.type]
-      if (way === undefined) {
+      const route = ROUTES[message.message.type]
+      if (route === undefined) {
         this.#reportOnce('error', `messages of type ${message.message.type} cannot be sent by this version`)
         continue
       }
-      const same = ways.get(way)
-      if (same === undefined) ways.set(way, [message])
+      const same = routes.get(route)
+      if (same === undefined) routes.set(route, [message])
       else same.push(message)
     }
     let delivered = true
-    for (const [way, same] of ways) delivered = this.#sendBy(way, toNode, same) && delivered
+    for (const [route, same] of routes) delivered = this.#sendBy(route, toNode, same) && delivered
     if (!delivered) setImmediate(() => this.#handler?.unreachable(toNode))
   }
 
@@ -257,21 +257,21 @@ class PeerTransport implements GrpcTransport {
     const peer = this.#peers.get(node)
     const client = peer?.connection.client
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await askPresence(client, peer.hello, group)
+    return await requestPresence(client, peer.hello, group)
   }
 
   async fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer> {
     const peer = this.#peers.get(node)
     const client = peer?.connection.longCalls
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await askFrames(client, peer.hello, request)
+    return await requestFrames(client, peer.hello, request)
   }
 
   async fetchState(node: number, request: StateRequest): Promise<StateAnswer> {
     const peer = this.#peers.get(node)
     const client = peer?.connection.client
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await askState(client, peer.hello, request)
+    return await requestState(client, peer.hello, request)
   }
 
   isConnected(node: number): boolean {
@@ -303,9 +303,9 @@ class PeerTransport implements GrpcTransport {
     await this.#server.close()
   }
 
-  #sendBy(way: Way, toNode: number, messages: readonly GroupMessage[]): boolean {
+  #sendBy(route: Route, toNode: number, messages: readonly GroupMessage[]): boolean {
     const peer = this.#peers.get(toNode)
-    switch (way) {
+    switch (route) {
       case 'appends':
         return peer?.connection.sendAppends(messages) ?? false
       case 'control':

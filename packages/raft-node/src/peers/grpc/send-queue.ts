@@ -6,7 +6,7 @@
  * refused as a whole.
  */
 import { Fifo } from '@millrace/record'
-import { ALONE_BYTES_MIN } from '../outbox.ts'
+import { ALONE_BYTES_MIN } from '../peer-send-queues.ts'
 import type { GroupMessage, QuietBeat } from '../transport.ts'
 import { appendBytes } from '../wire/append-codec.ts'
 

@@ -10,7 +10,7 @@ import { countCopy } from '../../base/payload-copies.ts'
 import { entryOfFrame } from '../../group/entry-frame.ts'
 import { release } from '../grpc/release.ts'
 import type { GroupMessage } from '../transport.ts'
-import { addPiece, MessagePieces } from './message-pieces.ts'
+import { addSlice, MessageSlices } from './message-slices.ts'
 import { uintsLength, varintLength, WireError, WireReader, WireWriter } from './wire.ts'
 
 type AppendMessage = Extract<Message<Frame>, { type: 'append' }>
@@ -30,13 +30,13 @@ export function appendBytes(message: AppendMessage): number {
 }
 
 /** Encodes the `appends` fields of a request. Frames are referenced, not copied. */
-export function encodeAppends(messages: readonly GroupMessage[]): MessagePieces {
-  const pieces: Uint8Array[] = []
-  for (const { group, message } of messages) if (message.type === 'append') encodeAppend(group, message, pieces)
-  return new MessagePieces(pieces)
+export function encodeAppends(messages: readonly GroupMessage[]): MessageSlices {
+  const slices: Uint8Array[] = []
+  for (const { group, message } of messages) if (message.type === 'append') encodeAppend(group, message, slices)
+  return new MessageSlices(slices)
 }
 
-function encodeAppend(group: number, message: AppendMessage, pieces: Uint8Array[]): void {
+function encodeAppend(group: number, message: AppendMessage, slices: Uint8Array[]): void {
   let frames = 0
   for (const entry of message.entries) frames += entry.payload!.bytes.length
   const { from, term, prevIndex, prevTerm, commit } = message
@@ -46,8 +46,8 @@ function encodeAppend(group: number, message: AppendMessage, pieces: Uint8Array[
   writer.header(APPENDS, length)
   writer.uintFields(fields)
   if (frames > 0) writer.header(FRAMES, frames)
-  pieces.push(writer.finish())
-  for (const entry of message.entries) addPiece(pieces, entry.payload!.bytes)
+  slices.push(writer.finish())
+  for (const entry of message.entries) addSlice(slices, entry.payload!.bytes)
 }
 
 /**

@@ -33,9 +33,9 @@ test('an append is what the generated code reads, and is read from what the gene
   const frames = joinedFrames(300, 12, 3)
   const entries = frames.map(entryOfFrame)
   const envelope = { type: 'append', from: 7, to: 0, term: 2 ** 40, prevIndex: 11, prevTerm: 3, commit: BIG } as const
-  const { pieces } = encodeAppends([{ group: 300, message: { ...envelope, entries } }])
-  expect(pieces.at(-1)!.buffer, 'frames are sent without a copy').toBe(frames[2]!.bytes.buffer)
-  const bytes = Buffer.concat(pieces)
+  const { slices } = encodeAppends([{ group: 300, message: { ...envelope, entries } }])
+  expect(slices.at(-1)!.buffer, 'frames are sent without a copy').toBe(frames[2]!.bytes.buffer)
+  const bytes = Buffer.concat(slices)
   const read = fromBinary(AppendEntriesRequestSchema, bytes)
   expect(read.appends).toHaveLength(1)
   const [append] = read.appends
@@ -59,7 +59,7 @@ test('a frame keeps little more memory than its own alive, however large its mes
   const carriers = [[ofSize(1, 1, 100), ofSize(2, 9, 200_000), ofSize(3, 400, 900)], [ofSize(4, 1, 3_000_000)]]
   for (const sent of carriers) {
     // As a message arrives: in a buffer of its own.
-    const bytes = Buffer.from(Uint8Array.from(Buffer.concat(encodeAppends(sent).pieces)).buffer)
+    const bytes = Buffer.from(Uint8Array.from(Buffer.concat(encodeAppends(sent).slices)).buffer)
     const received = decodeAppends(bytes, NEVER)
     expect(received.map(({ message }) => message.type === 'append' && message.entries.length)).toEqual(
       sent.map(({ message }) => message.type === 'append' && message.entries.length),
@@ -82,7 +82,7 @@ test('a frame keeps little more memory than its own alive, however large its mes
 test.each([1_024, 8_192, 65_536])('a small frame does not keep alive the %i bytes that it arrived in', chunkBytes => {
   const entries = joinedFrames(1, 6, 1, 100).map(entryOfFrame)
   const sent = { type: 'append', from: 1, to: 0, term: 3, prevIndex: 5, prevTerm: 3, commit: 1, entries } as const
-  const bytes = Buffer.concat(encodeAppends([{ group: 1, message: sent }]).pieces)
+  const bytes = Buffer.concat(encodeAppends([{ group: 1, message: sent }]).slices)
   const chunk = new Uint8Array(chunkBytes)
   chunk.set(bytes)
   const { message } = decodeAppends(chunk.subarray(0, bytes.length), NEVER)[0]!

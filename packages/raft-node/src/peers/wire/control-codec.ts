@@ -15,7 +15,7 @@ const QUIET_ANSWER = 4
 const LATE_VOTES = 5
 const VOTES = 2
 /** Encodes the absence of a committed entry in a vote response. */
-const NOT_SAID = { index: 0, term: 0 }
+const NO_COMMITTED = { index: 0, term: 0 }
 /** Typical size of a control message, for sizing buffers. */
 const MESSAGE_BYTES = 32
 
@@ -164,7 +164,7 @@ export function encodeVoteResponses(messages: readonly GroupMessage[]): Buffer {
 function encodeVoteResponse(writer: WireWriter, field: number, { group, message: m }: GroupMessage): void {
   if (m.type !== 'voteResponse' && m.type !== 'preVoteResponse') return
   const preVote = m.type === 'preVoteResponse' ? 1 : 0
-  const { index, term } = m.committed ?? NOT_SAID
+  const { index, term } = m.committed ?? NO_COMMITTED
   writer.uints(field, [group, m.from, m.to, m.term, preVote, m.granted ? 1 : 0, index, term])
 }
 
@@ -181,6 +181,6 @@ function decodeVoteResponse(reader: WireReader): GroupMessage {
   const f = reader.uints(8)
   const type = f[5] === 0 ? 'voteResponse' : 'preVoteResponse'
   const message = { type, from: f[2]!, to: f[3]!, term: f[4]!, granted: f[6] !== 0 } as const
-  const said = f[7] !== NOT_SAID.index
-  return { group: f[1]!, message: said ? { ...message, committed: { index: f[7]!, term: f[8]! } } : message }
+  const hasCommitted = f[7] !== NO_COMMITTED.index
+  return { group: f[1]!, message: hasCommitted ? { ...message, committed: { index: f[7]!, term: f[8]! } } : message }
 }

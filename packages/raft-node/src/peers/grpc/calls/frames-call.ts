@@ -45,7 +45,7 @@ function decodeFrameAnswer(bytes: Uint8Array): FrameAnswer {
 }
 
 /** @param hello this node's handshake message for the peer */
-export function askFrames(client: Client, hello: Buffer, request: FrameRequest): Promise<FrameAnswer> {
+export function requestFrames(client: Client, hello: Buffer, request: FrameRequest): Promise<FrameAnswer> {
   const { group, from, to, first, last, bytesMax } = request
   const message = create(FetchFramesRequestSchema, {
     group: BigInt(group),

@@ -13,7 +13,7 @@ export function grpcCall(
     call.on('end', () => failed(new Error('the peer ended the stream')))
     call.write(first)
     return {
-      write: (message, passedOn) => void call.write(message, () => passedOn()),
+      write: (message, flushed) => void call.write(message, () => flushed()),
       close: () => call.cancel(),
     }
   }

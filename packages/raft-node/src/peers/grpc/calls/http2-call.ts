@@ -8,7 +8,7 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import type { ChannelCredentials } from '@grpc/grpc-js'
 import { EnvelopeReader, MessageWriter } from '@millrace/connect-stream'
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
-import type { MessagePieces } from '../../wire/message-pieces.ts'
+import type { MessageSlices } from '../../wire/message-slices.ts'
 import { splitAddress } from '../reachability-probe.ts'
 import { PEER_MESSAGE_BYTES_MAX } from '../server/peer-service.ts'
 import { secured } from '../tls-channel.ts'
@@ -21,14 +21,14 @@ export interface Http2CallOptions {
   readonly keepaliveMs: number
 }
 
-export function http2Call(options: Http2CallOptions): OpenCall<MessagePieces> {
+export function http2Call(options: Http2CallOptions): OpenCall<MessageSlices> {
   return (first, events) => new Http2Call(options, first, events)
 }
 
 /** The gRPC envelope flags of an uncompressed message. */
 const FLAGS = 0
 
-class Http2Call implements StreamCall<MessagePieces> {
+class Http2Call implements StreamCall<MessageSlices> {
   readonly #options: Http2CallOptions
   readonly #events: StreamCallEvents
   readonly #reader = new EnvelopeReader(PEER_MESSAGE_BYTES_MAX, bytes => Buffer.allocUnsafe(bytes))
@@ -37,8 +37,8 @@ class Http2Call implements StreamCall<MessagePieces> {
   #writer: MessageWriter | undefined
   #keepalive: ReturnType<typeof setInterval> | undefined
   /** Whether a keepalive ping is unacknowledged. */
-  #isAsked = false
-  #isOver = false
+  #isPingPending = false
+  #isClosed = false
 
   constructor(options: Http2CallOptions, first: Buffer, events: StreamCallEvents) {
     this.#options = options
@@ -47,12 +47,12 @@ class Http2Call implements StreamCall<MessagePieces> {
     this.#open(first).catch((error: Error) => this.#fail(error))
   }
 
-  write({ pieces }: MessagePieces, passedOn: () => void): void {
-    this.#writer?.write(FLAGS, pieces, passedOn)
+  write({ slices }: MessageSlices, flushed: () => void): void {
+    this.#writer?.write(FLAGS, slices, flushed)
   }
 
   close(): void {
-    this.#isOver = true
+    this.#isClosed = true
     clearInterval(this.#keepalive)
     this.#session?.destroy()
     this.#socket.destroy()
@@ -62,7 +62,7 @@ class Http2Call implements StreamCall<MessagePieces> {
     const { address, credentials, path, keepaliveMs } = this.#options
     await once(this.#socket, 'connect')
     const socket = await secured(this.#socket, credentials)
-    if (this.#isOver) return
+    if (this.#isClosed) return
     const session = connect(`http://${address}`, { createConnection: () => socket, settings: { enablePush: false } })
     this.#session = session
     session.on('error', (error: Error) => this.#fail(error))
@@ -103,20 +103,20 @@ class Http2Call implements StreamCall<MessagePieces> {
   #checkConnection(session: ClientHttp2Session): void {
     // First process input that arrived while the event loop was busy, which may include the ping's acknowledgement.
     setImmediate(() => {
-      if (this.#isOver) return
-      if (this.#isAsked) {
+      if (this.#isClosed) return
+      if (this.#isPingPending) {
         this.#fail(new Error('the peer does not answer'))
         return
       }
-      this.#isAsked = true
+      this.#isPingPending = true
       session.ping(() => {
-        this.#isAsked = false
+        this.#isPingPending = false
       })
     })
   }
 
   #fail(error: Error): void {
-    if (this.#isOver) return
+    if (this.#isClosed) return
     this.close()
     this.#events.failed(error)
   }

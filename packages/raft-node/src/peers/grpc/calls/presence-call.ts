@@ -11,7 +11,7 @@ import type { GroupPresence } from '../../transport.ts'
 import { PEER_METHODS } from '../server/peer-service.ts'
 import { callPeer } from './peer-call.ts'
 
-const ASK_MS = 1_000
+const REQUEST_TIMEOUT_MS = 1_000
 
 const STATES: Readonly<Record<GroupPresence['state'], WirePresence>> = {
   absent: WirePresence.ABSENT,
@@ -38,8 +38,8 @@ function decodePresence(bytes: Uint8Array): GroupPresence {
 }
 
 /** @param hello this node's handshake message for the peer */
-export function askPresence(client: Client, hello: Buffer, group: number): Promise<GroupPresence> {
+export function requestPresence(client: Client, hello: Buffer, group: number): Promise<GroupPresence> {
   const message = create(DescribePresenceRequestSchema, { group: BigInt(group) })
   const asked = { hello, request: toBinary(DescribePresenceRequestSchema, message) }
-  return callPeer(client, PEER_METHODS.describePresence, asked, ASK_MS, decodePresence)
+  return callPeer(client, PEER_METHODS.describePresence, asked, REQUEST_TIMEOUT_MS, decodePresence)
 }

@@ -20,7 +20,7 @@ export class SnapshotClient implements SnapshotCall {
   readonly #events: SnapshotCallEvents
   readonly #closed: (call: SnapshotClient) => void
   #welcomed = false
-  #over = false
+  #hasEnded = false
 
   /** @param closed called once, when the connection is closed */
   constructor(
@@ -42,12 +42,12 @@ export class SnapshotClient implements SnapshotCall {
   }
 
   send(chunk: SnapshotChunk): void {
-    if (!this.#over) this.#call.write(encodeChunk(chunk))
+    if (!this.#hasEnded) this.#call.write(encodeChunk(chunk))
   }
 
   close(): void {
-    if (this.#over) return
-    this.#over = true
+    if (this.#hasEnded) return
+    this.#hasEnded = true
     this.#call.cancel()
     closeClient(this.#client)
     this.#closed(this)
@@ -55,13 +55,13 @@ export class SnapshotClient implements SnapshotCall {
 
   /** Closes the snapshot call and reports `reason` to the sender. */
   end(reason: string): void {
-    if (this.#over) return
+    if (this.#hasEnded) return
     this.close()
     this.#events.ended(reason)
   }
 
   #data(bytes: Buffer): void {
-    if (this.#over) return
+    if (this.#hasEnded) return
     try {
       if (this.#welcomed) this.#events.answered(decodeAnswer(bytes))
       else if (decodeWelcome(bytes) === undefined) throw new Error('the peer did not answer with a welcome')

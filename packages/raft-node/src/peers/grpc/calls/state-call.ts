@@ -7,7 +7,7 @@ import { safeNumber } from '../../wire/wire.ts'
 import { PEER_METHODS } from '../server/peer-service.ts'
 import { callPeer } from './peer-call.ts'
 
-const ASK_MS = 1_000
+const REQUEST_TIMEOUT_MS = 1_000
 
 const STATUSES: Readonly<Record<StateAnswer, WireStatus>> = {
   coming: WireStatus.COMING,
@@ -33,12 +33,12 @@ function decodeStateAnswer(bytes: Uint8Array): StateAnswer {
 }
 
 /** @param hello this node's handshake message for the peer */
-export function askState(
+export function requestState(
   client: Client,
   hello: Buffer,
   { group, from, to, least }: StateRequest,
 ): Promise<StateAnswer> {
   const request = create(FetchStateRequestSchema, { group: BigInt(group), from, to, least: BigInt(least) })
   const asked = { hello, request: toBinary(FetchStateRequestSchema, request) }
-  return callPeer(client, PEER_METHODS.fetchState, asked, ASK_MS, decodeStateAnswer)
+  return callPeer(client, PEER_METHODS.fetchState, asked, REQUEST_TIMEOUT_MS, decodeStateAnswer)
 }

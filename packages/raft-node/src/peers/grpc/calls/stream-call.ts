@@ -2,7 +2,7 @@
 
 export interface StreamCall<M> {
   /** @param flushed called when the message has been written to the socket */
-  write(message: M, passedOn: () => void): void
+  write(message: M, flushed: () => void): void
   close(): void
 }
 

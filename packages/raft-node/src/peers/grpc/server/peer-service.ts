@@ -62,7 +62,7 @@ export function keepalive(ms: number = KEEPALIVE_MS): ChannelOptions {
  * Size of grpc-js's per-call retry buffer. Write callbacks fire immediately for messages that fit, and otherwise only
  * once the socket has accepted them, which backpressure relies on.
  */
-const REPEATED_BYTES_MAX = 16 * 1024
+const RETRY_BUFFER_BYTES = 16 * 1024
 
 /** Each client gets its own connection: heartbeats and votes have a socket that no append can fill. */
 export const CLIENT_OPTIONS: ChannelOptions = {
@@ -70,7 +70,7 @@ export const CLIENT_OPTIONS: ChannelOptions = {
   ...clientWindow(),
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
-  'grpc.per_rpc_retry_buffer_size': REPEATED_BYTES_MAX,
+  'grpc.per_rpc_retry_buffer_size': RETRY_BUFFER_BYTES,
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
   'grpc.initial_reconnect_backoff_ms': 50,

@@ -14,26 +14,26 @@
  */
 
 /** The limit on concurrent elections never falls below this. */
-const PLACES_MIN = 32
+const SLOTS_MIN = 32
 
-export interface ElectionPlace {
+export interface ElectionSlot {
   /** The node whose pre-vote the election relies on. */
   readonly voterNode: number
   /** Called once when a queued election gets its slot; never from within `acquire`. */
   readonly granted: () => void
 }
 
-export class ElectionPlaces {
-  readonly #waiting = new Set<ElectionPlace>()
-  readonly #taken = new Set<ElectionPlace>()
+export class ElectionSlots {
+  readonly #waiting = new Set<ElectionSlot>()
+  readonly #taken = new Set<ElectionSlot>()
   readonly #takenByVoter = new Map<number, number>()
-  #places = PLACES_MIN
+  #slots = SLOTS_MIN
 
   /** @returns whether an election slot was acquired immediately; otherwise `granted` is called later */
-  take(place: ElectionPlace): boolean {
-    const isFree = this.#isFreeFor(place)
-    if (isFree) this.#occupy(place)
-    else this.#waiting.add(place)
+  acquire(slot: ElectionSlot): boolean {
+    const isFree = this.#isFreeFor(slot)
+    if (isFree) this.#occupy(slot)
+    else this.#waiting.add(slot)
     return isFree
   }
 
@@ -42,19 +42,19 @@ export class ElectionPlaces {
    *
    * @param pace how fast the election was; `none` if it never ran
    */
-  leave(place: ElectionPlace, pace: 'quick' | 'slow' | 'none'): void {
-    this.#waiting.delete(place)
-    if (!this.#taken.delete(place)) return
-    this.#count(place, -1)
-    if (pace === 'quick' && this.#waiting.size > 0) this.#places += 2
-    if (pace === 'slow') this.#places = Math.max(PLACES_MIN, this.#places - 2)
-    if (4 * this.#taken.size <= this.#places || pace !== 'slow') this.#admit()
-    if (this.#taken.size === 0) this.#places = PLACES_MIN
+  release(slot: ElectionSlot, pace: 'quick' | 'slow' | 'none'): void {
+    this.#waiting.delete(slot)
+    if (!this.#taken.delete(slot)) return
+    this.#count(slot, -1)
+    if (pace === 'quick' && this.#waiting.size > 0) this.#slots += 2
+    if (pace === 'slow') this.#slots = Math.max(SLOTS_MIN, this.#slots - 2)
+    if (4 * this.#taken.size <= this.#slots || pace !== 'slow') this.#admit()
+    if (this.#taken.size === 0) this.#slots = SLOTS_MIN
   }
 
   #admit(): void {
     for (const next of this.#waiting) {
-      if (this.#taken.size >= this.#places) break
+      if (this.#taken.size >= this.#slots) break
       if (!this.#isFreeFor(next)) continue
       this.#waiting.delete(next)
       this.#occupy(next)
@@ -62,16 +62,16 @@ export class ElectionPlaces {
     }
   }
 
-  #isFreeFor({ voterNode }: ElectionPlace): boolean {
-    return this.#taken.size < this.#places && 2 * (this.#takenByVoter.get(voterNode) ?? 0) < this.#places
+  #isFreeFor({ voterNode }: ElectionSlot): boolean {
+    return this.#taken.size < this.#slots && 2 * (this.#takenByVoter.get(voterNode) ?? 0) < this.#slots
   }
 
-  #occupy(place: ElectionPlace): void {
-    this.#taken.add(place)
-    this.#count(place, 1)
+  #occupy(slot: ElectionSlot): void {
+    this.#taken.add(slot)
+    this.#count(slot, 1)
   }
 
-  #count({ voterNode }: ElectionPlace, change: number): void {
+  #count({ voterNode }: ElectionSlot, change: number): void {
     this.#takenByVoter.set(voterNode, (this.#takenByVoter.get(voterNode) ?? 0) + change)
   }
 }

@@ -25,7 +25,7 @@ import { StateServer } from './state-server.ts'
 /** How long an operator's request to abandon entries waits for the commit. */
 const ABANDON_MS = 20_000
 
-export class ReplicaState {
+export class StateRecovery {
   readonly fetch: StateFetch
   readonly server: StateServer
   readonly abandonment: DamageAbandonment
@@ -44,22 +44,23 @@ export class ReplicaState {
     this.abandonment = new DamageAbandonment({
       log: storedLog,
       clock: services.clock,
-      patienceMs: ABANDON_MS,
+      timeoutMs: ABANDON_MS,
       obstacle: () => this.#obstacle(),
       commit: () => stepper.status().commit,
       applied: () => applier.applied,
       leads: () => leadership.role === 'leader',
       hidesConfiguration: () => stepper.status().hidesConfiguration,
       peers: () => replica.peers,
-      askFrames: async (peer, { before, last }) => {
+      requestFrames: async (peer, { before, last }) => {
         const { index, term, chain } = last
         const range = { first: before.index + 1, last: { index, term, chain }, bytesMax: 1 }
         const answer = await services.fetchFrames(peer.node, { group, from: replicaId, to: peer.replica, ...range })
         return answer.status
       },
-      askState: (peer, least) => services.fetchState(peer.node, { group, from: replicaId, to: peer.replica, least }),
+      requestState: (peer, least) =>
+        services.fetchState(peer.node, { group, from: replicaId, to: peer.replica, least }),
       propose: payload => this.#propose(payload),
-      pass: (hole, givenUpAt) => this.#pass(hole, givenUpAt),
+      skip: (hole, givenUpAt) => this.#skip(hole, givenUpAt),
     })
   }
 
@@ -72,12 +73,12 @@ export class ReplicaState {
   holesUnrepairable(holes: readonly HoleRange[]): void {
     this.#unrepairable = holes
     this.fetch.fetchIfNeeded()
-    void this.passIfGivenUp()
+    void this.skipIfAbandoned()
   }
 
   /** Skips the entries that block apply, if an operator has abandoned them. Never rejects. */
-  passIfGivenUp(): Promise<void> {
-    return this.abandonment.passIfGivenUp().catch((error: unknown) => {
+  skipIfAbandoned(): Promise<void> {
+    return this.abandonment.skipIfAbandoned().catch((error: unknown) => {
       this.#replica.report('warn', `the log was not searched for what is given up: ${String(error)}`)
     })
   }
@@ -187,7 +188,7 @@ export class ReplicaState {
     return result.type === 'dropped' ? result.message : 'the proposal was passed on'
   }
 
-  #pass({ before, last }: Obstacle, givenUpAt: LogIndex): void {
+  #skip({ before, last }: Obstacle, givenUpAt: LogIndex): void {
     const { applier, leadership, reads, inbox, configuration, configurationIndex } = this.#replica
     const { index, term, nextOffset } = last
     applier.passLost({ index, term, nextOffset }, givenUpAt)

@@ -2,17 +2,17 @@ import { type GroupStatus, type Input, type Message, RaftGroup } from '@millrace
 import { describe, expect, test } from 'vitest'
 import { QuietPeers } from '../peers/quiet-peers.ts'
 import type { QuietBeat } from '../peers/transport.ts'
-import { Quietness, type QuietSubject } from './quietness.ts'
+import { Quiescence, type QuiescenceSubject } from './quiescence.ts'
 
 /** The core of one replica of three, at rest with the others. */
-class Resting implements QuietSubject {
+class Resting implements QuiescenceSubject {
   readonly group = 9
   readonly replica: number
   readonly steps: Input<never>[] = []
   readonly beats: QuietBeat[] = []
   readonly core: RaftGroup<never>
   readonly peers: QuietPeers
-  readonly quietness: Quietness
+  readonly quiescence: Quiescence
   resting = false
   settled = true
   away = new Set<number>()
@@ -34,7 +34,7 @@ class Resting implements QuietSubject {
       send: (_to, beat) => this.beats.push(beat),
       wake: () => undefined,
     })
-    this.quietness = new Quietness(this, this.peers)
+    this.quiescence = new Quiescence(this, this.peers)
   }
 
   /** Makes it the leader of term 2, whose first entry all replicas have. */
@@ -70,14 +70,14 @@ class Resting implements QuietSubject {
   /** As a turn does with ticks. */
   tick(): void {
     this.core.step({ type: 'tick' })
-    this.quietness.ticked()
+    this.quiescence.ticked()
   }
 
   hear(message: Message, mark?: number): void {
-    if (mark !== undefined) this.quietness.marked(message, mark)
-    this.quietness.beforeStep(message)
+    if (mark !== undefined) this.quiescence.marked(message, mark)
+    this.quiescence.beforeStep(message)
     this.core.step({ type: 'message', message: message as Message<never> })
-    this.quietness.afterStep(message)
+    this.quiescence.afterStep(message)
   }
 
   status(): GroupStatus {
@@ -97,11 +97,11 @@ class Resting implements QuietSubject {
     return !this.away.has(node)
   }
 
-  mayRest(): boolean {
+  mayQuiesce(): boolean {
     return this.settled
   }
 
-  rests(resting: boolean): void {
+  setQuiescent(resting: boolean): void {
     this.resting = resting
   }
 }
@@ -139,9 +139,9 @@ describe('one replica', () => {
   test('a leader makes an offer after two calm ticks and rests once all followers agree', () => {
     const leader = new Resting(1).lead()
     leader.tick()
-    expect(leader.drain().map(message => leader.quietness.markFor(message))).toEqual([undefined, undefined])
+    expect(leader.drain().map(message => leader.quiescence.markFor(message))).toEqual([undefined, undefined])
     leader.tick()
-    expect(leader.drain().map(message => leader.quietness.markFor(message))).toEqual([2, 2])
+    expect(leader.drain().map(message => leader.quiescence.markFor(message))).toEqual([2, 2])
     leader.hear(answer(2), SESSION)
     leader.hear(answer(3))
     expect(leader.resting).toBe(false)
@@ -156,7 +156,7 @@ describe('one replica', () => {
       else leader.core.step({ type: 'unreachable', peer: 3 })
       for (let i = 0; i < 6; i++) {
         leader.tick()
-        expect(leader.drain().every(message => leader.quietness.markFor(message) === undefined)).toBe(true)
+        expect(leader.drain().every(message => leader.quiescence.markFor(message) === undefined)).toBe(true)
       }
     }
   })
@@ -181,7 +181,7 @@ describe('one replica', () => {
     }
     expect(leader.resting).toBe(true)
     expect(leader.core.status().peers.map(peer => peer.reachable)).toEqual([true, true, false])
-    expect([leader.quietness.concerns(2), leader.quietness.concerns(3)]).toEqual([true, false])
+    expect([leader.quiescence.concerns(2), leader.quiescence.concerns(3)]).toEqual([true, false])
   })
 
   test('for a resting leader every follower is active, whenever it answered last', () => {
@@ -202,7 +202,7 @@ describe('one replica', () => {
     let ticks = 0
     for (; leader.resting; ticks++) {
       leader.peers.tick()
-      if (leader.peers.silentTicks < ticks) leader.quietness.disturb()
+      if (leader.peers.silentTicks < ticks) leader.quiescence.wake()
     }
     for (; leader.core.status().role === 'leader'; ticks++) leader.tick()
     expect(ticks).toBeLessThanOrEqual(20)
@@ -210,7 +210,7 @@ describe('one replica', () => {
 
   test('a follower agrees to an offer of its leader, and marks its answer', () => {
     const follower = restingFollower()
-    expect(follower.drain().map(message => follower.quietness.markFor(message))).toEqual([3])
+    expect(follower.drain().map(message => follower.quiescence.markFor(message))).toEqual([3])
     follower.hear(offer(), SESSION)
     expect(follower.resting).toBe(true)
   })
@@ -223,7 +223,7 @@ describe('one replica', () => {
     const follower = new Resting(2)
     follower.hear(heartbeat, mark)
     expect(follower.resting).toBe(false)
-    expect(follower.drain().map(message => follower.quietness.markFor(message))).toEqual([undefined])
+    expect(follower.drain().map(message => follower.quiescence.markFor(message))).toEqual([undefined])
   })
 
   test('any other message wakes a follower, with the ticks since the last beat', () => {
@@ -236,7 +236,7 @@ describe('one replica', () => {
     for (const message of messages) {
       const follower = restingFollower()
       for (let i = 0; i < 3; i++) follower.peers.tick()
-      follower.quietness.beforeStep(message)
+      follower.quiescence.beforeStep(message)
       expect(follower.resting).toBe(false)
       expect(follower.core.status().electionTicksElapsed).toBe(3)
       expect(follower.steps).toEqual([{ type: 'tick' }, { type: 'tick' }, { type: 'tick' }])
@@ -253,8 +253,8 @@ describe('one replica', () => {
   test('a replica that takes no further part does not step its core any more', () => {
     for (const resting of [restingLeader(), restingFollower()]) {
       resting.steps.splice(0)
-      resting.quietness.end()
-      expect([resting.steps, resting.quietness.rests]).toEqual([[], false])
+      resting.quiescence.end()
+      expect([resting.steps, resting.quiescence.isQuiescent]).toEqual([[], false])
     }
   })
 })

@@ -6,7 +6,7 @@
 import type { Configuration, ReplicaId } from '@millrace/raft-core'
 import type { GroupConfiguration, ReplicaPlace } from './group-handle.ts'
 
-export class ReplicaPlaces {
+export class ReplicaPlacements {
   readonly #places = new Map<ReplicaId, ReplicaPlace>()
   readonly #reach: (node: number, address: string) => void
   #leaseReads = false

@@ -15,7 +15,7 @@ const APPEND_BYTES_MAX = 1024 * 1024
 /** A frame of at least this size is sent alone: its receiver can keep it in the message that it came in, without a copy. */
 export const ALONE_BYTES_MIN: number = 192 * 1024
 
-interface PeerBox {
+interface PeerQueue {
   messages: GroupMessage[]
   /** Whether any queued message is more than a commit index update, and so must be sent in this turn. */
   urgent: boolean
@@ -24,16 +24,16 @@ interface PeerBox {
   growingBytes: number
 }
 
-export class Outbox {
-  readonly #boxes = new Map<number, PeerBox>()
+export class PeerSendQueues {
+  readonly #queues = new Map<number, PeerQueue>()
 
   post(node: number, message: GroupMessage): void {
-    const box = this.#box(node)
-    if (!isCommitNews(message)) box.urgent = true
-    const last = box.messages[box.messages.length - 1]
-    if (last === undefined || last.group !== message.group || !merge(box, last, message)) {
-      box.messages.push(message)
-      box.growing = undefined
+    const queue = this.#queueOf(node)
+    if (!isCommitUpdate(message)) queue.urgent = true
+    const last = queue.messages[queue.messages.length - 1]
+    if (last === undefined || last.group !== message.group || !merge(queue, last, message)) {
+      queue.messages.push(message)
+      queue.growing = undefined
     }
   }
 
@@ -44,51 +44,51 @@ export class Outbox {
    */
   flush(transport: Transport): boolean {
     let waiting = false
-    for (const [node, box] of this.#boxes) {
-      if (box.urgent) send(transport, node, box)
-      else if (box.messages.length > 0) waiting = true
+    for (const [node, queue] of this.#queues) {
+      if (queue.urgent) send(transport, node, queue)
+      else if (queue.messages.length > 0) waiting = true
     }
     return waiting
   }
 
   /** Sends all queued messages, including delayed commit index updates. */
   flushAll(transport: Transport): void {
-    for (const [node, box] of this.#boxes) if (box.messages.length > 0) send(transport, node, box)
+    for (const [node, queue] of this.#queues) if (queue.messages.length > 0) send(transport, node, queue)
   }
 
-  #box(node: number): PeerBox {
-    let box = this.#boxes.get(node)
-    if (box === undefined) {
-      box = { messages: [], urgent: false, growing: undefined, growingBytes: 0 }
-      this.#boxes.set(node, box)
+  #queueOf(node: number): PeerQueue {
+    let queue = this.#queues.get(node)
+    if (queue === undefined) {
+      queue = { messages: [], urgent: false, growing: undefined, growingBytes: 0 }
+      this.#queues.set(node, queue)
     }
-    return box
+    return queue
   }
 }
 
-function isCommitNews({ message }: GroupMessage): boolean {
+function isCommitUpdate({ message }: GroupMessage): boolean {
   return message.type === 'append' && message.entries.length === 0
 }
 
-function send(transport: Transport, node: number, box: PeerBox): void {
-  const { messages } = box
-  box.messages = []
-  box.urgent = false
-  box.growing = undefined
+function send(transport: Transport, node: number, queue: PeerQueue): void {
+  const { messages } = queue
+  queue.messages = []
+  queue.urgent = false
+  queue.growing = undefined
   transport.send(node, messages)
 }
 
 /** Merges two consecutive messages of a Raft group if one message has the same effect. */
-function merge(box: PeerBox, last: GroupMessage, next: GroupMessage): boolean {
+function merge(queue: PeerQueue, last: GroupMessage, next: GroupMessage): boolean {
   const a = last.message
   const b = next.message
-  if (a.type === 'append' && b.type === 'append') return mergeAppends(box, last.group, a, b)
+  if (a.type === 'append' && b.type === 'append') return mergeAppends(queue, last.group, a, b)
   const superseded =
     a.type === 'heartbeat' && b.type === 'heartbeat'
       ? sameHeartbeat(a, b)
       : a.type === 'appendResponse' && b.type === 'appendResponse' && supersedes(a, b)
   if (superseded) {
-    box.messages[box.messages.length - 1] = next
+    queue.messages[queue.messages.length - 1] = next
     return true
   }
   return false
@@ -104,20 +104,20 @@ function supersedes(a: AppendResponse, b: AppendResponse): boolean {
   return accepted && a.term === b.term && a.from === b.from && a.to === b.to && a.index <= b.index
 }
 
-function mergeAppends(box: PeerBox, group: number, a: AppendRequest<Frame>, b: AppendRequest<Frame>): boolean {
+function mergeAppends(queue: PeerQueue, group: number, a: AppendRequest<Frame>, b: AppendRequest<Frame>): boolean {
   const lastEntry = a.entries[a.entries.length - 1]
   const lastTerm = lastEntry === undefined ? a.prevTerm : lastEntry.term
   const continues = b.prevIndex === a.prevIndex + a.entries.length && b.prevTerm === lastTerm
   if (!continues || a.term !== b.term || a.to !== b.to || a.from !== b.from || a.commit > b.commit) return false
-  if (box.growing === undefined) {
-    box.growing = [...a.entries]
-    box.growingBytes = bytesOf(a.entries)
+  if (queue.growing === undefined) {
+    queue.growing = [...a.entries]
+    queue.growingBytes = bytesOf(a.entries)
   }
   const more = bytesOf(b.entries)
-  if (box.growingBytes + more > APPEND_BYTES_MAX || isAlone(a, b)) return false
-  for (const entry of b.entries) box.growing.push(entry)
-  box.growingBytes += more
-  box.messages[box.messages.length - 1] = { group, message: { ...a, commit: b.commit, entries: box.growing } }
+  if (queue.growingBytes + more > APPEND_BYTES_MAX || isAlone(a, b)) return false
+  for (const entry of b.entries) queue.growing.push(entry)
+  queue.growingBytes += more
+  queue.messages[queue.messages.length - 1] = { group, message: { ...a, commit: b.commit, entries: queue.growing } }
   return true
 }
 

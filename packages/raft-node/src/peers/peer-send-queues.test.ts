@@ -1,7 +1,7 @@
 import type { Entry, Message } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { Outbox } from './outbox.ts'
+import { PeerSendQueues } from './peer-send-queues.ts'
 import type { GroupMessage, Transport } from './transport.ts'
 
 function entry(index: number, term = 1, size = 100): Entry<Frame> {
@@ -20,11 +20,11 @@ function acknowledgement(index: number, over: object = {}): GroupMessage {
 
 /** What leaves for node 9 after these messages were posted. */
 function sent(...messages: readonly GroupMessage[]): readonly Message<Frame>[] {
-  const outbox = new Outbox()
-  for (const message of messages) outbox.post(9, message)
+  const sendQueues = new PeerSendQueues()
+  for (const message of messages) sendQueues.post(9, message)
   const out: GroupMessage[] = []
   const send = (_node: number, batch: readonly GroupMessage[]): void => void out.push(...batch)
-  outbox.flushAll({ send } as unknown as Transport)
+  sendQueues.flushAll({ send } as unknown as Transport)
   return out.map(({ message }) => message)
 }
 
@@ -66,29 +66,29 @@ test('heartbeats of ticks that were stepped together are merged; others are not'
 })
 
 test('a new commit index waits for an append to the same peer, or until everything is sent', () => {
-  const outbox = new Outbox()
+  const sendQueues = new PeerSendQueues()
   const batches: [number, readonly GroupMessage[]][] = []
   const transport = { send: (node: number, batch: readonly GroupMessage[]) => void batches.push([node, batch]) }
-  const flush = () => outbox.flush(transport as unknown as Transport)
-  outbox.post(8, append(4, [], 3))
-  outbox.post(9, append(4, [], 3))
+  const flush = () => sendQueues.flush(transport as unknown as Transport)
+  sendQueues.post(8, append(4, [], 3))
+  sendQueues.post(9, append(4, [], 3))
   expect([flush(), batches]).toEqual([true, []])
-  outbox.post(9, append(4, [entry(5)], 3))
+  sendQueues.post(9, append(4, [entry(5)], 3))
   expect(flush()).toBe(true)
   expect(batches).toHaveLength(1)
   expect(batches[0]).toMatchObject([9, [{ message: { prevIndex: 4, commit: 3, entries: [{ index: 5 }] } }]])
-  outbox.flushAll(transport as unknown as Transport)
+  sendQueues.flushAll(transport as unknown as Transport)
   expect(batches).toHaveLength(2)
   expect(batches[1]).toMatchObject([8, [{ message: { commit: 3, entries: [] } }]])
   expect(flush()).toBe(false)
 })
 
 test('an answer does not wait, and new commit indexes of other groups are sent with it in order', () => {
-  const outbox = new Outbox()
+  const sendQueues = new PeerSendQueues()
   const batches: (readonly GroupMessage[])[] = []
-  outbox.post(9, { ...append(4, [], 3), group: 3 })
-  outbox.post(9, acknowledgement(5))
-  outbox.flush({
+  sendQueues.post(9, { ...append(4, [], 3), group: 3 })
+  sendQueues.post(9, acknowledgement(5))
+  sendQueues.flush({
     send: (_node: number, batch: readonly GroupMessage[]) => void batches.push(batch),
   } as unknown as Transport)
   expect(batches).toMatchObject([[{ group: 3 }, { group: 7 }]])

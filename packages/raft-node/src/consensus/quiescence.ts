@@ -15,9 +15,9 @@ import { type GroupStatus, type Heartbeat, type Input, type Message, NONE, type 
 import type { QuietPeers } from '../peers/quiet-peers.ts'
 
 /** Number of turns with only ticks before the leader considers offering quiescence. */
-const CALM_TURNS = 2
+const IDLE_TURNS = 2
 
-export interface QuietSubject {
+export interface QuiescenceSubject {
   readonly group: number
   readonly replica: ReplicaId
   status(): GroupStatus
@@ -26,18 +26,18 @@ export interface QuietSubject {
   nodeOf(replica: ReplicaId): number
   isConnected(node: number): boolean
   /** Whether the replica may quiesce: no pending request relies on ticks for its timeout. */
-  mayRest(): boolean
+  mayQuiesce(): boolean
   /** Called when the replica becomes quiescent, or wakes and needs ticks again. */
-  rests(resting: boolean): void
+  setQuiescent(quiescent: boolean): void
 }
 
-export class Quietness {
-  readonly #subject: QuietSubject
+export class Quiescence {
+  readonly #subject: QuiescenceSubject
   readonly #peers: QuietPeers | undefined
   /** The sender's session id for each received message that is flagged for quiescence. */
   readonly #marks = new WeakMap<Message, number>()
   #state: 'awake' | 'offering' | 'leading' | 'following' = 'awake'
-  #calmTurns = 0
+  #idleTurns = 0
   /** On a leader: the followers that were offered quiescence, and those that have agreed. */
   #offered: ReplicaId[] = []
   readonly #agreed = new Set<ReplicaId>()
@@ -45,13 +45,13 @@ export class Quietness {
   #leaderNode = 0
 
   /** @param peers undefined if the election timeout is too short for quiescence */
-  constructor(subject: QuietSubject, peers: QuietPeers | undefined) {
+  constructor(subject: QuiescenceSubject, peers: QuietPeers | undefined) {
     this.#subject = subject
     this.#peers = peers
   }
 
   /** Whether the replica is quiescent and gets no ticks. */
-  get rests(): boolean {
+  get isQuiescent(): boolean {
     return this.#state === 'leading' || this.#state === 'following'
   }
 
@@ -80,12 +80,12 @@ export class Quietness {
   beforeStep(message: Message): void {
     const isMarked = this.#marks.has(message)
     if (message.type === 'heartbeat' && isMarked) {
-      if (this.#state !== 'following') this.disturb()
+      if (this.#state !== 'following') this.wake()
     } else if (message.type !== 'heartbeatResponse' || message.context !== 0 || message.lostTail === true) {
-      this.disturb()
+      this.wake()
     } else if (!isMarked) {
       this.#agreed.delete(message.from)
-      if (this.#state === 'leading') this.disturb()
+      if (this.#state === 'leading') this.wake()
     }
   }
 
@@ -96,21 +96,21 @@ export class Quietness {
     if (message.type === 'heartbeat') this.#consider(message, session)
     else if (message.type === 'heartbeatResponse' && this.#state === 'offering') {
       this.#agreed.add(message.from)
-      this.#restIfAgreed()
+      this.#quiesceIfAgreed()
     }
   }
 
   /** Called after a turn has stepped ticks. An idle leader may then offer quiescence. */
   ticked(): void {
-    this.#calmTurns += 1
-    if (this.#state !== 'awake' || this.#calmTurns % CALM_TURNS !== 0) return
+    this.#idleTurns += 1
+    if (this.#state !== 'awake' || this.#idleTurns % IDLE_TURNS !== 0) return
     const status = this.#subject.status()
-    if (status.role === 'leader' && this.#subject.mayRest() && isSettled(status)) this.#offer(status)
+    if (status.role === 'leader' && this.#subject.mayQuiesce() && isSettled(status)) this.#offer(status)
   }
 
   /** Wakes the replica from quiescence. Call before stepping the event that causes the wake-up. */
-  disturb(): void {
-    this.#calmTurns = 0
+  wake(): void {
+    this.#idleTurns = 0
     const state = this.#state
     this.#state = 'awake'
     if (state === 'awake') return
@@ -139,10 +139,10 @@ export class Quietness {
     this.#agreed.clear()
     this.#offered = connected.map(peer => peer.id)
     for (const peer of this.#offered) this.#peers.cover(this.#subject.nodeOf(peer), group)
-    this.#restIfAgreed()
+    this.#quiesceIfAgreed()
   }
 
-  #restIfAgreed(): void {
+  #quiesceIfAgreed(): void {
     if (!this.#offered.every(peer => this.#agreed.has(peer))) return
     const { id, configuration } = this.#subject.status()
     const { voters } = configuration
@@ -150,7 +150,7 @@ export class Quietness {
     if (!agreed.includes(id) || agreed.length * 2 <= voters.length) return
     this.#state = 'leading'
     this.#confirmActive()
-    this.#subject.rests(true)
+    this.#subject.setQuiescent(true)
   }
 
   /**
@@ -166,13 +166,13 @@ export class Quietness {
     }
   }
 
-  #stopLeading(rested: boolean): void {
+  #stopLeading(wasQuiescent: boolean): void {
     const silences = this.#uncover()
-    if (!rested) return
+    if (!wasQuiescent) return
     const silence = Math.max(0, ...silences)
     // If a follower's node went silent during quiescence, replay the missed ticks so that check-quorum notices in time.
     if (silence > this.#peers!.silentTicks) this.#tick(silence)
-    this.#subject.rests(false)
+    this.#subject.setQuiescent(false)
   }
 
   /**
@@ -188,21 +188,21 @@ export class Quietness {
     const status = this.#subject.status()
     const { role, leader, term, lastIndex } = status
     const follows = role === 'follower' && leader === message.from && term === message.term
-    const saysAll = message.commit === lastIndex && message.context === 0
-    const agrees = follows && saysAll && isSettled(status) && this.#subject.mayRest()
+    const commitsAll = message.commit === lastIndex && message.context === 0
+    const agrees = follows && commitsAll && isSettled(status) && this.#subject.mayQuiesce()
     const node = this.#subject.nodeOf(message.from)
     if (!agrees || this.#peers?.follow(node, this.#subject.group, session) !== true) {
-      this.disturb()
+      this.wake()
       return
     }
     this.#state = 'following'
     this.#leaderNode = node
-    this.#subject.rests(true)
+    this.#subject.setQuiescent(true)
   }
 
   #stopFollowing(): void {
     this.#tick(this.#peers!.unfollow(this.#leaderNode, this.#subject.group))
-    this.#subject.rests(false)
+    this.#subject.setQuiescent(false)
   }
 
   #tick(ticks: number): void {

@@ -20,7 +20,7 @@ export interface Patch {
 }
 
 /** The entries after `before`, up to and including `last`. */
-export interface Piece {
+export interface LogRange {
   readonly before: LogPosition
   readonly last: LogPosition
   /** The file that holds the entries, or null if they are unreadable. */
@@ -38,45 +38,45 @@ export interface LogParts {
 }
 
 /** The readable range or hole that contains entry `index`, which must be in the log. */
-export function pieceAt(parts: LogParts, index: number): Piece | undefined {
+export function rangeAt(parts: LogParts, index: number): LogRange | undefined {
   const segment = segmentOf(parts.segments, index)
-  return segment && piecesOf(parts, segment).find(piece => index <= piece.last.index)
+  return segment && rangesOf(parts, segment).find(range => index <= range.last.index)
 }
 
 /** All readable ranges and holes above the log's base. */
-export function allPieces(parts: LogParts): readonly Piece[] {
+export function allRanges(parts: LogParts): readonly LogRange[] {
   const { base } = parts
   return parts.segments
-    .flatMap(segment => piecesOf(parts, segment))
-    .filter(piece => piece.last.index > base.index)
-    .map(piece => (piece.before.index < base.index ? { ...piece, before: base } : piece))
+    .flatMap(segment => rangesOf(parts, segment))
+    .filter(range => range.last.index > base.index)
+    .map(range => (range.before.index < base.index ? { ...range, before: base } : range))
 }
 
 /** The log's unreadable ranges, in order. */
 export function holesOf(parts: LogParts): readonly Hole[] {
   if (parts.segments.every(segment => segment.gaps.length === 0)) return []
-  return allPieces(parts)
-    .filter(piece => piece.source === null)
+  return allRanges(parts)
+    .filter(range => range.source === null)
     .map(({ before, last }) => ({ before, last }))
 }
 
 /** Splits a segment into intact, patched and unreadable ranges, in order. */
-export function piecesOf(parts: LogParts, segment: Segment): readonly Piece[] {
+export function rangesOf(parts: LogParts, segment: Segment): readonly LogRange[] {
   const { patches, segments } = parts
   const next = segments[segments.indexOf(segment) + 1]
   const end = next?.header.base ?? parts.durable
   const from = segment.header.base
   if (segment.gaps.length === 0 && patches.length === 0) return [{ before: from, last: end, source: segment }]
-  const pieces: Piece[] = []
+  const ranges: LogRange[] = []
   for (let before = from; before.index < end.index; ) {
-    const piece = pieceAfter(before, end, segment, patches)
-    pieces.push(piece)
-    before = piece.last
+    const range = rangeAfter(before, end, segment, patches)
+    ranges.push(range)
+    before = range.last
   }
-  return pieces
+  return ranges
 }
 
-function pieceAfter(before: LogPosition, end: LogPosition, segment: Segment, patches: readonly Patch[]): Piece {
+function rangeAfter(before: LogPosition, end: LogPosition, segment: Segment, patches: readonly Patch[]): LogRange {
   const { index } = before
   const patch = patches.find(({ source }) => source.header.base.index <= index && index < source.limit)
   if (patch !== undefined) return { before, last: earlier(end, patch.last), source: patch.source }
