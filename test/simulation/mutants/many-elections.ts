@@ -1,14 +1,14 @@
 /** Defects of the limit on a node's elections. */
 import type { Mutant } from './mutant.ts'
 
-const PLACES = 'raft-node/consensus/election-places.ts'
+const SLOTS = 'raft-node/consensus/election-slots.ts'
 
 const defects: readonly Omit<Mutant, 'simulation' | 'seeds'>[] = [
   {
     name: 'elections-without-a-limit',
     description: 'a node begins all elections and hand-overs at once',
     edits: [
-      { file: PLACES, from: 'const PLACES_MIN = ', to: 'const PLACES_MIN = 1e6 + ' },
+      { file: SLOTS, from: 'const SLOTS_MIN = ', to: 'const SLOTS_MIN = 1e6 + ' },
       { file: 'raft-node/node/loop-health.ts', from: 'const HAND_OVERS_MAX = ', to: 'const HAND_OVERS_MAX = 1e6 + ' },
     ],
   },

@@ -100,7 +100,7 @@ const defects: readonly Omit<Mutant, 'hosted'>[] = [
     description: 'appends that do not continue each other are merged into one message',
     edits: [
       {
-        file: 'raft-node/peers/outbox.ts',
+        file: 'raft-node/peers/peer-send-queues.ts',
         from: 'const continues = b.prevIndex === a.prevIndex + a.entries.length && b.prevTerm === lastTerm',
         to: 'const continues = b.prevTerm === lastTerm || b.prevIndex >= a.prevIndex',
       },

@@ -123,8 +123,8 @@ export const REPLICATION: readonly Mutant[] = [
     edits: [
       {
         file: 'raft-core/group/append-handler.ts',
-        from: 'if (meta.index <= s.log.commit) return false\n  // The log may',
-        to: '// The log may',
+        from: 'if (meta.index <= s.log.commit) return false\n  // The snapshot',
+        to: '// The snapshot',
       },
       {
         file: 'raft-core/group/append-handler.ts',

@@ -109,7 +109,7 @@ test('an operator can give them up on every replica, and the partition continues
       } catch (error) {
         // Until there is a leader, and it has detected the damage.
         if (
-          !/NO_LEADER|no leader|does not lead|only the leader|being transferred|waits for no damaged/.test(
+          !/NO_LEADER|no leader|does not lead|only the leader|being transferred|no damaged or failing/.test(
             String(error),
           )
         )

@@ -103,7 +103,7 @@ async function claimOrWarn(folder: string, onProblem: (problem: Error) => void):
     if (isOutOfFiles(error)) throw error
     const claimant = await findClaimant(folder)
     if (claimant !== null) return claimant
-    const why = `no socket can be made in it (${error.message})`
+    const why = `no socket can be created in it (${error.message})`
     onProblem(new Error(`${folder} is locked within this container only: ${why}. Do not use it from another container`))
     return null
   })

@@ -125,7 +125,7 @@ export class SegmentWalk {
     this.#position = start
     if (typeof record === 'string') throw this.#damaged(`round record: ${record}`)
     if (!isRecordOf(this.segment.header, record, start) || record.firstIndex !== this.#nextIndex) {
-      throw this.#damaged('round record of another place')
+      throw this.#damaged('round record of another position')
     }
     if (record.chainBefore !== this.#chain) throw this.#damaged('round of another chain')
     this.#position += ROUND_RECORD_BYTES

@@ -15,7 +15,7 @@ export function requestRead<P>(s: GroupState<P>, request: ReadRequest, nowMs: nu
     return dropped(
       s,
       'readQueueFull',
-      `${s.reads.waiting} reads wait, pendingReadsMax is ${s.settings.pendingReadsMax}`,
+      `${s.reads.waiting} reads are pending, pendingReadsMax is ${s.settings.pendingReadsMax}`,
     )
   }
   if (s.role !== 'leader') {

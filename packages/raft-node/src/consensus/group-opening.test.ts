@@ -216,7 +216,7 @@ test('the core learns of a trim: a follower behind the base gets no more entries
   await until('the core knows', () => replica.status().baseIndex === index)
   c.network.heal()
   const said = (): boolean =>
-    c.up.get(leader)!.events.some(event => event.message.includes('has no snapshot that its log continues'))
+    c.up.get(leader)!.events.some(event => event.message.includes('has no snapshot that covers its trimmed log'))
   await until('the leader says that it has none to send', said)
   expect(c.machine(cut).entries).toHaveLength(1)
 })

@@ -98,18 +98,12 @@ export class Leadership {
     if (this.#expiry === undefined || nowMs < this.#expiry.atMs) return
     const { term } = this.#expiry
     this.#expiry = undefined
-    this.#waiters.expire(
-      term,
-      `leadership of term ${term} was lost, and nothing committed since tells what became of it`,
-    )
+    this.#waiters.expire(term, `leadership of term ${term} was lost, and the proposal may or may not be committed`)
   }
 
   /** Fails pending proposals with an unknown outcome, because an installed snapshot may or may not include them. */
   stateReplaced(): void {
-    this.#waiters.expire(
-      Number.POSITIVE_INFINITY,
-      'a snapshot of another replica came before the entry was applied here',
-    )
+    this.#waiters.expire(Number.POSITIVE_INFINITY, 'a snapshot was installed before the entry was applied here')
   }
 
   /**

@@ -126,7 +126,7 @@ test('refused by name: not the leader, unknown replica, an id or node that is ta
   await expect(m.demote(99)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   await expect(m.replace(99, place(4))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   await expect(m.addLearner(place(4, 5))).rejects.toMatchObject({
-    message: expect.stringContaining('never used again'),
+    message: expect.stringContaining('never reused'),
   })
   await expect(m.addVoter(place(2, 20))).rejects.toMatchObject({
     message: expect.stringContaining('node 2 has replica 12'),
@@ -148,7 +148,7 @@ test('a removed replica id is never used again, even when it was the highest', a
   const m = await members(c)
   await m.addLearner(place(4, 17))
   await m.remove(17)
-  await expect(m.addLearner(place(4, 17))).rejects.toMatchObject({ message: expect.stringContaining('17 was') })
+  await expect(m.addLearner(place(4, 17))).rejects.toMatchObject({ message: expect.stringContaining('above 17') })
   const old = await c.leader()
   await c.kill(old)
   const next = await members(c)

@@ -112,11 +112,11 @@ export class GroupMembers {
     const status = this.#group.status()
     const { halted, role, configuration } = status
     if (halted !== undefined) {
-      throw new MillraceError('PARTITION_HALTED', `group ${status.group} takes no part on this node: ${halted}`)
+      throw new MillraceError('PARTITION_HALTED', `group ${status.group} has halted on this node: ${halted}`)
     }
     if (role !== 'leader') throw lostLeadership(this.#group, 'only the leader changes members')
     if (configuration.votersOutgoing.length > 0) {
-      const message = `group ${status.group} is between two configurations: try again when it has left the first`
+      const message = `group ${status.group} is in a joint configuration: retry when that change has finished`
       throw new MillraceError('CHANGE_IN_PROGRESS', message)
     }
     return status
@@ -142,7 +142,7 @@ export class GroupMembers {
     if (members.has(replica))
       throw this.#invalid(`there is a replica ${replica} already: a new one has an id above ${highest}`)
     if (replica <= highest) {
-      throw this.#invalid(`replica ids are never used again, and ${highest} was: take one above it, not ${replica}`)
+      throw this.#invalid(`replica ids are never reused: choose one above ${highest}, not ${replica}`)
     }
     const there = configuration.places.find(place => place.node === node && place.replica !== instead)
     if (there === undefined) return

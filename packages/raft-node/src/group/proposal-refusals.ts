@@ -55,5 +55,5 @@ export function changeRefusal(group: GroupHandle, dropped: Dropped): MillraceErr
 
 /** The error for any call on a halted replica. */
 export function haltedError(group: number, reason: string): MillraceError {
-  return new MillraceError('PARTITION_HALTED', `group ${group} takes no part: ${reason}`)
+  return new MillraceError('PARTITION_HALTED', `group ${group} has halted: ${reason}`)
 }

@@ -113,7 +113,7 @@ test('a node with an empty disk never re-creates a group that its peers know, ev
   expect(empty.groups()).toEqual([])
   // Without other nodes to ask, nothing is founded either.
   await expect(wiped.bootstrap({ ...FOUNDING, nodes: [1, 4] }, { timeoutMs: 50 })).rejects.toMatchObject({
-    message: expect.stringContaining('nodes 4 were not there'),
+    message: expect.stringContaining('nodes 4 did not join'),
   })
   expect(empty.groups()).toEqual([])
 })
@@ -135,7 +135,7 @@ test('a waiting founding names the missing nodes, and can be aborted', { tags: [
   await second.shutdown()
   await other
   // An aborted founding can be started again.
-  await expect(first.bootstrap(FOUNDING, { timeoutMs: 0 })).rejects.toThrow('nodes 2, 3 were not there')
+  await expect(first.bootstrap(FOUNDING, { timeoutMs: 0 })).rejects.toThrow('nodes 2, 3 did not join')
 })
 
 test('a node that stopped right after its creation joins a running one, although the third is lost and a log was trimmed', {
@@ -194,7 +194,7 @@ test('nodes that found different groups under one number are refused', async () 
   const two = await start(2, new MemoryLogStore())
   const first = one.bootstrap({ ...FOUNDING, nodes: [1, 2] })
   const second = two.bootstrap({ ...FOUNDING, nodes: [1, 2, 3] })
-  const different = { message: expect.stringContaining('another one of that number') }
+  const different = { message: expect.stringContaining('a different group with that id') }
   const ends = await Promise.allSettled([first, second])
   expect(ends.filter(end => end.status === 'rejected').map(end => end.reason)).toContainEqual(
     expect.objectContaining(different),

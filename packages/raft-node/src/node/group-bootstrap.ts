@@ -106,7 +106,7 @@ export class GroupBootstrap {
     if (found.state === 'founding') throw differs(group, nodeId, 'it is being founded here already')
     if (found.state === 'live') throw exists(group, nodeId, 'this node has it already; nothing was changed')
     if (found.state === 'born' && found.birth !== checksum)
-      throw differs(group, nodeId, 'this node has another one of that number')
+      throw differs(group, nodeId, 'this node has a different group with that id')
     const signals = options.signal === undefined ? [] : [options.signal]
     const wait: Wait = {
       untilMs: clock.monotonicMs() + (options.timeoutMs ?? TIMEOUT_MS),
@@ -159,7 +159,12 @@ export class GroupBootstrap {
       if (missing.length === 0) return
       const names = missing.map(({ node }) => node)
       if (clock.monotonicMs() >= untilMs) {
-        throw new FoundingError(group, 'missing', undefined, `nodes ${names.join(', ')} were not there to found it`)
+        throw new FoundingError(
+          group,
+          'missing',
+          undefined,
+          `nodes ${names.join(', ')} did not join the bootstrap in time`,
+        )
       }
       report(names)
       const cutShort = await this.#pause(pauseMs, signal)
@@ -218,7 +223,11 @@ function checkOther(
   // A Raft group that has trimmed its log no longer has its initial record.
   const unknown = state === 'absent' || (state === 'live' && other === 0)
   if (!unknown && other !== checksum) {
-    throw differs(group, node, `node ${node} has or founds another one of that number: other nodes, or another cluster`)
+    throw differs(
+      group,
+      node,
+      `node ${node} has or is creating a different group with that id: check the node list and cluster id`,
+    )
   }
 }
 

@@ -24,7 +24,7 @@ test('a node whose event loop stood still hands its leaderships over, and logs i
     .map(({ message }) => message)
   expect(said).toHaveLength(1)
   expect(said[0]).toMatch(
-    new RegExp(`the event loop stood still for 5\\d{3} ms: ${ledHere.length} leaderships are handed over`),
+    new RegExp(`the event loop stalled for 5\\d{3} ms: ${ledHere.length} leaderships are handed over`),
   )
   for (const group of c.groups) await c.append('after', group)
 })

@@ -45,13 +45,13 @@ export class LoopHealth {
     // Checkpoints on a slow disk block the process, and other nodes may be just as slow, so leave the decision to
     // disk-health.ts.
     if (this.#services.disks.isSlowHere) {
-      report({ level: 'warn', message: `the event loop stood still for ${Math.round(stallMs)} ms, with a slow disk` })
+      report({ level: 'warn', message: `the event loop stalled for ${Math.round(stallMs)} ms, with a slow disk` })
       return
     }
     this.#toHandOver = [...this.#replicas()].filter(({ leadership }) => leadership.role === 'leader')
     report({
       level: 'error',
-      message: `the event loop stood still for ${Math.round(stallMs)} ms: ${this.#toHandOver.length} leaderships are handed over`,
+      message: `the event loop stalled for ${Math.round(stallMs)} ms: ${this.#toHandOver.length} leaderships are handed over`,
     })
   }
 

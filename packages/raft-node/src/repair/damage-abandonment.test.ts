@@ -206,11 +206,13 @@ test('each replica is asked again, and one that may still have the entries is na
   expect([await abandonment.examine([2]), asked.splice(0)]).toEqual([range, [3]])
   for (const has of ['frames', 'busy'] as const) {
     frames = has
-    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 has the entries')
+    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 may have the entries')
   }
   frames = 'absent'
   state = 'coming'
-  await expect(abandonment.abandon([2])).rejects.toThrow('nothing was given up: node 3 has a state that is past them')
+  await expect(abandonment.abandon([2])).rejects.toThrow(
+    'nothing was given up: node 3 has a state that covers the entries',
+  )
   leads = false
   await expect(abandonment.abandon([2, 3])).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })

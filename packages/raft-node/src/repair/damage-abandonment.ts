@@ -90,7 +90,7 @@ export class DamageAbandonment {
     if (obstacle === undefined) {
       throw new MillraceError(
         'INVALID_ARGUMENT',
-        'the leader waits for no damaged entry, and has not halted: there is nothing to give up',
+        'no damaged or failing entry blocks the leader: there is nothing to give up',
       )
     }
     const applied = this.#options.applied()
@@ -144,14 +144,14 @@ export class DamageAbandonment {
     try {
       const isHole = obstacle.reason === undefined
       const frames = isHole ? await this.#options.requestFrames(peer, obstacle) : undefined
-      if (frames === 'frames' || frames === 'busy') refuse('has the entries, or may have: they are fetched from there')
+      if (frames === 'frames' || frames === 'busy') refuse('may have the entries, which will be fetched from it')
       if (obstacle.last.index <= appliedBefore) return
       const state = await this.#options.requestState(peer, obstacle.last.index)
-      if (state === 'coming') refuse('has a state that is past them: it is fetched from there')
+      if (state === 'coming') refuse('has a state that covers the entries, which will be fetched')
       if (state === 'behind' && !isHole) refuse('has not reached the entry yet, and may be able to apply it')
     } catch (error) {
       if (error instanceof MillraceError) throw error
-      refuse(`cannot be asked (${String(error)}): start it, or name it as gone for good`)
+      refuse(`cannot be asked (${String(error)}): start it, or declare it permanently lost`)
     }
   }
 }

@@ -97,7 +97,7 @@ export class GroupProposals {
   }
 
   #answer(result: StepResult, recordCount: number, waiter: ProposalWaiter): ProposeResult {
-    if (result.type === 'ok') return dropped('notLeader', 'the proposal was passed on')
+    if (result.type === 'ok') return dropped('notLeader', 'the proposal was forwarded')
     if (result.type === 'dropped') return result
     this.#replica.requestTurn()
     return this.#accepted(result.index, result.term, recordCount, waiter)

@@ -136,7 +136,7 @@ export class GroupSnapshots {
   send(message: InstallSnapshot<EntryPayload>): void {
     const { services, places, inbox } = this.#replica
     const { to, snapshot } = message
-    this.#sends.get(to)?.abort('it was asked for again')
+    this.#sends.get(to)?.abort('a newer transfer replaced it')
     const pin = this.#trimmer.pin(to, snapshot.index)
     const send = services.snapshots.add({
       toNode: places.nodeOf(to),
@@ -203,7 +203,7 @@ export class GroupSnapshots {
 
   /** Stops all snapshot work, and resolves when its files are closed. */
   async close(): Promise<void> {
-    for (const send of this.#sends.values()) send.abort('the replica takes no further part')
+    for (const send of this.#sends.values()) send.abort('the replica has stopped')
     await this.#receiver.close()
     await this.#taker?.close()
   }
@@ -245,7 +245,7 @@ export class GroupSnapshots {
     const { group, replicaId, log, leadership } = this.#replica
     // A trim that started before the log was pinned may remove entries that follow the requested snapshot.
     await this.#trimmer.settled()
-    if (log.base.index > snapshot.index) throw new Error('the log was being trimmed when it was asked for')
+    if (log.base.index > snapshot.index) throw new Error('the log was trimmed past the requested snapshot')
     if (!this.#leads || leadership.term !== term) throw new Error('the leadership ended')
     const reader = await this.#reader()
     const { info } = reader
@@ -266,7 +266,7 @@ export class GroupSnapshots {
     await this.#taker?.take()
     const taken = await this.#openSnapshot(machine)
     if (taken !== undefined) return taken
-    throw new Error(`group ${group} has no snapshot that its log continues`)
+    throw new Error(`group ${group} has no snapshot that covers its trimmed log`)
   }
 
   async #openSnapshot({ store }: MachineSnapshots): Promise<SnapshotReader | undefined> {
@@ -329,7 +329,7 @@ async function* nothing(): AsyncGenerator<Uint8Array> {
 
 /** A snapshot of a new Raft group: its state is empty, and everything else is in the log. */
 function initialReader({ group, base }: GroupLog): SnapshotReader {
-  if (base.index !== BIRTH_INDEX) throw new Error(`group ${group} has no snapshot that its log continues`)
+  if (base.index !== BIRTH_INDEX) throw new Error(`group ${group} has no snapshot that covers its trimmed log`)
   return {
     info: { ...base, contentBytes: 0, contentChecksum: 0 },
     read: () => Promise.resolve(new Uint8Array(0)),

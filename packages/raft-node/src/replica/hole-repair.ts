@@ -153,7 +153,7 @@ export class HoleRepair {
     this.#running = true
     const ended = (error?: unknown): void => {
       this.#running = false
-      if (error !== undefined) this.#replica.report('error', `the repair ended: ${String(error)}`)
+      if (error !== undefined) this.#replica.report('error', `the log repair failed: ${String(error)}`)
       // New damage may have been found while the repair was finishing.
       else if (this.isNeeded && !this.#closed) this.#begin()
     }
@@ -205,7 +205,7 @@ export class HoleRepair {
       return end
     } catch (error) {
       if (!this.#closed) {
-        this.#replica.reportOnce('warn', `node ${node} did not help to repair ${textOf(hole)}: ${String(error)}`)
+        this.#replica.reportOnce('warn', `node ${node} could not supply ${textOf(hole)}: ${String(error)}`)
       }
       return 'absent'
     }

@@ -192,7 +192,7 @@ test('a state that contradicts the log here is not taken', async () => {
   tampered.chain = 1
   const { handle, fsm, events } = await c.startNode(3)
   await until('it was offered', () =>
-    events.some(({ message }) => /was not taken: it ends in another entry/.test(message)),
+    events.some(({ message }) => /was not installed: it ends in another entry/.test(message)),
   )
   expect([handle.status().state, fsm.restores]).toMatchObject([{ missing: true, restored: 0 }, 0])
   tampered.chain = 0

@@ -84,7 +84,7 @@ export class StateFetch {
     const ended = (error?: unknown): void => {
       this.#running = false
       if (error === undefined) this.fetchIfNeeded()
-      else this.#replica.report('error', `fetching a state ended: ${String(error)}`)
+      else this.#replica.report('error', `fetching a state failed: ${String(error)}`)
     }
     this.#run().then(() => ended(), ended)
   }
@@ -114,7 +114,7 @@ export class StateFetch {
     const ended = (error?: unknown): void => {
       this.#installing = false
       if (error !== undefined && !this.#closed) {
-        this.#replica.report('error', `a state of node ${node} was not taken: ${textOf(error)}`)
+        this.#replica.report('error', `the state from node ${node} was not installed: ${textOf(error)}`)
       }
       this.#transferEnded?.()
     }
@@ -194,7 +194,7 @@ export class StateFetch {
       return answer
     } catch (error) {
       if (!this.#closed) {
-        this.#replica.reportOnce('warn', `node ${node} was not asked for its state: ${textOf(error)}`)
+        this.#replica.reportOnce('warn', `the state request to node ${node} failed: ${textOf(error)}`)
       }
       return undefined
     }
@@ -217,7 +217,7 @@ export class StateFetch {
     const { least } = this.#state
     if (this.#closed || least === undefined) return 'no state is needed here'
     if (this.#installing) return 'another state is being installed'
-    if (info.index < least) return `it holds entries up to ${info.index}, needed are those up to ${least}`
+    if (info.index < least) return `the state ends at entry ${info.index}, but must reach ${least}`
     return undefined
   }
 

@@ -79,7 +79,7 @@ export class StateRecovery {
   /** Skips the entries that block apply, if an operator has abandoned them. Never rejects. */
   skipIfAbandoned(): Promise<void> {
     return this.abandonment.skipIfAbandoned().catch((error: unknown) => {
-      this.#replica.report('warn', `the log was not searched for what is given up: ${String(error)}`)
+      this.#replica.report('warn', `the search for abandoned entries failed: ${String(error)}`)
     })
   }
 
@@ -123,7 +123,7 @@ export class StateRecovery {
             restored = reader.info
             const position = await machine.restore(restored, contentOf(reader))
             if (position.index === restored.index && position.term === restored.term) return position
-            throw new Error(`a state of entry ${restored.index} has become one of entry ${position.index}`)
+            throw new Error(`restoring the state at entry ${restored.index} left it at entry ${position.index}`)
           } finally {
             await reader.close()
           }
@@ -185,7 +185,7 @@ export class StateRecovery {
     const result = this.#replica.stepper.step({ type: 'propose', entries: [entry] })
     this.#replica.requestTurn()
     if (result.type === 'accepted') return result.index
-    return result.type === 'dropped' ? result.message : 'the proposal was passed on'
+    return result.type === 'dropped' ? result.message : 'the proposal was forwarded'
   }
 
   #skip({ before, last }: Obstacle, givenUpAt: LogIndex): void {

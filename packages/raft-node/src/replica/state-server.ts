@@ -39,7 +39,7 @@ export class StateServer {
 
   close(): void {
     this.#closed = true
-    for (const send of this.#sends.values()) send.abort('the replica takes no further part')
+    for (const send of this.#sends.values()) send.abort('the replica has stopped')
   }
 
   /** Whether the state cannot be sent, because it is being replaced or may contain a partly applied entry. */
@@ -82,7 +82,7 @@ export class StateServer {
   /** Snapshots the current state in memory. On disk it would displace the snapshots of the log's base. */
   async #viewed({ view }: MachineSnapshots): Promise<SnapshotReader> {
     const { group, snapshots } = this.#replica
-    if (this.#hasNoState) throw new Error('there is no whole state any more')
+    if (this.#hasNoState) throw new Error('the local state is no longer usable')
     const state = view()
     try {
       const head = await snapshots.headAt(state.applied.index)

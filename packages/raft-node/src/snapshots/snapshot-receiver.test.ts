@@ -215,7 +215,7 @@ describe('refused is', () => {
   })
 
   test.each([
-    ['at another offset', { ...chunk(CONTENT, 3_000) }, 'offset 3000 where 0 is due'],
+    ['at another offset', { ...chunk(CONTENT, 3_000) }, 'offset 3000 instead of 0'],
     ['with a wrong checksum', { ...chunk(CONTENT, 0), crc: 1 }, 'checksum of a chunk does not match'],
     ['beyond the end', chunk(new Uint8Array(10_001), 0, 10_001), 'it goes beyond the 10000 bytes of the snapshot'],
     [
@@ -262,8 +262,8 @@ describe('refused is', () => {
     const call = b.call(offerOf(CONTENT))
     await call.answered()
     await b.receiver.close()
-    expect(call.answers.at(-1)!.refused).toBe('the replica takes no further part')
-    expect((await b.call(offerOf(CONTENT)).answered()).refused).toBe('the replica takes no further part')
+    expect(call.answers.at(-1)!.refused).toBe('the replica has stopped')
+    expect((await b.call(offerOf(CONTENT)).answered()).refused).toBe('the replica has stopped')
   })
 })
 

@@ -91,7 +91,7 @@ export class SnapshotReceiver {
   close(): Promise<void> {
     this.#closed = true
     this.#expiry?.cancel()
-    this.#call?.refuse('the replica takes no further part')
+    this.#call?.refuse('the replica has stopped')
     this.#call = undefined
     this.#work = this.#work.then(() => this.#drop())
     return this.#work
@@ -99,7 +99,7 @@ export class SnapshotReceiver {
 
   #refusal(fromNode: number, { from, to, term, info }: SnapshotOffer): string | undefined {
     const { replica, admits, store } = this.#options
-    if (this.#closed) return 'the replica takes no further part'
+    if (this.#closed) return 'the replica has stopped'
     if (to !== replica) return `it is for replica ${to}, here is ${replica}`
     if (!admits(from, fromNode)) return `replica ${from} is not on node ${fromNode}`
     if (term < this.#options.term()) return 'its sender no longer leads'
@@ -137,7 +137,7 @@ export class SnapshotReceiver {
     const { info } = call.offer
     const wrong =
       call.isStale ||
-      (offset !== call.expected && `offset ${offset} where ${call.expected} is due`) ||
+      (offset !== call.expected && `offset ${offset} instead of ${call.expected}`) ||
       (offset + data.length > info.contentBytes && `it goes beyond the ${info.contentBytes} bytes of the snapshot`) ||
       (call.queued >= QUEUED_CHUNKS_MAX && 'too many chunks at once') ||
       (crc32(data) !== crc && 'checksum of a chunk does not match')
@@ -153,7 +153,7 @@ export class SnapshotReceiver {
   async #store(call: ReceivingCall, { data, done }: SnapshotChunk): Promise<void> {
     call.queued -= 1
     const part = this.#part
-    if (part === undefined) throw new Error('the part that was received is gone')
+    if (part === undefined) throw new Error('the partial snapshot was discarded')
     await part.sink.write(data)
     part.checksum = crc32(data, part.checksum)
     part.received += data.length

@@ -13,21 +13,20 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNKNOWN_TOPIC: 'There is no topic with this name.',
   UNKNOWN_PARTITION: 'The topic has no partition with this number.',
   UNKNOWN_KEY: 'The topic has no record with this key. Only over HTTP: the SDK returns `undefined`.',
-  UNKNOWN_FLOW:
-    'No flow has this name, or it has been over for more than a day. Only over HTTP: the SDK returns `undefined`.',
+  UNKNOWN_FLOW: 'No flow has this name, or it ended more than a day ago. Only over HTTP: the SDK returns `undefined`.',
   TOPIC_EXISTS: 'A topic with this name exists and has another configuration.',
   TOPIC_REPLACED:
     'The topic was deleted, and another one now has its name. Saved positions of the old topic are not valid in the new one.',
   UNKNOWN_GROUP: 'The topic has no consumer group with this name.',
   GROUP_DELETED: 'The consumer group was deleted while a member used it.',
-  GROUP_BEHIND: 'Consumer groups have not done the records that would be removed; the message names them.',
+  GROUP_BEHIND: 'Consumer groups have not consumed the records that would be removed; the message names them.',
   RECORD_TAKEN_BACK:
-    "A record of a consumer group is no longer the member's, because of a seek or because it was thought dead: its result does not count.",
+    'A record of a consumer group is no longer leased to the member, because of a seek or because the member was presumed dead: its result is ignored.',
   UNKNOWN_STREAM: 'The topic has no stream with this name: it was never created, was deleted, or has expired.',
   STREAM_GONE:
     'The stream was deleted and still has forks, or retention or a restore has removed the part that was asked for.',
   STREAM_ABANDONED: 'A read has reached the end of a stream whose writer lost its lease before closing it.',
-  STREAM_CLOSED: 'The stream is closed and takes no more data; the detail `offset` is its end.',
+  STREAM_CLOSED: 'The stream is closed and accepts no more data; the detail `offset` is its end.',
   STREAM_CONFLICT:
     'The stream exists with other settings or another content type, or `Stream-Seq` has not risen; the message says which.',
   OFFSET_OUT_OF_RANGE: 'The partition does not contain this offset; the message names the valid range.',
@@ -37,14 +36,14 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   THROTTLED: 'A queue of the node has reached its limit.',
   DISK_FULL: 'Free space is below the disk reserve; appends are refused until there is more.',
   BUFFER_FULL: "The client's buffer is full.",
-  SCHEDULE_FULL: 'A node has as many waiting records or flows as it may; the message names the limit.',
-  CLOCK_IN_DOUBT: 'The clocks of the cluster disagree, so that a delay cannot be counted.',
+  SCHEDULE_FULL: 'A node has reached its limit of scheduled records or flows; the message names the limit.',
+  CLOCK_IN_DOUBT: 'The clocks of the cluster disagree, so a delay cannot be converted to a due time.',
   PRODUCER_FENCED: 'A producer with the same id and a newer epoch has written.',
   PRODUCER_SEQUENCE_GAP: 'An earlier batch of this producer is missing.',
   PRODUCER_UNKNOWN: 'The partition no longer knows this producer, so it cannot tell a retry from a new batch.',
   PRODUCER_CONFLICT: 'Another batch was stored under the same producer id, epoch and sequence.',
   EXPECTATION_FAILED:
-    'The condition of a conditional append does not hold. For a key, the detail `actual` is the offset of a record that stands in the way.',
+    'The condition of a conditional append does not hold. For a key, the detail `actual` is the offset of the conflicting record.',
   CHANGE_IN_PROGRESS: "Another change of the group's members is in progress; only one is possible at a time.",
   REPLICA_BEHIND:
     'A replica has not caught up: a new one did not do so in time and stays a learner; its log is still behind its state, so it cannot be read yet; its index by key is being built; or it has had no leader for 30 s.',
@@ -53,7 +52,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   CANCELLED: 'The caller cancelled the call after the write was sent.',
   UNREACHABLE: 'No broker could be reached; nothing was sent.',
   CONNECTION_LOST: 'The connection ended after the write was sent and before the answer arrived.',
-  PARTITION_HALTED: 'No replica of the partition can go on; the message says why.',
+  PARTITION_HALTED: 'All replicas of the partition have halted; the message says why.',
   RANGE_DAMAGED:
     "The requested records cannot be read from this replica's disk, and are being fetched from other replicas.",
   FORBIDDEN_ORIGIN:

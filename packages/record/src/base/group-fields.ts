@@ -13,13 +13,13 @@ export const GROUP_FIELDS = {
 } as const
 
 export const GROUP_MEANINGS: Readonly<Record<keyof typeof GROUP_FIELDS, string>> = {
-  order: 'what is handled one after the other: records of one key, all of a partition, or none',
+  order: 'which records are handled in order: those of one key, all of a partition, or none',
   attemptsMax: 'failures after which a record is parked',
-  backoffMinMs: 'wait after the first failure; doubles with each one',
-  backoffMaxMs: 'the longest wait',
-  deathsMax: 'workers that may be lost with a record, until it is parked',
-  ratePerSecond: 'records handed out in a second; 0: any number',
-  keyConcurrency: 'records of one key that are handed out at a time, with the order none; 0: any number',
-  keyRatePerSecond: 'records of one key handed out in a second; 0: any number',
-  paused: 'whether nothing is handed out for now',
+  backoffMinMs: 'backoff after the first failure; doubles with each one',
+  backoffMaxMs: 'the longest backoff',
+  deathsMax: 'worker deaths with a record after which it is parked',
+  ratePerSecond: 'records handed out per second; 0 sets no limit',
+  keyConcurrency: 'records of one key that are handed out at a time, with the order none; 0 sets no limit',
+  keyRatePerSecond: 'records of one key handed out per second; 0 sets no limit',
+  paused: 'whether delivery is paused',
 }

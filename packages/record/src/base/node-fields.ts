@@ -11,5 +11,5 @@ export const NODE_MEANINGS: Readonly<Record<keyof typeof NODE_FIELDS, string>> =
   clientUrl: 'where clients and other nodes reach its client port',
   peerAddress: 'where other nodes reach its peer port',
   rack: 'replicas of a partition are spread over racks; "" for none',
-  drained: 'whether it gives its leaderships and replicas to other nodes',
+  drained: 'whether the node moves its leaderships and replicas to other nodes',
 }

@@ -4,6 +4,6 @@ import { MillraceError } from './errors.ts'
 /** @param records the number of records cancelled before the failure */
 export function partlyCancelled(error: MillraceError, records: number): MillraceError {
   if (records === 0) return error
-  const message = `${error.message} (cancelled until then: ${records}; call again for the others)`
+  const message = `${error.message} (cancelled so far: ${records}; call again for the others)`
   return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
 }

@@ -22,15 +22,16 @@ export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>>
   replication: 'replicas of each partition; by default fewer where there are fewer nodes',
   retentionMs: 'age at which records may be removed; 0 keeps them',
   retentionBytes: 'size of a partition above which its oldest records may be removed; 0 sets no limit',
-  retention: '"consumed" keeps each record until all consumer groups have done it, instead of the two limits',
+  retention:
+    '"consumed" keeps each record until all consumer groups have consumed it, instead of the age and size limits',
   keys: 'keep an index by key, for look-ups, reads of one key and conditions; the topic then gets no more partitions',
   cleanupPolicy:
-    'with "compact" the two limits do not count, and with "compact,delete" they do; only keep starts compaction',
+    'with "compact" the age and size limits do not apply, and with "compact,delete" they do; only keep starts compaction',
   keep: '"latest" compacts the topic to the newest record of each key; it needs keys, and a new topic then has no limit of age by default',
   tombstoneRetentionMs:
     'how long a tombstone stays after compaction or erasing has removed the older records of its key',
   compactionLagMs: 'age below which compaction leaves records alone',
-  eraseWithinMs: 'time in which the bytes of an erased key leave the files; the nodes begin after half of it',
+  eraseWithinMs: 'deadline for removing an erased key from the files; nodes start after half of it',
 }
 
 export type TopicSettings = ValuesOf<typeof TOPIC_FIELDS>
@@ -107,9 +108,7 @@ export function otherTopicSettings(name: string, wanted: TopicSettings, found: T
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
   const others =
     otherValues(TOPIC_FIELDS, wanted, { ...OMITTED_SETTINGS, ...found }) || (isConsumed && 'retention consumed')
-  return others
-    ? `topic ${name} has ${others}. Settings count when it is created: topics.alter changes them`
-    : undefined
+  return others ? `topic ${name} has ${others}. Settings apply only at creation: topics.alter changes them` : undefined
 }
 
 /**

@@ -63,7 +63,7 @@ export const ID_WINDOW_MS = 300_000
 /** @throws INVALID_ARGUMENT if the id is not a non-empty string, RECORD_TOO_LARGE if it is too long */
 export function checkRecordId(id: string): void {
   if (typeof id !== 'string' || id === '')
-    throw new MillraceError('INVALID_ARGUMENT', `id: ${JSON.stringify(id)} is no text, or empty`)
+    throw new MillraceError('INVALID_ARGUMENT', `id: ${JSON.stringify(id)} is empty or not text`)
   const bytes = id.length * 3 <= LIMITS.recordIdBytesMax ? 0 : utf8.encode(id).length
   if (bytes > LIMITS.recordIdBytesMax) throw tooLarge('id bytes', bytes, 'recordIdBytesMax')
 }
@@ -74,7 +74,7 @@ export function checkRecordId(id: string): void {
  */
 export function checkIdPrefix(prefix: string): void {
   if (typeof prefix !== 'string' || prefix === '')
-    throw new MillraceError('INVALID_ARGUMENT', `prefix: ${JSON.stringify(prefix)} is no text, or empty`)
+    throw new MillraceError('INVALID_ARGUMENT', `prefix: ${JSON.stringify(prefix)} is empty or not text`)
 }
 
 function checkFlowName(flow: FlowName): void {

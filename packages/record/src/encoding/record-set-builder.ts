@@ -417,7 +417,7 @@ export function encodeRecordSet(
 export function fullSetError(builder: RecordSetBuilder, refused?: RecordInput): MillraceError {
   const { count, byteLength } = builder
   if (refused !== undefined && !builder.acceptsTime(refused.createTime)) {
-    const message = `record ${count}: its createTime is more than 24 days from that of the record before it; append them apart`
+    const message = `record ${count}: its createTime is more than 24 days from that of the record before it; append separately`
     return new MillraceError('INVALID_ARGUMENT', message)
   }
   return tooLarge(`record set bytes at record ${count}`, byteLength, 'recordSetBytesMax')

@@ -201,7 +201,7 @@ function readFields(bytes: Uint8Array): RawFields {
       reader.skip(tag & 7)
       continue
     }
-    if (seen & (1 << field)) throw corruptBatch(known.name, 'comes twice')
+    if (seen & (1 << field)) throw corruptBatch(known.name, 'is repeated')
     seen |= 1 << field
     if ((tag & 7) !== known.wire) throw corruptBatch(known.name, `wire type ${tag & 7} instead of ${known.wire}`)
     if (known.wire === WireType.varint) scalars[field] = reader.varint(known.name)

@@ -124,7 +124,7 @@ function readParts(block: Uint8Array): Parts {
     }
     const content = reader.lengthDelimited(name)
     if (field === 5) contentTypes.push(content)
-    else if (single[field] !== undefined) throw corruptBatch(name, 'comes twice')
+    else if (single[field] !== undefined) throw corruptBatch(name, 'is repeated')
     else single[field] = content
   }
   return {

@@ -220,7 +220,7 @@ export class WireReader {
     else if (wireType === WireType.fixed32) this.at += 4
     else if (wireType === WireType.fixed64) this.at += 8
     else throw corruptBatch('tag', `wire type ${wireType} does not exist`)
-    if (this.at > this.end) throw corruptBatch('an unknown field', 'ends behind the end')
+    if (this.at > this.end) throw corruptBatch('an unknown field', 'is truncated')
   }
 }
 

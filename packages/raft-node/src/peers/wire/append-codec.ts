@@ -149,7 +149,7 @@ function copyTogether(frames: readonly Frame[], bytes: number, into: Frame[]): v
   for (const frame of frames) {
     buffer.set(frame.bytes, at)
     const header = decodeFrameHeader(buffer, at)
-    if (typeof header === 'string') throw new WireError(`a frame that was whole is ${header} in its copy`)
+    if (typeof header === 'string') throw new WireError(`the copy of a valid frame is invalid: ${header}`)
     into.push({ header, bytes: buffer.subarray(at, at + frame.bytes.length) })
     at += frame.bytes.length
   }
