@@ -64,6 +64,20 @@ const textDescriptors = {
 }
 
 /**
+ * Removes the WebSocket transport of connect-web. It serves only client-streaming calls, which the browser SDK never makes
+ * and nodes do not accept over WebSocket.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const withoutWebSockets = {
+  name: 'without-websockets',
+  load: {
+    filter: { id: /[\\/]connect-web[\\/].*[\\/]connect-websocket\.js$/ },
+    handler: () => "export function webSocketStream() { throw new Error('browsers cannot stream requests') }",
+  },
+}
+
+/**
  * Writes bundles into `dir`, and the licences of the packages in them beside it.
  *
  * @param {import('rolldown').InputOptions} input
@@ -73,7 +87,12 @@ const textDescriptors = {
 export async function bundle(input, output) {
   const build = await rolldown({
     ...input,
-    plugins: [builtConsole, workspaceSources, input.platform === 'browser' && textDescriptors, input.plugins],
+    plugins: [
+      builtConsole,
+      workspaceSources,
+      input.platform === 'browser' && [textDescriptors, withoutWebSockets],
+      input.plugins,
+    ],
     resolve: { conditionNames: ['millrace-source', input.platform === 'browser' ? 'browser' : 'node'] },
     // It finds nothing wrong, and times itself.
     checks: { pluginTimings: false },
