@@ -1,10 +1,10 @@
 /**
- * Who may do what on this node. Identities are looked up in this node's catalogue for each request and each message of a
- * stream, so a revocation counts at once, also for calls that are open. The accounts of OpenID providers are not in the
- * catalogue unless they are revoked: their tokens bring their permissions.
+ * Authentication and authorisation on this node. Identities are looked up in the local catalogue for each request and
+ * stream message, so a revocation takes effect immediately, even on open calls. OpenID accounts are in the catalogue
+ * only if revoked: their permissions derive from their tokens.
  *
- * A node that is out of touch with the leader of the catalogue refuses all identities, except that those which last had
- * `monitor` still see the state of the cluster: otherwise the node would look dead when its state is needed most.
+ * A node that has lost contact with the catalogue leader rejects all identities, except that those with `monitor` may
+ * still read the cluster's state. Otherwise the node would look dead when its state is needed most.
  */
 import type { Presented } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
@@ -48,29 +48,29 @@ import { claimsOf, isForStreams, type SignedClaims } from './signed-token.ts'
 import { SignedTokens } from './signed-tokens.ts'
 
 export interface AccessOptions {
-  /** `auth.enabled`. Otherwise everybody may do everything. */
+  /** The `auth.enabled` setting. If false, every caller has all permissions. */
   readonly isEnabled: boolean
   readonly nodeId: number
   readonly clusterId: string
   readonly identities: Identities
-  /** Those of `auth.openid`; undefined where there is none. */
+  /** The OpenID providers of `auth.openid`. Undefined if none is configured. */
   readonly providers?: Providers | undefined
   /** Whether a node belongs to the cluster. */
   readonly isMember: (node: number) => boolean
   readonly contact: Pick<CatalogueContact, 'isCurrent' | 'established' | 'refresh'>
-  /** Keeps in the catalogue when identities were used. */
+  /** Records in the catalogue when identities were used. */
   readonly noteUses: NoteUses
-  /** `limits.heldBytesMax`, with its default worked out. */
+  /** `limits.heldBytesMax`, with its default resolved. */
   readonly heldBytesMax: number
   readonly log: Pick<Logger, 'info' | 'warn'>
 }
 
-/** What is known of the sender of a request. */
+/** The address, credentials and connection of a request's sender. */
 export interface Sender {
   readonly address: string
-  /** Its certificate. */
+  /** The TLS client certificate, if any. */
   readonly presented: Presented
-  /** As the header of HTTP has it. */
+  /** Credentials in the format of the HTTP Authorization header. */
   readonly authorization: string | undefined
   /** A token that came in the URL. */
   readonly urlToken?: string | undefined
@@ -78,9 +78,9 @@ export interface Sender {
   readonly onWrong?: (() => void) | undefined
 }
 
-/** However many wrong tokens come, the leader of the catalogue is asked about them at most this often. */
+/** Minimum interval between catalogue refreshes triggered by invalid tokens. */
 const REFRESH_INTERVAL_MS = 50
-/** Calls that wait in the delay for wrong tokens. More are refused at once, since each takes memory. */
+/** Maximum calls held in the failed-login delay. Further ones are rejected immediately, since each uses memory. */
 const DELAYED_MAX = 512
 
 export class AccessControl {
@@ -107,7 +107,7 @@ export class AccessControl {
     return this.#options.isEnabled
   }
 
-  /** Whether this node may have missed a revocation, and therefore accepts identities for `monitor` only. */
+  /** Whether this node may have missed a revocation, and therefore grants identities only `monitor`. */
   get isOutOfTouch(): boolean {
     return this.isEnabled && !this.#options.contact.isCurrent
   }
@@ -122,17 +122,17 @@ export class AccessControl {
     this.#uses.keepOnly(this.#options.identities.list())
   }
 
-  /** Calls that were refused, since the start. */
+  /** Rejected calls since the node started, by error code. */
   readonly refused: Record<'UNAUTHENTICATED' | 'PERMISSION_DENIED', number> = {
     UNAUTHENTICATED: 0,
     PERMISSION_DENIED: 0,
   }
 
   /**
-   * What the sender of a request may do. Takes time only where nobody is known by what it presents, or a JWT
-   * is new. Never throws or rejects: the call fails when it needs something.
+   * Authenticates an HTTP request. Asynchronous only for unknown credentials or a new JWT. Never throws or rejects: the
+   * call fails later, when it requires a permission.
    *
-   * @param onWrong is called when what it presents has turned out to be wrong, before the delay for that
+   * @param onWrong called when the credentials prove invalid, before the failed-login delay
    */
   of(request: NodeRequest, onWrong?: () => void): CallAccess | Promise<CallAccess> {
     return this.ofSender({
@@ -145,7 +145,7 @@ export class AccessControl {
     })
   }
 
-  /** As {@link of}, for requests that are none of HTTP. */
+  /** Authenticates a sender independently of the protocol. See {@link of} for the contract. */
   ofSender({
     address,
     presented,
@@ -165,7 +165,10 @@ export class AccessControl {
     return caller instanceof Promise ? caller.catch(error => this.#failed(error, address)).then(access) : access(caller)
   }
 
-  /** Strangers choose what is looked up, so a fault in a look-up must not end the process. */
+  /**
+   * Turns a failed credential lookup into a rejection. Unauthenticated callers control the input, so it must not crash
+   * the process.
+   */
   #failed(error: unknown, address: string): Caller {
     this.log.warn({ from: address, reason: String(error) }, 'a token or a certificate could not be checked')
     return { type: 'unknown', reason: 'this node has failed to check who calls: its log says why', isAttempt: true }
@@ -186,11 +189,14 @@ export class AccessControl {
     const claims = claimsOf(token, nowMs)
     if (typeof claims === 'string')
       return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onWrong)
-    // Every token ends, so this is no attempt to guess one. The answer only repeats what the token says.
+    // An expired token is not a guessing attempt, so skip the delay. The error only repeats the token's own claims.
     return claims.endMs <= nowMs ? unverified(claims) : this.#verify(token, claims, address, onWrong)
   }
 
-  /** Asks the leader of the catalogue only if the signature does not fit: the signer may be new, or have a new key. */
+  /**
+   * Verifies a signed token. On a signature mismatch, refreshes the catalogue and retries: the signer or its key may be
+   * new.
+   */
   async #verify(token: string, claims: SignedClaims, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
     const { identities } = this.#options
     const signer = identities.named(claims.signer)
@@ -221,16 +227,17 @@ export class AccessControl {
     if (caller.type === 'anyone' || caller.type === 'node') return false
     if (caller.type === 'account') return this.#options.identities.revokedAccount(caller.name) !== undefined
     const identity = this.#identityOf(caller)
-    // The identity of a certificate is renewed under its name. A token is replaced by another one.
+    // An expired certificate identity may have been recreated under its name, so recheck it. An expired token never
+    // returns.
     const hasEnded = caller.type === 'certificate' && wallMs() >= (identity?.expireTimeMs ?? Infinity)
     return identity === undefined || hasEnded
   }
 
   /**
-   * Another node may have created an identity or readmitted an account just now, so a caller is only refused by a catalogue
-   * that has caught up since the call arrived. Wrong tokens and certificates are slowed down.
+   * Rechecks unknown credentials after catching up with the catalogue, since another node may just have created the
+   * identity or readmitted the account. Delays the caller if they are still invalid.
    *
-   * @param verifyAgain finds the caller by the newer catalogue, where a look-up is not enough
+   * @param verifyAgain re-verifies the caller against the refreshed catalogue, where a lookup is not enough
    */
   async #doubt(
     claimed: Caller,
@@ -240,7 +247,7 @@ export class AccessControl {
   ): Promise<Caller> {
     const { contact, nodeId } = this.#options
     const beganMs = performance.now()
-    // Always awaited, so that `onWrong` is not called before `of` has returned.
+    // Always await, so that the invalid-credentials callback never runs before `AccessControl.of` has returned.
     const isDecided = await (claimed.type === 'unknown' || (contact.isCurrent && this.#refresh()))
     const caller = (await verifyAgain?.()) ?? claimed
     if (!this.#isWrong(caller)) return caller
@@ -248,7 +255,10 @@ export class AccessControl {
     return isDecided ? caller : { type: 'unknown', reason: outOfTouch(nodeId), isAttempt: true, isUndecided: true }
   }
 
-  /** @param waitedMs counts towards the delay, so that both together end before the SDK gives up */
+  /**
+   * Applies the failed-login delay.
+   * @param waitedMs time already spent, which is deducted so that the SDK does not time out
+   */
   async #slowDown(address: string, onWrong: Sender['onWrong'], waitedMs: number = 0): Promise<void> {
     onWrong?.()
     if (this.#options.identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
@@ -276,14 +286,14 @@ export class AccessControl {
     return this.#options.contact.isCurrent || isGranted(grants, Permission.MONITOR, NO_TARGET)
   }
 
-  /** Undefined unless the caller has an identity that counts. */
+  /** The caller's grants, or undefined if it has no valid identity. */
   #grantsOf(caller: Caller): readonly GrantInfo[] | undefined {
     if (caller.type === 'account') return this.#refusalOf(caller) === undefined ? caller.grants : undefined
     const identity = this.#identityOf(caller)
     return wallMs() >= (identity?.expireTimeMs ?? Infinity) ? undefined : identity?.grants
   }
 
-  /** Why an account may do nothing with this token, apart from the token's end. */
+  /** The reason, other than token expiry, why an account is rejected entirely; undefined if there is none. */
   #refusalOf(account: Account): MillraceError | undefined {
     const { identities, providers } = this.#options
     if (providers?.hasKeyOf(account) !== true) return keyWithdrawn(account)
@@ -292,7 +302,7 @@ export class AccessControl {
     return account.grants.length === 0 ? matchesNoLine(account) : undefined
   }
 
-  /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while this node cannot know */
+  /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while the local catalogue may be stale */
   check(caller: Caller, need: Permission, target: Target): void {
     if (caller.type === 'unknown') throw unknownCaller(caller, this.#options.providers?.signIn !== undefined)
     if (caller.type === 'node') this.#checkNode(caller.node, need)
@@ -324,7 +334,7 @@ export class AccessControl {
     if (!isGranted(identity.grants, need, target)) throw denied(identity.name, need, target)
   }
 
-  /** @see CallRights.consumable */
+  /** Grant patterns of the topics and consumer groups that the caller may consume. */
   consumableBy(caller: Caller): readonly string[] {
     if (caller.type === 'anyone' || caller.type === 'node') return ['*']
     const grants = caller.type === 'signed' ? [] : (this.#grantsOf(caller) ?? [])
@@ -332,29 +342,29 @@ export class AccessControl {
     return grants.filter(({ permission }) => permission === 'consume').map(({ topics }) => topics)
   }
 
-  /** What the caller uses of this node; undefined for callers without limits. */
+  /** The caller's quota usage on this node; undefined for callers without limits. */
   useOf(caller: Caller): IdentityUse | undefined {
     if (caller.type === 'account') return this.isKnown(caller) ? this.#uses.ofAccount(caller) : undefined
     const identity = this.#identityOf(caller)
     return identity === undefined ? undefined : this.#uses.of(identity)
   }
 
-  /** The share of an identity; that of the address where the caller has none. */
+  /** The caller's memory budget: per identity, or per address for a caller without one. */
   allowanceOf(caller: Caller, address: string): Allowance {
-    // Anybody may be able to get accounts that match no line.
+    // Accounts without grants share their address's budget, because anybody may be able to register such accounts.
     const identity = caller.type === 'account' && caller.grants.length > 0 ? caller : this.#identityOf(caller)
     if (identity !== undefined) return this.held.of(`identity ${identity.name}`)
     const isNode = caller.type === 'node' || (caller.type === 'anyone' && caller.isNode)
     return isNode ? this.held.of('other nodes', true) : this.held.of(`address ${networkOf(address)}`)
   }
 
-  /** For the log. */
+  /** The caller's name for logs; '' if it has none. */
   nameOf(caller: Caller): string {
     if (caller.type === 'node') return `node ${caller.node}`
     return caller.type === 'account' ? caller.name : (this.#identityOf(caller)?.name ?? '')
   }
 
-  /** When the token of an account expires, or another identity ends; undefined: never. */
+  /** Expiry time of the account's token or of the identity. Undefined if it never expires. */
   expireTimeOf(caller: Caller): number | undefined {
     return (caller.type === 'account' ? caller : this.#identityOf(caller))?.expireTimeMs
   }
@@ -366,7 +376,7 @@ export class AccessControl {
     return caller.type === 'certificate' ? identities.withCertificate(caller.name) : undefined
   }
 
-  /** A node that was removed, or still has to join, may see who belongs to the cluster. */
+  /** Authorises another node. One that was removed or has yet to join may only join and read the cluster's state. */
   #checkNode(node: number, need: Permission): void {
     if (need === Permission.JOIN || need === Permission.KNOWN || need === Permission.MONITOR) return
     if (!this.#options.isMember(node)) throw notAMember(node, this.#options.nodeId)

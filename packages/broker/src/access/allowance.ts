@@ -1,44 +1,50 @@
 /** A caller's share of the node's memory, as handlers see it. All sizes are whole numbers of bytes. */
 import type { MillraceError } from '@millrace/record'
 
-/** Requests and answers up to this size get room for longest. */
+/** Requests and responses up to this size are the last to be rejected when memory runs short. */
 export const SMALL_BYTES_MAX = 16_384
 
 /**
- * What is held: as it was received, decoded, unpacked, or prepared and not yet sent. A call asks for them in this order.
- * No batch needs room for `decoded`, so a call may hold that while it waits for long.
- * What is `kept` outlasts its call, as a member of a Kafka group does. Nobody should wait for room for it.
+ * Kinds of memory that a call holds, in the order it must acquire them: received, decoded, decompressed, and unsent
+ * response. Batches never need `decoded` capacity, so a call may hold it during long waits. `kept` memory outlives its
+ * call, like a Kafka consumer group member, and should never be waited for.
  */
 export type Stage = 'request' | 'decoded' | 'unpacked' | 'answer' | 'kept'
 
-/** Bytes that count until they are released. The owner of a hold must release it on every path. */
+/** Bytes charged to a memory budget until released. The owner must release them on every code path. */
 export interface Hold {
-  /** Sets the size, once it is known. Does not ask for room, and does nothing after `release`. */
+  /** Changes the charged size without checking capacity. Does nothing after `release`. */
   resize(bytes: number): void
-  /** May be called more than once. */
+  /** Returns the bytes to the budget. Idempotent. */
   release(): void
 }
 
 export interface Allowance {
-  /** The share of one caller. */
+  /** Size of one caller's memory budget. */
   readonly bytesMax: number
-  /** Whether `hold` would succeed now. */
+  /** Whether the bytes can be reserved now without waiting. */
   hasRoom(stage: Stage, bytes: number): boolean
   /**
-   * For what cannot wait, such as a body that is arriving. It may go somewhat beyond the share, and small things further, so
-   * that a caller whose readers have stalled can still append and settle.
+   * Capacity check for data that cannot wait, such as an arriving body. It allows some overdraft, more for small sizes,
+   * so that a caller with stalled readers can still append and settle.
    *
-   * @param counted the part of `bytes` that is held already
+   * @param counted the part of `bytes` that is already charged
    */
   hasSpareRoom(stage: Stage, bytes: number, counted?: number): boolean
-  /** The error for a call that gets no room. */
+  /** Creates the error for a call that exceeds the memory budget. */
   refusal(): MillraceError
-  /** Counts what is in memory already, or must not be held back. Later calls wait for it. */
+  /**
+   * Charges bytes unconditionally, for data that is already in memory or must not be delayed. Later calls wait instead.
+   */
   count(stage: Stage, bytes: number): Hold
-  /** @throws MillraceError THROTTLED */
+  /**
+   * Reserves bytes without waiting.
+   * @throws MillraceError THROTTLED if the budget is exhausted
+   */
   hold(stage: Stage, bytes: number): Hold
   /**
-   * Waits for room. A call must not wait for a stage of which it holds something, or for an earlier one: it may wait for itself.
+   * Waits until the bytes can be reserved. To avoid deadlock, a call must not wait for a stage that it already holds,
+   * or an earlier one.
    *
    * @throws MillraceError THROTTLED after `ms`; CANCELLED when the signal fires
    */

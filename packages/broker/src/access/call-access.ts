@@ -1,6 +1,6 @@
 /**
- * What the sender of one request may do, and uses. Every handler gets it, and everything that a request names is checked
- * with it. Refusals are logged once for each thing that was refused, and only the first few of a call.
+ * Permissions and quota usage of one request. Handlers check every resource that the request names against it. Each
+ * distinct denial is logged once, up to a limit per call.
  */
 
 import { withoutTokens } from '@millrace/credentials'
@@ -17,10 +17,10 @@ import { type Caller, hasExpired, isOfProvider, usernameOf } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
 import { described, isAct, NO_TARGET, type Target } from './permissions.ts'
 
-/** A stream does not wait for longer before it looks whether it is still allowed. */
+/** Longest time that a throttled stream sleeps before rechecking its permission. */
 const PAUSE_MS_MAX = 1_000
 const LOGGED_REFUSALS_MAX = 10
-/** Longer than any name. */
+/** Truncation limit for logged names; longer than any valid name. */
 const NAME_BYTES_MAX = 300
 
 export class CallAccess implements CallRights {
@@ -38,7 +38,10 @@ export class CallAccess implements CallRights {
   #wasAllowed = false
   #isCounted = false
   #isAudited = false
-  /** A route begins the audit before its method has named the key. */
+  /**
+   * Key hash for the audit line. It is stored because an HTTP route starts the audit before the nested method supplies
+   * the key.
+   */
   #keySha256: unknown
 
   constructor(control: AccessControl, caller: Caller, address: string, connection?: Connection) {
@@ -46,7 +49,7 @@ export class CallAccess implements CallRights {
     this.caller = caller
     this.address = address
     this.#use = control.useOf(caller)
-    // One that was closed while its token was checked would count indefinitely.
+    // Skip a connection that closed during authentication: it would never be uncounted.
     if (this.#use === undefined || connection === undefined || connection.destroyed === true) return
     try {
       this.#use.connect(connection, closed => connection.once('close', closed))
@@ -65,7 +68,10 @@ export class CallAccess implements CallRights {
     return this.#control.isOutOfTouch ? Permission.MONITOR : Permission.KNOWN
   }
 
-  /** For one of the calls that this one carries. It counts as a request of its own, and shares the held bytes. */
+  /**
+   * Creates the access of one call multiplexed over this one. It counts as a separate request and shares the memory
+   * budget.
+   */
   forSharedCall(): CallRights {
     const access = new CallAccess(this.#control, this.caller, this.address)
     access.#held = this.held
@@ -119,7 +125,10 @@ export class CallAccess implements CallRights {
     return this.#held
   }
 
-  /** For calls of the client port. After the first use, `held` counts here too. The port must call `end` on it. */
+  /**
+   * Per-call memory tracker for the client port, which must call its `end`. Once it exists, `held` charges go through
+   * it.
+   */
   get holds(): CallHolds {
     this.#holds ??= new CallHolds(this.held)
     this.#held = this.#holds
@@ -202,11 +211,11 @@ export class CallAccess implements CallRights {
     act: () => Promise<T>,
   ): Promise<T> {
     this.#keySha256 ??= target.keySha256
-    // A node passes on what it has logged itself.
+    // Calls from nodes are not audited: the forwarding node has already logged them.
     if (!isAct(need) || this.#isAudited || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
     this.#isAudited = true
     const report = (outcome: string): void => {
-      // The topic may have become known meanwhile.
+      // Read the topic only now: the handler may have resolved it while running.
       const named = withoutSecrets(this.topic === '' ? target : { ...target, topic: this.topic })
       this.#control.log.info(
         { audit: 'act', ...this.#who(), what, ...named, keySha256: this.#keySha256, from: this.address, outcome },
@@ -226,13 +235,13 @@ export class CallAccess implements CallRights {
   #logRefusal(error: unknown, need: Permission, target: Target): void {
     if (!(error instanceof MillraceError)) return
     const { caller } = this
-    // See `notAMember`.
+    // A non-member node is rejected with NO_LEADER (see `notAMember`), but is logged as a denial.
     const code = caller.type === 'node' && error.code === 'NO_LEADER' ? 'PERMISSION_DENIED' : error.code
     if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
-    // The open calls of an account end with each of its tokens, which is no refusal.
+    // An account's open calls routinely end when its token expires; that is not a denial.
     if (caller.type === 'account' && this.#wasAllowed && hasExpired(caller)) return
     this.#control.refused[code]++
-    // Every signed token expires. Lines about that would take the place of those that matter.
+    // Do not log expired signed tokens: they are routine and would crowd out important lines.
     if (caller.type === 'signed' && hasExpired(caller)) return
     const { log } = this.#control
     const isKnown = code === 'PERMISSION_DENIED' && this.isKnown
@@ -244,7 +253,7 @@ export class CallAccess implements CallRights {
       return
     }
     this.#refused.add(what)
-    // Those who can fix the provider's settings or the node's often do not see the answer.
+    // Log the reason for OpenID failures: the operators who can fix the configuration often do not see the response.
     const reason = isOfProvider(caller) && !isKnown ? { reason: error.message } : {}
     log.warn(
       { audit: 'refusal', ...this.#who(), what, from: this.address, code, ...reason },
@@ -259,7 +268,7 @@ export class CallAccess implements CallRights {
   }
 }
 
-/** Some give a token where a name belongs. */
+/** Redacts tokens from audit fields, because users sometimes pass a token in place of a name. */
 function withoutSecrets(target: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const entries = Object.entries(target)
   return Object.fromEntries(

@@ -1,20 +1,22 @@
 /**
- * What one call of the client port holds of its caller's share. All of it is released when the call ends: a handler that
- * waits for a client that has gone may never run again.
+ * Tracks the memory that one client port call has charged to its caller's budget. Everything is released when the call
+ * ends, because a handler waiting for a disconnected client may never resume.
  */
 import type { MillraceError } from '@millrace/record'
 import type { Allowance, Hold, Stage } from './allowance.ts'
 
-/** What Node keeps for a call. */
+/** Estimated memory that Node.js uses per open call. */
 export const CALL_BYTES = 4_096
 
 export class CallHolds implements Allowance {
   /** Whether a part of a request has arrived, and the call waits for the rest. */
   isReceiving = false
-  /** Both only grow: while the client sends, and while it takes answers. */
+  /**
+   * Monotonic progress counters for stall detection: request data received, and response data consumed by the client.
+   */
   receivedSteps = 0
   sentSteps = 0
-  /** Set where the body has a time limit. Called when that is over, with the limit. */
+  /** Called with the timeout when the request body has not arrived in time. Unset if the body has no timeout. */
   onBodyOverdue: ((ms: number) => void) | undefined
   readonly #share: Allowance
   readonly #holds = new Set<Hold>()
@@ -56,9 +58,9 @@ export class CallHolds implements Allowance {
   }
 
   /**
-   * Sets the bytes of requests that have arrived or were announced, and that the handler has not taken over.
+   * Sets the request bytes that were received or announced and that the handler has not yet consumed.
    *
-   * @throws MillraceError THROTTLED if they grow and there is no room
+   * @throws MillraceError THROTTLED if they grow beyond the memory budget
    */
   receive(bytes: number, isIncomplete: boolean): void {
     if (bytes > this.#receivedBytes && !this.hasSpareRoom('request', bytes, this.#receivedBytes)) throw this.refusal()
@@ -69,13 +71,16 @@ export class CallHolds implements Allowance {
     else if (bytes > 0) this.#received = this.count('request', bytes)
   }
 
-  /** Sets the size of a unary answer that is not encoded yet. */
+  /** Sets the charged size of a unary response that is not encoded yet. */
   prepare(bytes: number): void {
     if (this.#message !== undefined) this.#message.resize(bytes)
     else if (bytes > 0) this.#message = this.count('answer', bytes)
   }
 
-  /** The handler has written its last bytes. They count until the client has taken them, and so does the call itself. */
+  /**
+   * Marks the response as fully written. Its unsent bytes and the call's overhead stay charged until the client has
+   * read them.
+   */
   answered(unsentBytes: number): void {
     this.count('answer', unsentBytes)
     this.count('request', CALL_BYTES)

@@ -1,4 +1,7 @@
-/** What a caller may do and uses, as handlers see it. The published types name it, so it works without those of Node. */
+/**
+ * A caller's permissions and quotas, as handlers see them. The published types refer to it, so it must not use Node's
+ * types.
+ */
 import type { Permission } from '@millrace/proto'
 import type { Allowance } from './allowance.ts'
 import type { Caller } from './caller.ts'
@@ -8,70 +11,79 @@ export interface CallRights {
   readonly address: string
   /** Name of the identity; '' where there is none. */
   readonly identity: string
-  /** When the token of an account expires, or another identity ends; undefined: never. */
+  /** Expiry time of the account's token or of the identity. Undefined if it never expires. */
   readonly expireTimeMs: number | undefined
-  /** The topic that was checked last. */
+  /** The topic of the last successful permission check. */
   readonly topic: string
   /** Whether the identity has limits, so that its records are counted. */
   readonly isLimited: boolean
-  /** The topics and groups that the caller may consume, as patterns of grants. */
+  /** Grant patterns of the topics and consumer groups that the caller may consume. */
   readonly consumable: readonly string[]
-  /** What the caller may make this node hold. */
+  /** The caller's memory budget on this node. */
   readonly held: Allowance
   /**
-   * What is needed for those parts of the cluster's state that every known caller sees: KNOWN, or MONITOR while the node is
-   * out of touch with the leader of the catalogue.
+   * Permission required to read basic cluster state: KNOWN, or MONITOR while the node has lost contact with the
+   * catalogue leader.
    */
   readonly needForState: Permission
   /**
-   * @param group the consumer group, for calls about one
-   * @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED, THROTTLED; NO_LEADER while this node cannot know
+   * @param group the consumer group, if the call concerns one
+   * @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED, THROTTLED; NO_LEADER while the local catalogue may be
+   * stale
    */
   require(need: Permission, topic?: string, group?: string): void
   /**
-   * As `require`, for one stream.
+   * Requires a permission on one stream, throwing like `require`.
    *
-   * @param need READ; APPEND for everything that changes a stream
+   * @param need READ, or APPEND for any change to the stream
    */
   requireStream(need: Permission, topic: string, stream: string): void
   may(need: Permission, topic?: string, group?: string): boolean
-  /** Whether the caller still may do what it was allowed to do last. @throws as `require` */
+  /** Repeats the last successful permission check, and throws like `require` if it now fails. */
   recheck(): void
   /**
-   * A request counts once, however many methods it calls.
+   * Counts the request towards the rate limit, once however many methods it calls.
    *
-   * @param isAllowed it is not refused for what the identity has used before
+   * @param isAllowed admit the request even if the identity is over its limits
    * @throws MillraceError THROTTLED
    */
   countRequest(isAllowed?: boolean): void
   /**
-   * Resolves when the identity is below its limits, or the signal fires; at once if that would be after the deadline.
+   * Waits until the identity is within its rate limits or the signal fires. Returns immediately if the wait would pass
+   * the deadline.
    *
-   * @throws as `require`
+   * @throws MillraceError if the permission is lost meanwhile
    */
   untilAllowed(deadline: number, signal: AbortSignal): Promise<void>
   /**
-   * Waits until the identity is below its limits, but no longer than `ms` or until the signal fires.
+   * Waits until the identity is within its rate limits, `ms` have passed, or the signal fires.
    *
-   * @returns whether it is below them
-   * @throws as `require`
+   * @returns whether it is within the limits
+   * @throws MillraceError if the permission is lost meanwhile
    */
   waitForLimits(ms: number, signal: AbortSignal): Promise<boolean>
-  /** Counts what is not held back. Later calls wait for it. */
+  /** Charges usage to the rate limits without waiting. Later calls are throttled instead. */
   count(bytes: number, requests?: number): void
-  /** Logs an administrative act with its outcome: who did `what`, from where. What is done within it is not logged again. */
+  /**
+   * Runs an administrative action and writes an audit line with caller, address and outcome. Nested actions are not
+   * logged again.
+   */
   audited<T>(
     need: Permission,
     what: string,
     target: Readonly<Record<string, unknown>>,
     act: () => Promise<T>,
   ): Promise<T>
-  /** Counts a message with records, and waits while the identity is above its limits. @throws as `require` */
+  /**
+   * Charges a message of records and waits while the identity exceeds its rate limits.
+   * @throws MillraceError if the permission is lost meanwhile
+   */
   pace(bytes: number, requests?: number): Promise<void>
   /**
-   * As `pace`, before the records are stored. A caller that gives up meanwhile may look whether they are there.
+   * Throttles an append before it is stored. If the caller cancels meanwhile, the append is dropped, because the caller
+   * may then check whether its records exist.
    *
-   * @throws as `require`; MillraceError CANCELLED (not stored) if the signal fires during the wait
+   * @throws MillraceError CANCELLED (not stored), or the errors of `require`
    */
   paceAppend(bytes: number, signal: AbortSignal): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** Who calls: what a request says about its sender, before anything is looked up. */
+/** The identity that a request claims, before any lookup. */
 
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
@@ -9,10 +9,10 @@ import type { Account } from './openid/account.ts'
 import type { SignedClaims } from './signed-token.ts'
 
 export type Caller =
-  /** Authentication is off. `isNode`: a node of the cluster, by its certificate. */
+  /** Authentication is off. `isNode` is set if the certificate belongs to a node of this cluster. */
   | { readonly type: 'anyone'; readonly isNode: boolean }
   | { readonly type: 'node'; readonly node: number }
-  /** `lacksPrefix`: it is probably something else, such as the name of a file. */
+  /** An identity token. `lacksPrefix` means that it is probably not a token at all, but for example a file name. */
   | { readonly type: 'token'; readonly hash: string; readonly lacksPrefix?: boolean }
   | { readonly type: 'certificate'; readonly name: string }
   | SignedCaller
@@ -22,18 +22,20 @@ export type Caller =
 export interface UnknownCaller {
   readonly type: 'unknown'
   readonly reason: string
-  /** Something was presented, and it does not count. */
+  /** Whether credentials were presented and are invalid, as opposed to missing. */
   readonly isAttempt: boolean
-  /** Its token was taken for one of a provider. */
+  /** Whether the token was treated as an OpenID token. */
   readonly isOfProvider?: boolean
-  /** It may be valid: the key of its provider, or the leader of the catalogue, cannot be reached now. */
+  /**
+   * Whether the credentials could not be checked, because the provider's key or the catalogue leader is unreachable.
+   */
   readonly isUndecided?: boolean
 }
 
-/** The bearer of a signed token. It counts while the signer has `signerKey`. */
+/** The bearer of a signed token, which stays valid only while the signer's key is `signerKey`. */
 export interface SignedCaller extends SignedClaims {
   readonly type: 'signed'
-  /** The key that has verified its signature, as `IdentityInfo` has it; '' if none has. */
+  /** The key that verified the signature, in the format of `IdentityInfo`; '' if unverified. */
   readonly signerKey: string
 }
 
@@ -51,8 +53,8 @@ const NOT_SIGNED =
   'token in the URL must be a signed token, as signStreamToken makes it. URLs end up in logs, so other tokens count only in the header Authorization'
 
 /**
- * @param authorization the header
- * @param urlToken counts where there is no such header
+ * @param authorization the Authorization header
+ * @param urlToken used only if that header is absent
  */
 export function callerOf(
   clusterId: string,
@@ -66,7 +68,7 @@ export function callerOf(
     return unknown(`the certificate belongs to node ${node} of cluster ${other}, and this is cluster ${clusterId}`)
   }
   if (authorization !== undefined) {
-    // Twice where somebody has copied the word into a password or a form.
+    // Tolerate a doubled "Bearer": users paste the word into password fields and forms.
     const token = /^(?:Bearer +){1,2}"?([^\s"]+)"? *$/i.exec(authorization)?.[1]
     if (token === undefined) return unknown('the header Authorization is not of the form: Bearer TOKEN')
     if (isJwt(token)) return { type: 'jwt', token, isInUrl: false }
@@ -83,28 +85,31 @@ export function callerOf(
   return { type: 'unknown', reason: NOTHING_PRESENTED, isAttempt: false }
 }
 
-/** The parameter `token` of a URL of streams. `EventSource` cannot send headers. */
+/** Extracts the `token` parameter from a stream URL. It exists because `EventSource` cannot send headers. */
 export function tokenInUrl(url: string): string | undefined {
   const queryAt = ANY_STREAM_PREFIX.test(url) ? url.indexOf('?') : -1
   return queryAt === -1 ? undefined : (new URLSearchParams(url.slice(queryAt)).get('token') ?? undefined)
 }
 
-/** No identity has this key, so the caller is refused as one whose signer was revoked. */
+/**
+ * Builds a caller for an unverified signed token. No identity has the empty key, so it is rejected as if its signer
+ * were revoked.
+ */
 export function unverified(claims: SignedClaims): SignedCaller {
   return { type: 'signed', ...claims, signerKey: '' }
 }
 
-/** Whether the caller has a signed token, or one of a provider, whose time is over. */
+/** Whether the caller's signed token or OpenID token has expired. */
 export function hasExpired(caller: Caller): boolean {
   return (caller.type === 'signed' || caller.type === 'account') && caller.endMs <= wallMs()
 }
 
-/** Whether its token is one of a provider, or was taken for one. */
+/** Whether the caller presented an OpenID token, valid or not. */
 export function isOfProvider(caller: Caller): boolean {
   return caller.type === 'account' || (caller.type === 'unknown' && caller.isOfProvider === true)
 }
 
-/** What the provider of an account calls its user; '' for other callers. */
+/** The user name of an OpenID account; '' for other callers. */
 export function usernameOf(caller: Caller): string {
   return caller.type === 'account' ? caller.username : ''
 }

@@ -1,28 +1,31 @@
 /**
- * Whether this node is in touch with the leader of the catalogue. Without it, a node would not learn that an identity was
- * revoked, so it must not trust what it knows about identities.
+ * Tracks this node's contact with the catalogue leader. Without contact it could miss a revocation, so it must not
+ * trust its copy of the identities.
  */
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
 import { within } from '../base/support/timing.ts'
 
 export interface ContactTiming {
-  /** A revoked identity is refused everywhere after this time, also by nodes that are cut off. */
+  /**
+   * How long the local catalogue is trusted after the last contact. This bounds how long a partitioned node accepts a
+   * revoked identity.
+   */
   readonly trustedMs: number
   readonly intervalMs: number
 }
 
 const TIMING: ContactTiming = { trustedMs: 10_000, intervalMs: 1_000 }
-/** Before the first answer: a node that starts has no leader yet. */
+/** Polling interval until the catalogue leader first responds; a starting node knows no leader yet. */
 const FIRST_INTERVAL_MS = 50
 const ANSWER_TIMEOUT_MS = 2_000
 
 export class CatalogueContact {
-  /** Resolves with the first answer of the leader. */
+  /** Resolves when the catalogue leader first responds. */
   readonly established: Promise<void>
   readonly #waitCatalogue: () => Promise<void>
   readonly #establish: () => void
   readonly #timing: ContactTiming
-  /** The question that the leader has not answered yet, and the one that follows it. */
+  /** The catch-up request in flight, and the one queued behind it. */
   #asked: Promise<boolean> = Promise.resolve(true)
   #next: Promise<boolean> | undefined
   #confirmedMs = Number.NEGATIVE_INFINITY
@@ -44,8 +47,8 @@ export class CatalogueContact {
   }
 
   /**
-   * Resolves when this node knows all identities that existed at the time of the call; with false if the leader does not
-   * answer. However many callers wait, the leader gets one question at a time.
+   * Resolves to true once this node knows all identities that existed at the time of the call, or to false on timeout.
+   * Concurrent callers share requests, with at most one in flight.
    */
   refresh(): Promise<boolean> {
     this.#next ??= this.#asked.then(() => {
@@ -56,7 +59,7 @@ export class CatalogueContact {
     return this.#next
   }
 
-  /** Asks the leader every second. Never rejects. */
+  /** Polls the catalogue leader every second. Never rejects. */
   async watch(): Promise<void> {
     const askedMs = performance.now()
     if (await this.refresh()) {

@@ -3,22 +3,25 @@ import { isIPv6 } from 'node:net'
 
 const FREE_ATTEMPTS = 5
 const FIRST_DELAY_MS = 100
-/** Well below the 3 s for which the SDK waits for an answer: a refusal that comes later looks like an outage. */
+/** Maximum failed-login delay. It stays well below the SDK's 3 s timeout, or a rejection would look like an outage. */
 const DELAY_MS_MAX = 1_000
-/** Failures are forgotten after this time without another one. */
+/** An address's failure count resets after this time without a failed login. */
 const FORGET_MS = 60_000
 const ADDRESSES_MAX = 10_000
 
 export class FailedLogins {
   readonly #nowMs: () => number
-  /** In order of the last failure. */
+  /** Failed logins by network, least recent first. */
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>()
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs
   }
 
-  /** @returns how long to wait before this failure is answered */
+  /**
+   * Records a failed login.
+   * @returns how long to delay the response, in ms
+   */
   note(address: string): number {
     const key = networkOf(address)
     const nowMs = this.#nowMs()
@@ -35,7 +38,7 @@ export class FailedLogins {
   }
 }
 
-/** One machine usually has all addresses of an IPv6 network of 64 bits. */
+/** Maps an IPv6 address to its /64 prefix, which one machine usually owns entirely. IPv4 addresses are unchanged. */
 export function networkOf(address: string): string {
   return isIPv6(address) && !address.startsWith('::ffff:') ? address.split(':').slice(0, 4).join(':') : address
 }

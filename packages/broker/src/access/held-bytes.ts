@@ -1,32 +1,32 @@
 /**
- * The budget for what calls make a node hold in memory. The node has `limits.heldBytesMax`, and each caller a quarter of it.
+ * The memory budget for calls: `limits.heldBytesMax` per node, and a quarter of that per caller.
  *
- * A call goes through stages, and keeps the bytes of one while it asks for those of the next. So that calls cannot wait for
- * each other in a circle, a caller that holds nothing of a stage gets one thing of it beyond the budget. This is also why one
- * batch always passes, even while the caller's readers have used up its share.
+ * A call passes through stages, holding the bytes of one while reserving those of the next. To prevent deadlock, a
+ * caller that holds nothing in a stage may exceed the budget by one reservation. So one batch always gets through, even
+ * if the caller's readers have used up its share.
  */
 import { Condition, LIMITS, MillraceError } from '@millrace/record'
 import { type Allowance, type Hold, SMALL_BYTES_MAX, type Stage } from './allowance.ts'
 
 const CALLER_SHARE = 1 / 4
-/** A batch in its longest form, which is JSON. */
+/** Size of a maximum batch in its largest encoding, JSON. */
 const BATCH_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
-/** Of a caller's share and of the node's budget. The rest is left for calls. */
+/** Fraction of the caller's and the node's budget available for memory that outlives calls. */
 const KEPT_SHARE = 1 / 2
-/** What a caller may keep however much the others keep. */
+/** Long-lived memory guaranteed to each caller, regardless of what others hold. */
 const KEPT_BYTES_MIN = 262_144
-/** Of a caller's share and of the node's budget, what cannot wait may use so much, */
+/** Overdraft factor on the caller's and the node's budget for data that cannot wait. */
 const SPARE_FACTOR = 1.25
-/** and so much if it is small. */
+/** Overdraft factor for small data that cannot wait. */
 const SMALL_SPARE_FACTOR = 1.5
-/** A caller that holds no more than this of a stage gets one more thing of it, however much is held otherwise. */
+/** A caller holding at most this much in a stage is always granted one more reservation that cannot wait. */
 const SPARE_BYTES_MIN = 262_144
 
-/** The calls of one caller that wait for room. */
+/** The calls of one caller that are waiting for memory. */
 class Waiting {
   readonly released = new Condition()
   calls = 0
-  /** Whether a release by another caller may give one of them room. */
+  /** Whether memory released by another caller could unblock one of the waiting calls. */
   dependsOnOthers = false
 }
 
@@ -45,12 +45,12 @@ const EMPTY = new Account()
 export class HeldBytes {
   readonly bytesMax: number
   readonly callerBytesMax: number
-  /** Times that a caller had to wait or was refused, since the start. */
+  /** Number of times that a caller had to wait for memory or was rejected, since the node started. */
   limited = 0
   readonly #node = new Account()
-  /** Only callers that hold something. */
+  /** Memory usage by caller. Callers that hold nothing are removed. */
   readonly #callers = new Map<string, Account>()
-  /** By caller, so that thousands of waiting calls do not slow down the releases of others. */
+  /** Waiters grouped by caller, so that one caller's thousands of waiting calls do not slow other callers' releases. */
   readonly #waiting = new Map<string, Waiting>()
 
   constructor(bytesMax: number) {
@@ -63,8 +63,9 @@ export class HeldBytes {
   }
 
   /**
-   * @param caller names it in errors; calls with the same name have one share
-   * @param isNode another node has accepted what it passes on: that is counted, and always passes
+   * @param caller name for error messages; calls with the same name share a budget
+   * @param isNode whether the call was forwarded by a node that already admitted it; it is then counted but never
+   * rejected
    */
   of(caller: string, isNode = false): Allowance {
     const hasRoom = (stage: Stage, bytes: number): boolean => isNode || this.#hasRoom(caller, stage, bytes)
@@ -94,7 +95,10 @@ export class HeldBytes {
     }
   }
 
-  /** Takes the bytes at the moment of the release. Otherwise all that wait would wake up for room that only one can get. */
+  /**
+   * Reserves the bytes synchronously during the release. Otherwise all waiters would wake up for capacity that only one
+   * can get.
+   */
   async #waitToHold(
     caller: string,
     stage: Stage,
@@ -138,7 +142,7 @@ export class HeldBytes {
     return bytes <= BATCH_BYTES_MAX || this.#node.byStage[stage] < this.callerBytesMax
   }
 
-  /** Does not depend on calls in flight, which come and go. */
+  /** Whether long-lived memory fits its budget. Ignores the transient usage of calls in flight. */
   #mayKeep(ofCaller: number, ofNode: number): boolean {
     if (ofCaller > this.callerBytesMax * KEPT_SHARE) return false
     return ofNode <= this.bytesMax * KEPT_SHARE || ofCaller <= KEPT_BYTES_MIN

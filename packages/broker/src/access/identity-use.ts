@@ -1,4 +1,4 @@
-/** What an identity uses of this node, and its limits. Shared by all of its calls. */
+/** An identity's quota usage on this node, shared by all of its calls. */
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { IdentityInfo } from '@millrace/topics'
@@ -22,8 +22,9 @@ export class IdentityUse {
   }
 
   /**
-   * @param isAllowed it is not refused for what was used before
-   * @throws MillraceError THROTTLED while earlier requests are above a limit
+   * Counts a request.
+   * @param isAllowed admit it even over the limits
+   * @throws MillraceError THROTTLED while the identity exceeds a rate limit
    */
   request(isAllowed: boolean): void {
     const waitMs = this.waitMs
@@ -34,7 +35,7 @@ export class IdentityUse {
     this.#requests.use(1)
   }
 
-  /** Counts a message of a stream, which has to wait afterwards. */
+  /** Charges a stream message to the rate limits. The stream must then wait for `waitMs`. */
   message(bytes: number, requests: number): void {
     this.#bytes.use(bytes)
     this.#requests.use(requests)
@@ -44,7 +45,7 @@ export class IdentityUse {
     return Math.max(this.#bytes.waitMs, this.#requests.waitMs)
   }
 
-  /** Whether nothing is open, and nothing has to be waited for. */
+  /** Whether the identity has no open connections or reads and is not being throttled. */
   get isIdle(): boolean {
     return this.#connections.size === 0 && this.#reads === 0 && this.waitMs === 0
   }
@@ -77,7 +78,7 @@ export class IdentityUse {
   }
 }
 
-/** @param limit 0: none */
+/** @param limit 0 means unlimited */
 function isReached(limit: number, used: number): boolean {
   return limit > 0 && used >= limit
 }

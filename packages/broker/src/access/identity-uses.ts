@@ -9,12 +9,15 @@ export class IdentityUses {
   readonly #ofAccounts = new Map<string, IdentityUse>()
   #sweepAt = FIRST_SWEEP_AT
 
-  /** Undefined without limits. */
+  /** The identity's quota usage, or undefined if it has no limits. */
   of(identity: IdentityInfo): IdentityUse | undefined {
     return useIn(this.#ofIdentities, identity.id, identity)
   }
 
-  /** Nobody says when an account is gone, so idle ones are forgotten each time that their number has doubled. */
+  /**
+   * The account's quota usage. Providers do not report deleted accounts, so idle entries are swept whenever their
+   * number has doubled.
+   */
   ofAccount(account: Limited): IdentityUse | undefined {
     if (this.#ofAccounts.size >= this.#sweepAt) {
       for (const [name, { isIdle }] of this.#ofAccounts) if (isIdle) this.#ofAccounts.delete(name)

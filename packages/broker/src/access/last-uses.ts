@@ -1,6 +1,6 @@
 /**
- * Notes on which days identities are used. The catalogue gets at most one entry for each identity and day, however many
- * calls and nodes there are; uses within a second share one.
+ * Records the days on which identities are used. The catalogue gets at most one entry per identity and day, and uses
+ * within one second are batched.
  */
 import { setTimeout } from '@millrace/record/real-timers'
 import type { IdentityInfo } from '@millrace/topics'
@@ -14,16 +14,16 @@ const GATHER_MS = 1_000
 export class LastUses {
   readonly #noteUses: NoteUses
   #day = 0
-  /** Identities whose use on `#day` is in the catalogue, or on its way there. */
+  /** Identities whose use on the current day is already recorded or being recorded in the catalogue. */
   #noted = new Set<number>()
-  /** Those that are sent next. */
+  /** Identity ids queued for the next catalogue update. */
   #gathered: number[] = []
 
   constructor(noteUses: NoteUses) {
     this.#noteUses = noteUses
   }
 
-  /** Called for every call, and every message of a stream. */
+  /** Records a use of an identity. Hot path: runs for every call and stream message. */
   note({ id, lastUsedDay = 0 }: IdentityInfo, nowMs: number): void {
     const day = Math.floor(nowMs / DAY_MS)
     if (lastUsedDay >= day) return
@@ -45,7 +45,7 @@ export class LastUses {
     try {
       await this.#noteUses(day, ids)
     } catch {
-      // Their next use tries again. The catalogue may have no leader now, or the cluster may still be too old for it.
+      // Retry on each identity's next use. The catalogue may have no leader, or its feature level may be too low.
       for (const id of ids) noted.delete(id)
     }
   }

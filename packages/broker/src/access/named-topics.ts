@@ -1,4 +1,7 @@
-/** Topics that a request appends to beside its own: those of results, and those of the flows that its records are jobs of. */
+/**
+ * Permission checks for the additional topics that a request affects: targets of results, and topics of its jobs'
+ * flows.
+ */
 import { isMessage, type Message } from '@bufbuild/protobuf'
 import {
   type AddressedRecords,
@@ -12,7 +15,10 @@ import {
 import { MillraceError, recordSetFlows } from '@millrace/record'
 import type { CallRights } from './call-rights.ts'
 
-/** On the node that the caller has asked, since nodes may do everything. @throws MillraceError as `CallRights.require` */
+/**
+ * Checks permissions for a request's additional topics. Must run on the receiving node, because forwarded calls have
+ * all permissions.
+ */
 export function checkNamedTopics(access: CallRights, request: Message): void {
   if (access.caller.type === 'anyone') return
   if (isMessage(request, ConsumeRequestSchema) || isMessage(request, SettleRecordsRequestSchema)) {
@@ -28,7 +34,9 @@ export function checkNamedTopics(access: CallRights, request: Message): void {
   }
 }
 
-/** Counts the records in such a request towards the limits of its caller, whose later calls wait for them. */
+/**
+ * Charges the records in settlements, AppendAll and StartFlow to the caller's rate limit, throttling its later calls.
+ */
 export function countCarriedRecords(access: CallRights, request: Message): void {
   if (!access.isLimited) return
   for (const { recordSet } of carriedRecords(request)) access.count(recordSet.length)
@@ -41,13 +49,13 @@ function carriedRecords(request: Message): readonly Pick<AddressedRecords, 'reco
   return isMessage(request, StartFlowRequestSchema) ? [request] : []
 }
 
-/** A job brings the last record of its flow nearer. @throws MillraceError as `CallRights.require` */
+/** Requires APPEND on the topic of each job's flow, because jobs help to trigger the flow's last record. */
 export function checkFlowTopics(access: CallRights, recordSet: Uint8Array): void {
   if (access.caller.type === 'anyone') return
   for (const topic of flowTopicsOf(recordSet)) alsoRequire(access, Permission.APPEND, topic)
 }
 
-/** A long call goes on checking what it has required last, so that stays as it is. */
+/** Requires an additional permission without replacing the one that a long-running call keeps rechecking. */
 export function alsoRequire(access: CallRights, need: Permission, topic: string, group?: string): void {
   if (!access.may(need, topic, group)) access.require(need, topic, group)
 }
@@ -63,7 +71,7 @@ function flowTopicsOf(recordSet: Uint8Array): ReadonlySet<string> {
   try {
     return new Set(recordSetFlows(recordSet)?.flatMap(flow => flow?.topic ?? []))
   } catch (error) {
-    // The same error refuses the set where it is checked, and only the set.
+    // Ignore a malformed record set here: validation rejects it later without failing the whole request.
     if (error instanceof MillraceError) return new Set()
     throw error
   }

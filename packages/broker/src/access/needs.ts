@@ -1,4 +1,4 @@
-/** What the calls of the services need, as declared beside each of them in proto/. */
+/** The permissions that RPC methods require, as declared by method options in proto/. */
 import { hash } from 'node:crypto'
 import { type DescMethod, getOption, hasOption, isMessage, type Message } from '@bufbuild/protobuf'
 import {
@@ -11,10 +11,10 @@ import {
   StreamService,
 } from '@millrace/proto'
 
-/** Reading an option decodes it, and every message of a stream is checked. */
+/** Caches the required permissions: reading a protobuf option decodes it, and every stream message is checked. */
 const knownNeeds = new Map<DescMethod, Permission>()
 
-/** @throws Error for a method that declares nothing: it must not be served */
+/** @throws Error if the method declares no permission, since it must not be served then */
 export function needOf(method: DescMethod): Permission {
   const known = knownNeeds.get(method)
   if (known !== undefined) return known
@@ -30,12 +30,15 @@ export function needToBegin(method: DescMethod): Permission {
   return method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
 }
 
-/** Whether a stream checks and answers each write that it carries, so that a refusal does not end the stream. */
+/** Whether a streaming method authorises each write separately, so that a denial does not end the stream. */
 export function checksEachWrite(method: DescMethod): boolean {
   return method === LogService.method.appendStream || method === StreamService.method.appendToStreams
 }
 
-/** Methods for all known callers, without which the state of the cluster cannot be shown. They check each topic they name. */
+/**
+ * Methods open to every authenticated caller that are needed to display the cluster's state. They check per-topic
+ * permissions themselves.
+ */
 const OPEN_STATE_METHODS: ReadonlySet<DescMethod> = new Set([
   ClusterService.method.describeCluster,
   ConsoleService.method.describeCaller,
@@ -68,7 +71,7 @@ export function streamIn(method: DescMethod, request: Message): string | undefin
 
 const NAMED = ['topic', 'name', 'group', 'partition', 'node', 'toNode'] as const
 
-/** What a request is about, for the log: names and numbers, never records. */
+/** Extracts a request's subject for the audit log: names and numbers, never records. */
 export function targetOf(request: Message): Readonly<Record<string, unknown>> {
   const fields = request as unknown as Readonly<Record<string, unknown>>
   const { identity } = fields as { identity?: { name: string } }

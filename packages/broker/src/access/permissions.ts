@@ -1,24 +1,23 @@
-/** Whether grants include what a call needs. Pure. */
+/** Checks whether grants cover the permission that a call requires. Pure. */
 import { isWithinPrefix, type StreamScope } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { type GrantInfo, grantedNames, grantedPermission, matchesName, wirePermission } from '@millrace/topics'
 import { shortened } from '../base/support/shortened.ts'
 
-/** What a call is about. Empty: no topic, or the topic as a whole. */
+/** The resource that a call accesses. An empty topic means none; an empty group means the whole topic. */
 export interface Target {
   readonly topic: string
-  /** The consumer group. */
   readonly group: string
-  /** The name of a stream, for calls about one. */
+  /** The stream name, if the call concerns one stream. */
   readonly stream?: string
 }
 
 export const NO_TARGET: Target = { topic: '', group: '' }
 
-/** Any topic or group that a grant is for. No name has this character. */
+/** Wildcard target that matches a grant for any topic or consumer group. No valid name contains this character. */
 export const ANY = '\0'
 
-/** A name that is shown may not have been validated yet. */
+/** Truncation limit for names in error messages, which may not have been validated yet. */
 const SHOWN_BYTES_MAX = 300
 
 export function isGranted(grants: readonly GrantInfo[], need: Permission, target: Target): boolean {
@@ -39,8 +38,8 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
     case Permission.ERASE:
       return grants.some(({ permission, topics }) => wirePermission(permission) === need && covers(topics, target))
     case Permission.KNOW_TOPIC:
-      // A caller with a permission for one group may know the topic, and none of the other groups.
-      // A permission for streams shows nothing of the topic, whose offsets and groups tell what others do.
+      // A grant for one consumer group reveals the topic but not its other groups. A stream grant does not reveal the
+      // topic, whose offsets and groups would expose other users' activity.
       return grants.some(
         ({ permission, topics }) =>
           permission !== 'stream' &&
@@ -56,7 +55,7 @@ export function isAct(need: Permission): boolean {
   return need === Permission.MANAGE || need === Permission.ERASE || need === Permission.ADMINISTER
 }
 
-/** Whether a signed token is for what a call needs. Its signer must have the permission, too. */
+/** Whether a signed token's scope covers the call. Its signer must have the permission too. */
 export function isInScope({ topic, prefix, allow }: StreamScope, need: Permission, target: Target): boolean {
   if (need === Permission.KNOWN_OR_SIGNED) return true
   const isAllowed = need === Permission.READ || (need === Permission.APPEND && allow === 'write')
@@ -65,18 +64,18 @@ export function isInScope({ topic, prefix, allow }: StreamScope, need: Permissio
 
 function coversStream(topics: string, target: Target): boolean {
   const { topic, group: streams = '' } = grantedNames(topics)
-  // Callers choose these names, so ANY must not have its meaning here.
+  // These names come from the caller, so the ANY wildcard must not be honoured here.
   if (target.stream === undefined || target.stream === ANY || target.topic === ANY) return false
   return matches(topic, target.topic) && matches(streams, target.stream)
 }
 
-/** @param topics as in {@link GrantInfo}; '' for permissions that are not for topics */
+/** @param topics the grant's name pattern (see {@link GrantInfo}); '' for cluster-wide permissions */
 function covers(topics: string, target: Target): boolean {
   const { topic, group } = grantedNames(topics)
   return matches(topic, target.topic) && (group === undefined || matches(group, target.group))
 }
 
-/** @param pattern a name, or the beginning of names, followed by `*`; '': of no topic */
+/** @param pattern an exact name, or a prefix followed by `*`; '' matches nothing */
 function matches(pattern: string, name: string): boolean {
   if (name === '' || pattern === '') return false
   if (name === ANY) return true
@@ -96,7 +95,7 @@ const WORDS: ReadonlyMap<Permission, string> = new Map<Permission, string>([
   [Permission.JOIN, 'join the cluster as a node'],
 ])
 
-/** For messages: `append to topic orders`, `consume topic orders as group billing`. */
+/** Describes an action for error messages: `append to topic orders`, `consume topic orders as group billing`. */
 export function described(need: Permission, { topic, group, stream }: Target): string {
   if (stream !== undefined)
     return `${need === Permission.READ ? 'read' : 'write to'} stream ${shortened(stream, SHOWN_BYTES_MAX)} of topic ${shortened(topic, SHOWN_BYTES_MAX)}`

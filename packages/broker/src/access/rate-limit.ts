@@ -1,15 +1,18 @@
-/** Limits an amount per second. What was used above it has to be waited for afterwards, so nothing is cut into pieces. */
+/**
+ * A token bucket that may go into debt: excess usage is paid for by waiting afterwards, so large requests need not be
+ * split.
+ */
 
 const SECOND_MS = 1_000
 
 export class RateLimit {
   readonly #perSecond: number
   readonly #nowMs: () => number
-  /** What may be used at once; negative after more was used. */
+  /** Tokens in the bucket; negative while in debt. */
   #left: number
   #updatedMs: number
 
-  /** @param perSecond also the most that may be used at once; 0: no limit */
+  /** @param perSecond refill rate and burst size; 0 means unlimited */
   constructor(perSecond: number, nowMs: () => number) {
     this.#perSecond = perSecond
     this.#nowMs = nowMs
@@ -22,7 +25,7 @@ export class RateLimit {
     this.#left -= amount
   }
 
-  /** Time until something may be used again; 0: now. */
+  /** Time until the bucket is out of debt; 0 if it is not in debt. */
   get waitMs(): number {
     if (this.#perSecond === 0) return 0
     this.#refill()

@@ -1,4 +1,4 @@
-/** The errors for callers that are not known, or lack a permission. Each says what to do, and none shows a token. Pure. */
+/** Errors for unauthenticated and unauthorised callers. Each states a remedy, and none contains a token. Pure. */
 import { withoutTokens } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -7,7 +7,7 @@ import type { Caller, SignedCaller, UnknownCaller } from './caller.ts'
 import type { Account } from './openid/account.ts'
 import { ANY, described, nameOf, type Target } from './permissions.ts'
 
-/** A new cluster gets its first administrator when all of its nodes run. */
+/** Error text for a cluster without identities. A new cluster gets its first administrator once all its nodes run. */
 export const NO_IDENTITIES =
   'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
 
@@ -15,13 +15,16 @@ export function outOfTouch(nodeId: number): string {
   return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
 }
 
-/** The node passes this error on to its client, whose own permissions are in order. So it may be retried. */
+/**
+ * Error for a call forwarded by a non-member node. It is retryable, because it reaches a client whose own permissions
+ * are fine.
+ */
 export function notAMember(node: number, refusingNode: number): MillraceError {
   const message = `node ${node} does not belong to the cluster, so node ${refusingNode} refuses its calls: use another node`
   return new MillraceError('NO_LEADER', message)
 }
 
-/** @param canSignIn whether people sign in at a provider */
+/** @param canSignIn whether interactive OpenID login is configured */
 export function unknownCaller({ reason, isAttempt, isUndecided }: UnknownCaller, canSignIn: boolean): MillraceError {
   if (isUndecided === true) return new MillraceError('NO_LEADER', reason)
   return new MillraceError('UNAUTHENTICATED', canSignIn && !isAttempt ? `${reason}, or run millrace login` : reason)
@@ -50,7 +53,7 @@ export function ended({ name, usesCertificate, signerKey, expireTimeMs = 0 }: Id
 export function denied(who: string, need: Permission, target: Target): MillraceError {
   const permission = nameOf(need)
   const { topic, group } = target
-  // The other permissions are for all groups.
+  // Only CONSUME can be granted per consumer group.
   const ofGroup = need === Permission.CONSUME && group !== '' && group !== ANY
   const names = ofGroup ? `${topic === ANY ? 'TOPIC' : topic}/${group}` : topic
   const example = group === '' ? `read:${topic}` : `consume:${topic}/${group}`
@@ -78,7 +81,7 @@ export function invalidSignedToken(problem: string): string {
   return withoutTokens(`the signed token is not valid: ${problem}`)
 }
 
-/** Does not tell strangers which signers there are. */
+/** Uses one message for all causes, so that unauthenticated callers cannot discover which signers exist. */
 function notSignedBy(signer: string): string {
   const causes = 'there is no such signer, it was revoked, or it has another key'
   return invalidSignedToken(`signer ${JSON.stringify(signer)} did not sign it: ${causes}. See millrace tokens list`)
@@ -90,7 +93,7 @@ export function outOfScope({ topic, prefix, allow }: SignedCaller, need: Permiss
   return new MillraceError('PERMISSION_DENIED', withoutTokens(message))
 }
 
-/** People rarely know their `sub`. */
+/** Formats an account with its user name, because people rarely know their `sub` claim. */
 export function shownAccount({ name, username }: Account): string {
   return username === '' ? name : `${name} (${username})`
 }

@@ -1,6 +1,6 @@
 import type { Hold } from './allowance.ts'
 
-/** Keeps bytes counted until the signal fires, unless they are released before. */
+/** Releases a memory reservation when the signal fires, unless it was released earlier. */
 export function releaseOn(signal: AbortSignal, hold: Hold): Hold {
   const release = (): void => {
     signal.removeEventListener('abort', release)

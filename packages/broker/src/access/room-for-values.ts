@@ -1,14 +1,14 @@
-/** Counts the objects that a request becomes, which may take a hundred times its bytes. */
+/** Reserves memory for a request's decoded objects, which may take a hundred times its encoded size. */
 import type { Allowance, Hold } from './allowance.ts'
 
-/** About what a decoded field, item or line takes in memory. */
+/** Estimated memory of one decoded field, item or line. */
 export const VALUE_BYTES = 256
-/** Up to so many values are not worth counting. */
+/** Requests with at most this many values need no memory reservation. */
 export const FEW_VALUES = 256
 const ROOM_MS = 10_000
 
 /**
- * The hold ends with its call at the latest.
+ * Reserves memory for decoded values. It is released at the latest when the call ends.
  *
  * @throws MillraceError THROTTLED, CANCELLED
  */

@@ -1,8 +1,8 @@
 /**
- * Finds the caller behind a signed token. A signature is verified once, since every chunk of a stream comes with the token.
+ * Maps signed stream tokens to callers. Verification is cached, since every chunk of a stream carries the token.
  *
- * What is kept says only which key signed which claims, and that never changes. Whether the signer still has that key,
- * and whether the token has ended, is checked for each use by `AccessControl`.
+ * The cache records only which key signed which claims, and that never changes. `AccessControl` checks expiry and the
+ * signer's current key on each use.
  */
 import type { KeyObject } from 'node:crypto'
 import { signerKeyFrom } from '@millrace/credentials'
@@ -14,7 +14,7 @@ import { isSignedWith, type SignedClaims } from './signed-token.ts'
 export class SignedTokens {
   readonly #identities: Pick<Identities, 'named'>
   readonly #verified: VerifiedTokens<SignedCaller>
-  /** jose prepares each key object once. */
+  /** Key objects are reused, because jose caches its key import per object. */
   readonly #keys = new WeakMap<IdentityInfo, KeyObject>()
 
   constructor(identities: Pick<Identities, 'named'>, max?: number) {
@@ -35,7 +35,7 @@ export class SignedTokens {
 
   /**
    * @param signer the identity that the claims name
-   * @returns undefined unless it signed the token
+   * @returns undefined unless that identity signed the token
    */
   async verify(
     token: string,

@@ -1,25 +1,32 @@
 /**
- * Bounds the connections and calls of strangers: those who have not shown a valid token or certificate.
+ * Bounds the connections and calls of unauthenticated callers.
  *
- * A new connection is never refused for what strangers have, since it may be that of a known caller from the same address.
- * Instead, the oldest connection of the address that has the most is closed.
+ * A new connection is never rejected over these limits, since it may come from a legitimate caller at the same address.
+ * Instead, the oldest connection of the address with the most connections is closed.
  */
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import { networkOf } from './failed-logins.ts'
 
-/** Enough for the clients behind one proxy that connect at the same time. */
+/**
+ * Limit on recently accepted, unauthenticated connections; enough for all clients behind a proxy to connect together.
+ */
 const NEW_CONNECTIONS_MAX = 1_024
-/** Time to show a token. Longer than the delay for a wrong one, so that its refusal arrives. */
+/**
+ * Grace period in which a connection should authenticate. Longer than the failed-login delay, so that a rejection still
+ * arrives.
+ */
 const NEW_MS = 10_000
-/** For health checks and sign-in pages. */
+/** Limits on connections that stay unauthenticated past the grace period, such as health checks and sign-in pages. */
 const OLD_CONNECTIONS_MAX = 256
 const OLD_CONNECTIONS_PER_ADDRESS_MAX = 32
 
-/** Members by their address. Where there are too many, it ends the oldest of the address that has the most. */
+/**
+ * A bounded pool of entries grouped by address. When full, it evicts the oldest entry of the address that has the most.
+ */
 export class Crowd {
   readonly #max: number
   readonly #perAddressMax: number
-  /** For each network, what ends its members, the oldest first. */
+  /** Eviction callbacks by network, oldest first. */
   readonly #networks = new Map<string, Set<() => void>>()
   #size = 0
 
@@ -29,8 +36,8 @@ export class Crowd {
   }
 
   /**
-   * @param end identifies the member, and is called if it has to make room
-   * @returns what removes the member; may be called more than once
+   * @param end called on eviction; also identifies the entry
+   * @returns an idempotent function that removes the entry
    */
   add(address: string, end: () => void): () => void {
     const network = networkOf(address)
@@ -41,7 +48,10 @@ export class Crowd {
     return () => this.#remove(network, end)
   }
 
-  /** @returns false if there is no member */
+  /**
+   * Evicts one entry.
+   * @returns false if the pool is empty
+   */
   endOne(): boolean {
     let largest: { readonly network: string; readonly size: number } | undefined
     for (const [network, { size }] of this.#networks) if (size > (largest?.size ?? 0)) largest = { network, size }
@@ -64,7 +74,7 @@ export class Crowd {
   }
 }
 
-/** Identifies a connection. A TLS socket has the same ends as the socket below it. */
+/** Identifies a connection by its endpoints, which a TLS socket shares with its underlying socket. */
 export interface ConnectionEnds {
   readonly remoteAddress?: string | undefined
   readonly remotePort?: number | undefined
@@ -76,17 +86,18 @@ interface AcceptedSocket extends ConnectionEnds {
   once(event: 'close', listener: () => void): unknown
 }
 
-/** The connections of one port on which nobody is known yet. Only for nodes with authentication. */
+/** Tracks a port's connections that have not authenticated yet. Used only if authentication is enabled. */
 export class StrangerConnections {
   readonly #new = new Crowd(NEW_CONNECTIONS_MAX)
   readonly #old = new Crowd(OLD_CONNECTIONS_MAX, OLD_CONNECTIONS_PER_ADDRESS_MAX)
-  /** By the ends of a connection, what stops counting it. */
+  /** Functions that stop tracking a connection, keyed by its endpoints. */
   readonly #forget = new Map<string, () => void>()
 
   /**
-   * Counts a connection that was just accepted, until it closes or is known.
+   * Tracks a new connection until it closes or authenticates.
    *
-   * @param isPortFull the port has all its connections with this one: a stranger makes room for the next
+   * @param isPortFull whether the port is now at its connection limit, in which case an unauthenticated connection is
+   * evicted
    */
   add(socket: AcceptedSocket, isPortFull: boolean): void {
     if (isPortFull && !this.#old.endOne()) this.#new.endOne()
@@ -107,7 +118,7 @@ export class StrangerConnections {
     socket.once('close', forget)
   }
 
-  /** A valid token or certificate was shown on this connection. May be called more than once. */
+  /** Marks a connection as authenticated. Idempotent. */
   markKnown(socket: ConnectionEnds): void {
     if (this.#forget.size > 0) this.#forget.get(keyOf(socket))?.()
   }

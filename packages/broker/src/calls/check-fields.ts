@@ -1,6 +1,6 @@
 /**
- * Checks the fields of a request, wherever they are in it: lists and texts against their limits, and 64-bit numbers that
- * JavaScript would round. A rounded offset is another record's, and some rounded numbers cannot be encoded again.
+ * Recursively validates a request's fields: list and string lengths, and 64-bit integers that JavaScript would round. A
+ * rounded offset would address another record, and some rounded numbers cannot be re-encoded.
  */
 import { type DescField, type DescMessage, type Message, ScalarType } from '@bufbuild/protobuf'
 import { MillraceError, validateGroupName, validateTopicName } from '@millrace/record'
@@ -24,7 +24,7 @@ type Check = (value: unknown, message: Fields) => void
 const checksOfTypes = new Map<DescMessage, (message: unknown) => void>()
 
 /**
- * Cuts the texts of the message that are to be cut.
+ * Validates a request, truncating in place the overlong strings whose rule is `cut`.
  *
  * @throws MillraceError INVALID_ARGUMENT naming the field; INVALID_NAME; RECORD_TOO_LARGE
  */
@@ -55,7 +55,7 @@ function chosen(oneof: unknown, name: string): unknown {
   return given === name ? value : undefined
 }
 
-/** Maps have text or bytes as values here. */
+/** Builds the check of one field. Maps hold only strings or bytes, so only their entry count is checked. */
 function checkOfField(field: DescField): Check | undefined {
   if (field.fieldKind !== 'list' && field.fieldKind !== 'map') return checkOfValue(field)
   const max = itemsMaxOf(field)
@@ -85,7 +85,7 @@ function checkOfText(field: DescField): Check | undefined {
     const text = value as string
     if (text.length <= TEXT_CHARACTERS_MAX) return
     if (rule === 'cut') {
-      // A slice alone would keep the whole text in memory.
+      // Copy the prefix: a V8 string slice would keep the whole string in memory.
       message[name] = Buffer.from(text.slice(0, TEXT_CHARACTERS_MAX)).toString()
       return
     }

@@ -1,6 +1,6 @@
 /**
- * Calls unary methods: checks what the caller may do and uses, logs administrative acts, and runs the method where the
- * table of calls says. Clients, HTTP routes and handlers of this node all call this way.
+ * The single entry point for unary calls from clients, HTTP routes and local handlers. Checks permissions and quotas,
+ * audits administrative actions, and routes the method according to the call table.
  */
 
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
@@ -20,7 +20,7 @@ import { actOf } from '../features/console/activity.ts'
 import { CALLS } from './call-table.ts'
 import { checkRequest, sizeOf } from './check-request.ts'
 
-/** What methods need that change nothing. */
+/** The permissions that mark a method as read-only. */
 const READS: ReadonlySet<Permission> = new Set([
   Permission.KNOWN,
   Permission.KNOW_TOPIC,
@@ -32,7 +32,7 @@ export function changesNothing(method: DescMethodUnary): boolean {
   return READS.has(needOf(method)) || method === LogService.method.describeErasure
 }
 
-/** @param context of the node; its `call` is the result */
+/** @param context returns the node's context; lazy because the context's `call` is this function's result */
 export function nodeCalls(context: () => BrokerContext): NodeCall {
   return async (method, init, options = {}) => {
     const row = rowOf(method)
@@ -48,7 +48,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     access.countRequest(row.aboveLimits === 'allowed')
     countCarriedRecords(access, request)
     const what = `${method.parent.name}/${method.name}`
-    // Calls that wait on purpose end when the node stops.
+    // Long polls are not drained as writes: they end as soon as the node stops.
     const isWrite = !changesNothing(method) && !row.waits
     const { nextTopicId } = context().topics
     const answer = await access
@@ -63,14 +63,14 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
       })
     if (!forwarded) noteAct(context(), access, method, request)
     const bytes = sizeOf(access, method, answer)
-    // What has happened must not be kept from its caller: a lease would end, or the caller would give up and try again.
+    // Never delay the response to a write: a lease could expire, or the caller could time out and retry.
     if (changesNothing(method)) await access.pace(bytes)
     else access.count(bytes)
     return answer
   }
 }
 
-/** For the list of what somebody has done. */
+/** Adds an administrative call to the console's activity list. */
 function noteAct(context: BrokerContext, access: CallRights, method: DescMethodUnary, request: Message): void {
   if (!isAct(needOf(method)) || changesNothing(method)) return
   const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
@@ -89,7 +89,7 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   })
 }
 
-/** Cancelling by a prefix takes many calls, and is one act. */
+/** Whether a request continues a cancellation by prefix, which takes many calls but is listed as one action. */
 function isLaterPortion(request: Message): boolean {
   return isMessage(request, CancelScheduledByPrefixRequestSchema) && (request.partition > 0 || request.after > 0n)
 }

@@ -15,13 +15,13 @@ export const LONG_TEXTS: RequestLimits['longTexts'] = Object.assign(
 
 /** The maximum number of fields and items in one message. The limits of nested lists alone would allow billions. */
 const VALUES_MAX = 524_288
-/** Room for fields of later versions, and for lists just above their limits: their error is more exact. */
+/** Slack for fields of later versions, and so that a list just over its limit gets its own, more precise error. */
 const SPARE_VALUES = 4_096
 
-/** The limit of every text. `LONG_TEXTS` has the exceptions to the usual refusal. */
+/** Maximum length of any string field. `LONG_TEXTS` lists the fields with special handling. */
 export const TEXT_CHARACTERS_MAX = 4_096
 
-/** The name of a field in these tables. */
+/** A field's key in the limit tables: `Message.field`. */
 export function rowOf({ parent, localName }: DescField): string {
   return `${parent.name}.${localName}`
 }
@@ -30,7 +30,7 @@ export function isList({ fieldKind }: DescField): boolean {
   return fieldKind === 'list' || fieldKind === 'map'
 }
 
-/** @throws Error for a list without a row: its method must not be served */
+/** @throws Error if the list has no declared limit, since its method must not be served then */
 export function itemsMaxOf(list: DescField): number {
   const limit = LIST_LIMITS[rowOf(list)]
   if (limit === undefined) throw new Error(`the list ${rowOf(list)} has no limit`)
@@ -46,7 +46,7 @@ export function listsIn(type: DescMessage): readonly DescField[] {
   return [...new Set(lists)]
 }
 
-/** How many fields and items a message may have, which is known before it is decoded. */
+/** Maximum number of fields and items in a message of this type, which can be checked before decoding. */
 export function valuesMaxOf(type: DescMessage): number {
   return Math.min(VALUES_MAX, valuesAtLimits(type) + SPARE_VALUES)
 }
@@ -66,7 +66,7 @@ export function tooManyValues(type: DescMessage): MillraceError {
   return new MillraceError('INVALID_ARGUMENT', message, { details: { limit: 'values', max } })
 }
 
-/** @param name of the list for the caller, where that is not the name of the field */
+/** @param name the list's name in the error message; default: the field name */
 export function tooManyItems(list: DescField, size: number, name: string = list.localName): MillraceError {
   const limit = LIST_LIMITS[rowOf(list)]
   const max = itemsMaxOf(list)

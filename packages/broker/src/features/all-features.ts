@@ -12,7 +12,10 @@ import { RESULTS } from './results/feature.ts'
 import { SCHEDULES } from './schedules/feature.ts'
 import { STREAMS } from './streams/feature.ts'
 
-/** A feature may import those before it. The order is also that of the metrics, and determines the order of restored entries. */
+/**
+ * All features in dependency order: each may import earlier ones. The order also determines that of metrics and of
+ * restored entries.
+ */
 export const FEATURES_BY_NAME: { readonly [Name in keyof FeatureStates]: BrokerFeature<Name> } = {
   keys: KEYS,
   compaction: COMPACTION,
@@ -31,7 +34,10 @@ export function createFeatureStates(context: BrokerContext): FeatureStates {
   return Object.fromEntries(states) as FeatureStates
 }
 
-/** The rules run from the last feature to the first. That order must not change: all replicas have to get the same entries. */
+/**
+ * Restore rules, from the last feature to the first. That order must not change: all replicas have to get the same
+ * entries.
+ */
 export function restoreRules(): readonly RestoreRule[] {
   return FEATURES.toReversed().flatMap(({ restore }) => (typeof restore === 'string' ? [] : [restore]))
 }

@@ -6,7 +6,7 @@ import { FEATURES_BY_NAME } from './all-features.ts'
 
 const LOG_INTERVAL_MS = 60_000
 
-/** Adds what is kept outside of replicas to the node's memory account. */
+/** Registers the memory held outside of replicas with the node's memory account. */
 export function accountForMemory(context: BrokerContext): void {
   const { memory } = context.topics
   memory.count('readers', () => readerBytes(context))

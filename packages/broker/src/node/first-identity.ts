@@ -1,6 +1,6 @@
 /**
- * The first administrator. `init` makes its token and prints it. The hash waits in the data folder until the cluster
- * runs, and then goes to the catalogue, which takes it only as the first of all identities.
+ * Registers the first administrator. `init` creates and prints its token and stores the hash in the data folder. Once
+ * the cluster runs, the hash is proposed to the catalogue, which accepts it only as the very first identity.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { AccessService, type CreateIdentityRequestSchema } from '@millrace/proto'
@@ -31,7 +31,7 @@ export async function registerFirstIdentity(context: BrokerContext, notes: Notes
         log.warn({ reason: error.message }, 'the token that init made does not count')
         return await notes.save('')
       }
-      // The feature level of a new cluster rises within the first seconds.
+      // Keep retrying: a new cluster needs a few seconds to reach its feature level.
       if (error.message !== reported) log.info({ reason: error.message }, 'the first administrator waits')
       reported = error.message
     }

@@ -1,10 +1,8 @@
 /**
- * Founds a cluster on one of its nodes, together with all others. While it waits for nodes, they are named in the log
- * and in the reasons of /readyz.
+ * Bootstraps a cluster together with all other founding nodes. Missing nodes are named in the log and in /readyz.
  *
- * Must never create this node's replica of the catalogue a second time. A node that lost its folder does not know that
- * it had one, but the other nodes do. So the founding waits until all of them run, even if a majority would agree
- * without the rest.
+ * Must never create this node's catalogue replica a second time. A node that lost its folder does not know that it had
+ * one, but the other nodes do. So the bootstrap waits for all of them, not just a majority.
  */
 import { FoundingError, type RaftNode } from '@millrace/raft-node'
 import { foundCatalogue } from '@millrace/topics'
@@ -16,16 +14,16 @@ import { foundRestored } from '../core/storage/restored.ts'
 export interface ClusterFounding {
   readonly node: Pick<RaftNode, 'bootstrap'>
   readonly identity: NodeIdentity
-  /** All founding nodes, from the intent in the data folder. */
+  /** All founding nodes, as `init` recorded them in the data folder. */
   readonly nodes: readonly number[]
-  /** Checksum of the backup that all of them were restored from. Undefined for an empty cluster. */
+  /** Checksum of the backup that all founding nodes were restored from. Undefined for an empty cluster. */
   readonly restoredFrom?: string | undefined
   /** Address of a node that is not connected, and the reason; undefined if unknown. */
   readonly connectionProblem?: (node: number) => string | undefined
   readonly log: Logger
   /** Called with the reason why the node is not ready. */
   readonly notReady: (reason: string) => void
-  /** Ends the founding, which rejects with its reason. */
+  /** Aborts the bootstrap, which then rejects with the signal's reason. */
   readonly signal: AbortSignal | undefined
 }
 

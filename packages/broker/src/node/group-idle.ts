@@ -8,24 +8,29 @@ import { findTopic } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { IdleOptions } from './idle-options.ts'
 
-/** Below the 5 s that Vitest and Jest give a test, so that the test shows what is open. */
+/**
+ * Default stall timeout. Below the 5 s test timeout of Vitest and Jest, so that the test fails with a useful message.
+ */
 const STALLED_MS = 4_000
 const POLL_MS = 5
-/** One look may take so long, however little time is left. */
+/** Timeout of one poll, independent of the overall deadline. */
 const LOOK_MS = 1_000
-/** Of each partition, in a message. */
+/** Maximum offsets listed per partition in the error message. */
 const OFFSETS_SHOWN = 3
 
 interface Look {
-  /** What is still to do, in words; empty: nothing. */
+  /** Descriptions of the outstanding work; empty if the consumer group is idle. */
   readonly open: readonly string[]
-  /** Rises when records are done. */
+  /** Counter that grows as the consumer group finishes records. */
   readonly over: number
-  /** Rises when records are appended. */
+  /** Sum of the partitions' high watermarks. */
   readonly appended: number
 }
 
-/** @throws MillraceError CANCELLED, saying what is open; UNKNOWN_TOPIC, INVALID_NAME, INVALID_ARGUMENT, SHUTTING_DOWN */
+/**
+ * @throws MillraceError CANCELLED on timeout, listing the outstanding work; UNKNOWN_TOPIC, INVALID_NAME,
+ * INVALID_ARGUMENT, SHUTTING_DOWN
+ */
 export async function untilIdle(
   context: BrokerContext,
   topic: string,
@@ -57,7 +62,10 @@ export async function untilIdle(
   }
 }
 
-/** The group is idle if it had nothing to do before and after everything on its way arrived, and did nothing in between. */
+/**
+ * A consumer group is idle if it has no work both before and after all in-flight records arrive, and made no progress
+ * in between.
+ */
 async function lookTwice(context: BrokerContext, topic: string, group: string): Promise<Look> {
   const before = await lookAt(context, topic, group)
   if (before.open.length > 0) return before
@@ -68,7 +76,9 @@ async function lookTwice(context: BrokerContext, topic: string, group: string): 
   return after.open.length === 0 && hasChanged ? { ...after, open: ['records keep coming'] } : after
 }
 
-/** Whether scheduled records that are due, results and last records arrive in the time of a look, in whichever topic. */
+/**
+ * Whether all due scheduled records, results and last records of flows, in any topic, arrive within the poll timeout.
+ */
 async function haveArrived({ topics }: BrokerContext): Promise<boolean> {
   const over = new AbortController()
   try {
@@ -84,7 +94,7 @@ async function lookAt(context: BrokerContext, topicName: string, groupName: stri
     throw new MillraceError('SHUTTING_DOWN', `the broker was closed before group ${groupName} of ${topicName} was idle`)
   const topic = await findTopic(context, topicName)
   const group = context.topics.consumers.find(topic.id, groupName)
-  // Its first worker may be about to create it.
+  // A missing consumer group is not an error: its first worker may be about to create it.
   if (group === undefined) return stuck('the group does not exist, since no worker has joined it')
   const counters = countersOf(context, topic, group)
   try {
@@ -94,7 +104,7 @@ async function lookAt(context: BrokerContext, topicName: string, groupName: stri
     if (mayPass) return stuck(error.message)
     throw error
   }
-  // All in one turn: a handler may append to a partition that was counted before its own.
+  // Count all partitions synchronously, or a handler could append to one that was already counted.
   const works = openWorks((await counters).map(source => source()))
   return { open: openIn(works, group), over: sum(works, 'over'), appended: sum(works, 'highWatermark') }
 }
@@ -113,7 +123,7 @@ function countersOf(
   )
 }
 
-/** Whether it has ended in the time of a look. @throws what it throws in that time */
+/** Whether the promise settles within the poll timeout. Rethrows a rejection within that time. */
 async function isQuick(promise: Promise<unknown>): Promise<boolean> {
   const hasEnded = await within(LOOK_MS, Promise.allSettled([promise]))
   if (hasEnded) await promise

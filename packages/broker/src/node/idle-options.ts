@@ -1,5 +1,5 @@
-/** Of `broker.idle()`. The published types name it, so it is apart from what needs the insides of a node. */
+/** Options of `broker.idle()`. They have their own file so that the published types do not import node internals. */
 export interface IdleOptions {
-  /** How long to wait in all, in ms. Default: until the group has done no record for 4 s. */
+  /** Total time to wait, in ms. Default: until the consumer group has finished no record for 4 s. */
   readonly timeoutMs?: number | undefined
 }

@@ -38,14 +38,17 @@ export interface InitOptions {
 }
 
 export interface InitResult {
-  /** For the other nodes. */
+  /** The cluster id, to pass to `init` on the other nodes. */
   readonly clusterId: string
-  /** With `auth.enabled`, from the first of the founding nodes: the token of the first administrator. Kept nowhere. */
+  /**
+   * The first administrator's token, which is not stored anywhere. Set only with `auth.enabled`, on the first founding
+   * node.
+   */
   readonly adminToken?: string
 }
 
 /**
- * Prepares a founding node. Without an id for the cluster, the one in the certificate of the node counts.
+ * Prepares a founding node. The cluster id defaults to the one in the node's certificate.
  *
  * @throws StartError FOLDER_NOT_EMPTY, FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL, CONFIG_INVALID
  */
@@ -86,7 +89,7 @@ export async function initJoiningNode(
 ): Promise<{ readonly clusterId: string }> {
   checkOptions('initJoiningNode()', options, ['urls'])
   const { urls } = options
-  // Before the cluster is asked.
+  // Inspect the folder first, so that local errors surface before the cluster is contacted.
   const founding = await foundingOf(config.dataDir)
   const clusterId = await withTls(config, tls => clusterIdAt(urls, tls))
   checkOwn(config.dataDir, founding, { clusterId, nodeId: config.node })
@@ -95,16 +98,19 @@ export async function initJoiningNode(
 }
 
 export interface InitOrJoinResult extends InitResult {
-  /** Why the folder was prepared to join; absent if it founds the cluster, unless `serve` finds that it exists. */
+  /**
+   * Why the folder was prepared for joining. If absent, the node bootstraps the cluster, unless `serve` finds that it
+   * exists.
+   */
   readonly joins?: 'clusterRuns' | 'otherFounders'
 }
 
 /**
- * Prepares a node of which nobody says whether its cluster is new, as in a container with an empty volume. It joins if a
- * node of `cluster.nodes` serves, or if these nodes cannot be the founders. Otherwise it tries the founding, which needs
- * all nodes and so finds a cluster that is only down; see {@link joinInstead}.
+ * Prepares a node without knowing whether its cluster is new, as in a container with an empty volume. The node joins if
+ * a node of `cluster.nodes` is serving, or if the cluster id was generated for other founders. Otherwise it attempts
+ * the bootstrap, which needs all nodes and so also detects a cluster that is merely down; see {@link joinInstead}.
  *
- * @throws StartError as {@link initNode}
+ * @throws StartError with the codes of {@link initNode}
  */
 export async function initOrJoin(config: NodeConfig, options: InitOptions = {}): Promise<InitOrJoinResult> {
   checkOptions('initOrJoin()', options, ['clusterId'])
@@ -126,21 +132,21 @@ export async function initOrJoin(config: NodeConfig, options: InitOptions = {}):
 }
 
 /**
- * Makes a folder join its cluster after its founding was refused with CLUSTER_EXISTS. It has no replica then.
+ * Switches a folder to joining after its bootstrap failed with CLUSTER_EXISTS. The folder has no replica at that point.
  *
  * @throws StartError FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL
  */
 export async function joinInstead(config: NodeConfig): Promise<void> {
   const { dataDir } = config
   await whileLocked(config, { expected: { nodeId: config.node } }, async () => {
-    // Another process may have come first, and the id of its folder may be admitted already.
+    // Another process may have switched the folder first, and the folder id it wrote may already be admitted.
     if ((await foundingOf(dataDir)).state !== 'prepared') return
     await writeDurably(dataDir, NOTES.firstIdentity, '')
     await writeJoining(dataDir, { folder: randomUUID(), urls: otherUrls(config) })
   })
 }
 
-/** For calls to other nodes, before the folder has an identity. */
+/** Opens TLS credentials for calling other nodes before the folder has an identity. */
 async function withTls<T>(config: NodeConfig, call: (tls: NodeTls | undefined) => Promise<T>): Promise<T> {
   const certified = certifiedClusterId(config)
   if (certified === undefined) return call(undefined)
@@ -152,7 +158,7 @@ async function withTls<T>(config: NodeConfig, call: (tls: NodeTls | undefined) =
   }
 }
 
-/** @param write writes the intent, as the last step */
+/** @param write writes the intent to bootstrap or join, as the last step */
 async function prepare(
   config: NodeConfig,
   clusterId: string,
@@ -161,11 +167,11 @@ async function prepare(
   const { dataDir } = config
   const founding = await foundingOf(dataDir)
   const identity = { clusterId, nodeId: config.node }
-  // Refuses the certificate of another node.
+  // Open TLS only to verify that the certificate belongs to this node.
   NodeTls.open(config, identity, SILENT)?.close()
   checkOwn(dataDir, founding, identity)
   await whileLocked(config, { expected: identity, create: identity }, async () => {
-    // Checked again, now that no other process can change the folder.
+    // Check the folder again, now that it is locked.
     checkOwn(dataDir, await foundingOf(dataDir), identity)
     await write(dataDir)
   })

@@ -31,7 +31,7 @@ export interface ClusterJoining {
   readonly log: Logger
   /** Called with the reason why the node is not ready. */
   readonly notReady: (reason: string) => void
-  /** Ends the joining, which rejects with its reason. */
+  /** Aborts the join, which then rejects with the signal's reason. */
   readonly signal: AbortSignal | undefined
 }
 
@@ -80,7 +80,7 @@ async function requestAdmission(parts: ClusterJoining): Promise<JoinClusterRespo
   }
 }
 
-/** URLs to ask, with the numbers of their nodes where these are known. */
+/** URLs to send the join request to, with their node ids where known. */
 function targetsOf({ joining, nodes, identity }: ClusterJoining): ReadonlyMap<string, number | undefined> {
   const others = nodes.filter(({ node }) => node !== identity.nodeId)
   const given = joining.urls.map(url => [url, undefined] as const)
@@ -100,7 +100,7 @@ function ask(
   return peerClient(url, target, tls).joinCluster(request, { timeoutMs: ANSWER_TIMEOUT_MS, ...(signal && { signal }) })
 }
 
-/** Logs a new reason of a node at once, and the same reason every 30 s. */
+/** Logs why a node refused admission: immediately if the reason is new, otherwise every 30 s. */
 export function waitingReporter({
   notReady,
   log,

@@ -4,7 +4,7 @@ import pino, { type DestinationStream, type Logger } from 'pino'
 import type { LogLevel } from '../base/config/node-config.ts'
 import { shortened } from '../base/support/shortened.ts'
 
-/** Of a `reason`, and of the message of an `err`. Errors may repeat what a caller has sent. */
+/** Size limit of logged error texts, which may echo caller input. */
 const REASON_BYTES_MAX = 768
 const STACK_BYTES_MAX = 4_096
 
@@ -26,12 +26,12 @@ const serializers = {
 }
 
 /**
- * Logs Raft's events. In a line, `node` is the node that writes it, and `peer` the node that the event is about. A
- * group that repeats a message is logged at level `debug`: a new leader reports that it leads, and then that it accepts
- * proposals.
+ * Logs Raft events. `node` is the node that writes the line, and `peer` the node that the event concerns. A Raft
+ * group's repeated message is demoted to `debug`: a new leader reports its leadership on election and again once it
+ * accepts proposals.
  */
 export function raftLog(log: Logger): (event: NodeEvent) => void {
-  /** Per group of this node. */
+  /** The last logged message of each Raft group. */
   const lastMessages = new Map<number, string>()
   return ({ level, message, group, details: { node: peer, ...details } = {} }) => {
     const repeated = group !== undefined && lastMessages.get(group) === message

@@ -1,6 +1,6 @@
 /**
- * The ports of a node for clients and for its operator. They are opened before anything is read from disk, so that a port
- * in use is reported at once. Until the node serves, they answer that it is starting.
+ * A node's client, admin and Kafka ports. They open before the stores are read, so that a port conflict is reported
+ * immediately. Until the node serves, they respond that it is starting.
  */
 import type { Logger } from 'pino'
 import type { AccessControl } from '../access/access-control.ts'
@@ -24,7 +24,7 @@ import { SwappableHandler } from '../ports/server/port-handler.ts'
 
 export interface PortOptions {
   readonly config: Pick<NodeConfig, 'auth' | 'listen' | 'http' | 'kafka' | 'limits' | 'cluster' | 'node'>
-  /** Closed with the ports, or if they cannot be opened. */
+  /** The ports take ownership of the TLS state and close it, even if opening fails. */
   readonly tls: NodeTls | undefined
   /** Whether to open the admin port. */
   readonly admin: boolean
@@ -35,7 +35,7 @@ export interface PortOptions {
 export interface NodePorts {
   readonly client: Address
   readonly admin: Address | undefined
-  /** Where Kafka clients find this node, `host:port`; '': nowhere. */
+  /** Advertised Kafka address of this node as `host:port`, or '' if the Kafka listener is disabled. */
   readonly kafka: string
   readonly tls: NodeTls | undefined
   /** Changes the reason why the node is not ready, until it serves. */
@@ -124,7 +124,7 @@ async function openKafka({ config, tls, counters, log }: PortOptions): Promise<K
   })
 }
 
-/** As other nodes and clients know it. */
+/** This node's client URL, as advertised to other nodes and clients. */
 function ownUrl({ cluster, node }: PortOptions['config'], bound: Address): string {
   return cluster.nodes.find(entry => entry.node === node)?.clientUrl ?? `http://${formatAddress(bound)}`
 }

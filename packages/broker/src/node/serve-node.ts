@@ -1,8 +1,8 @@
 /**
- * `millrace serve`: runs a durable node. If necessary, first founds the cluster together with all other nodes, after an
- * `init` of each, or joins an existing cluster, after `init --join`. A folder that was not prepared by `init` is
- * refused. So a node whose disk was replaced can neither found a second cluster with the same id, nor return as if it
- * had kept its data. After `init --or-join`, a node whose founding meets its cluster joins that instead of ending.
+ * `millrace serve`: runs a durable node. If necessary, it first bootstraps the cluster with all other nodes (after
+ * `init`) or joins an existing one (after `init --join`). A folder not prepared by `init` is refused, so a node with a
+ * replaced disk can neither bootstrap a second cluster with the same id nor return as if it had its data. After `init
+ * --or-join`, a node that finds its cluster during bootstrap joins it instead of exiting.
  */
 import { randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'

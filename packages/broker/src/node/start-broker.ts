@@ -38,7 +38,7 @@ import { initNode } from './init-node.ts'
 import { type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
 
-/** What the catalogue keeps of a topic beside its settings. */
+/** Topic configuration fields that the catalogue stores in addition to the public settings. */
 type StoredSettings = {
   readonly [name in Exclude<keyof TopicConfig, keyof TopicSettings>]?: TopicConfig[name] | undefined
 }
@@ -48,16 +48,16 @@ export interface StartBrokerOptions {
   readonly dataDir?: string | undefined
   /** Topics to create before the promise resolves. Existing topics are not changed. */
   readonly topics?: Readonly<Record<string, TopicSettings & StoredSettings>> | undefined
-  /** Port on 127.0.0.1. Default 0: any free one. */
+  /** Client port on 127.0.0.1. The default, 0, selects any free port. */
   readonly port?: number | undefined
   /**
-   * Whether Kafka clients may connect, to `broker.kafka`. Topics are created when they are first used. Default: no. The port
-   * is any free one if none is given.
+   * Enables the Kafka listener at `broker.kafka`, with automatic topic creation. Default: disabled. The port defaults
+   * to any free one.
    */
   readonly kafka?: boolean | { readonly port?: number | undefined } | undefined
   /** Settings by dotted name, as docs/reference/settings.md lists them: `{ 'limits.readBufferBytesMax': '2MiB' }`. */
   readonly settings?: Readonly<Record<string, unknown>> | undefined
-  /** Default: silent. */
+  /** Logger for the broker. Default: silent. */
   readonly log?: Logger | undefined
   /** Called if the disk fails, with `dataDir`. Default: throws the error, which ends the process. */
   readonly onFatal?: ((error: LogError) => void) | undefined
@@ -67,25 +67,25 @@ export interface Broker {
   /** Base URL, for `connect(broker)` and for `fetch`. */
   readonly url: string
   readonly address: Address
-  /** For Kafka clients, `host:port`: `new Kafka({ brokers: [broker.kafka] })`. '' without the option `kafka`. */
+  /** Kafka address as `host:port`: `new Kafka({ brokers: [broker.kafka] })`. '' without the option `kafka`. */
   readonly kafka: string
   readonly clusterId: string
-  /** Token of the first administrator. Only with the setting `auth.enabled`, and only from the start that made the data. */
+  /** The first administrator's token. Set only with `auth.enabled`, and only on the start that created the data. */
   readonly adminToken?: string
   /**
-   * Puts the clock of a broker in memory forward: records that are scheduled until then come, each with the time at which it
-   * was due. Resolves when they can be read. Retries, released records, leases and rate limits of consumer groups follow the
-   * clock too; it does not wait for handlers, which `idle` does.
+   * Advances an in-memory broker's clock. Scheduled records that become due are released, each with its due time, and
+   * the promise resolves when they can be read. Retries, released records, leases and rate limits of consumer groups
+   * follow the clock too. Does not wait for handlers; use `idle` for that.
    *
    * @throws MillraceError UNSUPPORTED with `dataDir`
    */
   advanceTime(ms: number): Promise<void>
   /**
-   * Resolves when no worker of a consumer group has a record, none is due, and results and last records of flows that are on
-   * their way have arrived. Records that are parked, scheduled, or wait for a later attempt are not due,
-   * nor are those of their keys behind such an attempt.
+   * Resolves when no worker of a consumer group holds a record, none is due, and all in-flight results and last records
+   * of flows have arrived. Parked and scheduled records are not due, nor are records awaiting a retry or queued behind
+   * one with the same key.
    *
-   * @throws MillraceError CANCELLED after the time limit, saying what is still open; UNKNOWN_TOPIC
+   * @throws MillraceError CANCELLED on timeout, listing the outstanding work; UNKNOWN_TOPIC
    */
   idle(topic: string, group: string, options?: IdleOptions): Promise<void>
   close(): Promise<void>
@@ -95,7 +95,7 @@ export interface Broker {
 /** Limits the wait for leaders, since a damaged replica never leads. The other partitions work all the same. */
 const LEADERS_WAIT_MS = 5_000
 
-/** Short timeouts, since there are no other nodes to wait for. */
+/** Raft timing of a single-node broker: short, since there are no other nodes to wait for. */
 export const ALONE_TIMING: NodeTiming = { heartbeatMs: 20, electionTimeoutMinMs: 50 }
 
 /**
@@ -139,7 +139,10 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Bro
   return { url, address, kafka, clusterId, ...token, advanceTime, idle, close, [Symbol.asyncDispose]: close }
 }
 
-/** Before anything is opened. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Validates the options before anything is opened.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 function checkStartOptions(options: StartBrokerOptions): void {
   checkOptions('startBroker()', options, ['dataDir', 'topics', 'port', 'kafka', 'settings', 'log', 'onFatal'])
   if (typeof options.kafka !== 'boolean') checkOptions('kafka', options.kafka, ['port'])
@@ -158,7 +161,7 @@ interface OpenedStorage {
   readonly adminToken?: string | undefined
 }
 
-/** @param clusterId the one in the certificate of the node, if it has one */
+/** @param clusterId the cluster id in the node's certificate, if it has one */
 async function openStorage(
   options: StartBrokerOptions,
   config: NodeConfig,
@@ -230,7 +233,7 @@ async function advance(
   await topics.advanceTime(clock, checkNumber('time', ms, 'ms'), stopping)
 }
 
-/** A node that starts has no catalogue leader yet. */
+/** Timeout for creating the initial topics, which must first wait for a catalogue leader. */
 const CREATE_MS = 10_000
 
 /** Resolves when all topics, including existing ones, have leaders. */

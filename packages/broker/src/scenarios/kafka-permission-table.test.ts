@@ -34,7 +34,7 @@ interface Variant<Request = object> {
   readonly since?: number
   readonly until?: number
   readonly request: (subject: Subject) => Request
-  /** Of a list: the name that it has if the caller may see it. */
+  /** Set for list requests: returns the name that the response contains if the caller may see the subject. */
   readonly lists?: (subject: Subject) => string
   /** Whether it would make the group, so that a name which is taken has to be refused. */
   readonly claimsName?: boolean

@@ -59,7 +59,7 @@ export class JobNode {
     return (await this.#context.call(ResultService.method.describeOutbox, { topic, withReceivers: true })).receivers
   }
 
-  /** Of the first partition. */
+  /** High watermark of the topic's first partition. */
   records(topic: string): number {
     return this.#context.topics.partition(topic, 0)!.highWatermark
   }

@@ -43,7 +43,7 @@ export interface LoginParts {
   readonly header?: string
   /** Each as `key=value`. */
   readonly extensions?: readonly string[]
-  /** Of SaslAuthenticate. */
+  /** Version of the SaslAuthenticate request. */
   readonly version?: number
 }
 

@@ -19,7 +19,7 @@ export interface KafkaCaller {
 
 export interface KafkaPort {
   readonly broker: Broker
-  /** Of the log: warnings and errors. */
+  /** Warnings and errors that the node has logged. */
   readonly lines: readonly string[]
   heldBytes(): number
   connect(token?: string): Promise<KafkaCaller>

@@ -1,56 +1,56 @@
-/** What the rest of a node knows of OpenID providers. The published types name these, so they work without those of Node. */
+/** OpenID types used by the rest of the node. The published types refer to them, so they must not use Node's types. */
 import type { GrantInfo, IdentityInfo } from '@millrace/topics'
 
-/** The bearer of a verified token of a provider. Two tokens of one account may differ in all but name and limits. */
+/** The bearer of a verified OpenID token. Two tokens of one account may differ in everything but name and limits. */
 export interface Account {
   readonly type: 'account'
-  /** `ISSUER#SUB`, with the value of `subjectClaim` as SUB. */
+  /** Account name `ISSUER#SUB`, where SUB is the value of `subjectClaim`. */
   readonly name: string
   readonly issuer: string
-  /** For people to read, and never for decisions: its owner may be able to change it. '': the token has none. */
+  /** Display name, or '' if the token has none. Never use it for access decisions: users may be able to change it. */
   readonly username: string
-  /** Empty if the token matches no line. */
+  /** Empty if the token matches no line of the provider's `permissions`. */
   readonly grants: readonly GrantInfo[]
-  /** Without grants: what the token has in the claims that the lines ask about. Otherwise ''. */
+  /** If there are no grants, describes the token's values for the claims that `permissions` tests. Otherwise ''. */
   readonly mismatch: string
   readonly limits: IdentityInfo['limits']
   /** The claim `exp`, in milliseconds since 1970. */
   readonly expireTimeMs: number
-  /** From which on the token is refused: later than `expireTimeMs` by the tolerance for clocks. */
+  /** Time from which the token is rejected: `expireTimeMs` plus the clock tolerance. */
   readonly endMs: number
-  /** The `fingerprint` of the key that signed it. The token counts while the provider publishes that key. */
+  /** Fingerprint of the signing key. The token is valid only while the provider publishes that key. */
   readonly key: string
 }
 
-/** Where people sign in. All of it is public. */
+/** OpenID sign-in settings for the console and the CLI. None of them is secret. */
 export interface SignIn {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
   readonly redirectUri?: string | undefined
   readonly parameters?: Readonly<Record<string, string>> | undefined
-  /** Tells the console whether an ID token would count here. */
+  /** Accepted audiences, from which the console determines whether the node would accept an ID token. */
   readonly audience: readonly string[]
-  /** Those that the console has to call. */
+  /** Provider origins that the console must be allowed to call. */
   readonly origins: readonly string[]
 }
 
 export interface ProviderState {
   readonly issuer: string
   readonly keys: number
-  /** Milliseconds since 1970; undefined: it answers. */
+  /** Start of the provider's outage in Unix milliseconds. Undefined while it is reachable. */
   readonly awaySinceMs: number | undefined
-  /** Why it is away; '' while it answers. */
+  /** Why the last key fetch failed; '' while the provider is reachable. */
   readonly reason: string
-  /** Of the settings that decide who may do what. All nodes should have the same. */
+  /** Hash of the provider's authorisation settings, which should be equal on all nodes. */
   readonly digest: string
 }
 
-/** What handlers see of the providers. */
+/** Read-only view of the OpenID providers for handlers. */
 export interface ProvidersView {
   /** Undefined where no provider has a `clientId`. */
   readonly signIn: SignIn | undefined
   states(): readonly ProviderState[]
-  /** The bearers of the tokens that this node has verified last. */
+  /** The accounts whose tokens this node has verified recently. */
   seen(): Iterable<Account>
 }

@@ -3,19 +3,22 @@ import type { GrantInfo } from '@millrace/topics'
 import type { PermissionLine } from '../../base/config/node-config.ts'
 import { shortened } from '../../base/support/shortened.ts'
 
-/** Their text is a list with spaces between the items (RFC 8693, section 4.2; `scp` is another name for it). */
+/** Claims whose value is a space-separated list (RFC 8693, section 4.2; `scp` is an alias of `scope`). */
 const SPACED_CLAIMS: ReadonlySet<string> = new Set(['scope', 'scp'])
 const VALUES_BYTES_MAX = 120
 const MISMATCH_BYTES_MAX = 400
 
-/** Those of all lines that match. */
+/** Collects the grants of all permission lines that match the claims. */
 export function grantsFor(lines: readonly PermissionLine[], claims: object): readonly GrantInfo[] {
   const fits = ([path, patterns]: [string, readonly string[]]): boolean =>
     valuesOf(claims, path).some(value => patterns.some(pattern => matches(pattern, value)))
   return lines.flatMap(({ when, allow }) => (Object.entries(when).every(fits) ? allow : []))
 }
 
-/** For the bearer of a token that matches no line. Shows the names that the table asks about, and not its values. */
+/**
+ * Explains why a token matches no permission line. Shows the token's values of the tested claims, never the expected
+ * values.
+ */
 export function mismatchOf(lines: readonly PermissionLine[], claims: object): string {
   const paths = new Set(lines.flatMap(({ when }) => Object.keys(when)))
   const found = [...paths].map(path => {
@@ -31,7 +34,7 @@ function matches(pattern: string, value: string): boolean {
 
 function valuesOf(claims: object, path: string): readonly string[] {
   const claim = claimAt(claims, path)
-  // Zitadel's roles are the names of a map.
+  // Zitadel encodes roles as the keys of a map.
   if (isMap(claim)) return Object.entries(claim).flatMap(([name, value]) => (value ? [name] : []))
   const items: readonly unknown[] =
     typeof claim === 'string' && SPACED_CLAIMS.has(path) ? claim.split(' ') : [claim].flat()
@@ -42,7 +45,10 @@ function isMap(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** A dot may lead into an object or belong to a name, as both do in `kubernetes.io.namespace`. The longest name counts. */
+/**
+ * Resolves a dotted claim path. A dot may be a separator or part of a key, as in `kubernetes.io.namespace`; the longest
+ * key wins.
+ */
 export function claimAt(tree: unknown, path: string): unknown {
   if (!isMap(tree)) return undefined
   for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {

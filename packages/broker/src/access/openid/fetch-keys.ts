@@ -1,4 +1,6 @@
-/** Asks a provider for its keys: at `keysUrl`, or where its discovery document says (OpenID Connect Discovery 1.0). */
+/**
+ * Fetches a provider's signing keys from `keysUrl`, or through its discovery document (OpenID Connect Discovery 1.0).
+ */
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { get as httpGet, type IncomingMessage } from 'node:http'
@@ -12,13 +14,16 @@ import { shown } from './token-checks.ts'
 
 export interface Published {
   readonly keys: readonly SigningKey[]
-  /** Of the endpoints that the console calls. */
+  /** Origins of the provider endpoints that the console calls. */
   readonly origins: readonly string[]
 }
 
 const ANSWER_BYTES_MAX = 1_048_576
 
-/** Files are read each time, since they get renewed. @throws Error that says where it failed, and why */
+/**
+ * Re-reads the CA and bearer token files on each fetch, since they are rotated.
+ * @throws Error naming the URL and the cause
+ */
 export async function fetchKeys(provider: ProviderConfig, signal: AbortSignal): Promise<Published> {
   const { keysUrl, bearerFile } = provider
   const options = { ...trustOf(provider), signal }
@@ -56,19 +61,20 @@ function isUrl(value: unknown): value is string {
   return typeof value === 'string' && httpUrl(value)
 }
 
-/** Kubernetes answers 406 unless the type of key sets (RFC 7517, section 8.5) is among them. */
+/** Kubernetes responds with 406 unless the Accept header lists the JWK Set media type (RFC 7517, section 8.5). */
 const ACCEPT = 'application/json, application/jwk-set+json'
 
-/** Follows no redirect, which could lead to a place without TLS. */
+/** Fetches JSON without following redirects, which could lead to a URL without TLS. */
 async function get<T>(url: string, options: RequestOptions, read: (answer: unknown) => T): Promise<T> {
   try {
     const target = new URL(url)
-    // A connection that is kept for a minute may be closed by the provider just when it is used.
+    // Disable keep-alive: the provider may close a long-idle connection just as it is reused.
     const headers = { ...options.headers, accept: ACCEPT, connection: 'close', 'user-agent': 'millrace' }
     const request = (target.protocol === 'https:' ? httpsGet : httpGet)(target, { ...options, headers })
-    // Later errors also end the response, which reports them.
+    // Ignore later request errors: they also fail the response stream, which reports them.
     request.on('error', () => undefined)
-    // After status 101 a request emits neither a response nor an error, whatever its own signal does.
+    // The wait needs its own signal: after status 101, a request emits neither `response` nor `error`, even when
+    // aborted.
     const [response] = (await once(request, 'response', { signal: options.signal })) as [IncomingMessage]
     return read(await jsonOf(response))
   } catch (error) {

@@ -1,4 +1,4 @@
-/** The last keys of each provider in the data folder, for a node that starts while its provider is away. */
+/** Caches each provider's signing keys in the data folder, for a node that starts during a provider outage. */
 import type { NotesFile } from '@millrace/topics'
 import type { Logger } from 'pino'
 import { type SigningKey, signingKeysIn } from './signing-key.ts'
@@ -6,7 +6,7 @@ import { type SigningKey, signingKeysIn } from './signing-key.ts'
 export class KeptKeys {
   readonly #file: NotesFile
   readonly #log: Pick<Logger, 'warn'>
-  /** Key sets by issuer, as the file has them once everything asked for is written. Never rejects. */
+  /** Key sets by issuer, as stored once all queued writes have finished. Never rejects. */
   #kept: Promise<ReadonlyMap<string, unknown>>
 
   constructor(file: NotesFile, log: Pick<Logger, 'warn'>) {
@@ -15,7 +15,7 @@ export class KeptKeys {
     this.#kept = this.#load()
   }
 
-  /** Never rejects. */
+  /** The cached keys of an issuer; empty if there are none or they are unusable. Never rejects. */
   async of(issuer: string): Promise<readonly SigningKey[]> {
     const keySet = (await this.#kept).get(issuer)
     try {
@@ -26,7 +26,7 @@ export class KeptKeys {
     }
   }
 
-  /** Writes in the background, if they have changed. A write that fails is repeated with the next call. */
+  /** Saves changed keys in the background. A failed write is retried on the next call. */
   keep(issuer: string, keys: readonly SigningKey[]): void {
     const keySet = { keys: keys.map(({ jwk }) => jwk) }
     this.#kept = this.#kept.then(async before => {
@@ -45,7 +45,7 @@ export class KeptKeys {
     })
   }
 
-  /** Resolves when nothing is being written. */
+  /** Resolves when all queued writes to the key cache have finished. */
   async settled(): Promise<void> {
     await this.#kept
   }

@@ -1,6 +1,6 @@
 /**
- * The keys of one provider, renewed in the background. Only a valid answer replaces them, so a provider that is away
- * changes nothing for tokens whose keys are known.
+ * The signing keys of one provider, refreshed in the background. Only a valid response replaces them, so an outage does
+ * not affect tokens with known keys.
  */
 import { clearTimeout, performance, setTimeout, sleep, wallMs } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
@@ -18,12 +18,12 @@ export interface KeysOptions {
 }
 
 export interface KeysTiming {
-  /** Between two fetches, however many unknown keys callers present. */
+  /** Minimum interval between key fetches, however many unknown keys callers present. */
   readonly pauseMs: number
   readonly answerMs: number
-  /** Between fetches while the provider is away. */
+  /** Interval between key fetches while the provider is unreachable. */
   readonly retryMs: number
-  /** Between lines that say that it still is. */
+  /** Interval between repeated log warnings about a provider outage. */
   readonly remindMs: number
 }
 
@@ -37,12 +37,12 @@ export class ProviderKeys {
   #origins: readonly string[] = []
   #awaySinceMs: number | undefined
   #warned = { reason: '', atMs: 0 }
-  /** The last fetch that has begun, and the one that follows it. Neither rejects. */
+  /** The latest key fetch, and the one queued behind it. Neither rejects. */
   #current: Promise<void> = Promise.resolve()
   #next: Promise<void> | undefined
   #fetchedMs = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
-  /** Resolves when the provider has answered for the first time, or has failed to. */
+  /** Resolves when the first key fetch has succeeded or failed. */
   readonly started: Promise<void>
 
   constructor(options: KeysOptions) {
@@ -59,7 +59,7 @@ export class ProviderKeys {
     return this.#origins
   }
 
-  /** Time of the first fetch that failed, in milliseconds since 1970; undefined if the last one did not. */
+  /** Start of the current run of failed fetches, in Unix milliseconds. Undefined if the last fetch succeeded. */
   get awaySinceMs(): number | undefined {
     return this.#awaySinceMs
   }
@@ -69,7 +69,7 @@ export class ProviderKeys {
     return this.#warned.reason
   }
 
-  /** Resolves after a fetch that began after the call, whether or not it succeeded. All who wait share one. */
+  /** Resolves after a fetch that started after this call, successful or not. Concurrent callers share that fetch. */
   refresh(): Promise<void> {
     this.#next ??= this.#current.then(async () => {
       const waitMs = this.#fetchedMs + this.#timing.pauseMs - performance.now()
@@ -81,7 +81,7 @@ export class ProviderKeys {
     return this.#next
   }
 
-  /** No keys are fetched or kept afterwards. */
+  /** Stops fetching and caching keys. */
   close(): void {
     this.#closed.abort()
     clearTimeout(this.#timer)
@@ -122,7 +122,7 @@ export class ProviderKeys {
 
   async #failed(reason: string): Promise<void> {
     const { issuer, kept, log } = this.#options
-    // Not before the provider was asked: it may have withdrawn some of them while this node was stopped.
+    // Use the cached keys only after a failed fetch: the provider may have withdrawn some while this node was down.
     if (this.#keys.length === 0 && this.#awaySinceMs === undefined) this.#keys = await kept.of(issuer)
     this.#awaySinceMs ??= wallMs()
     const nowMs = performance.now()

@@ -1,8 +1,8 @@
 /**
- * The OpenID providers of a node: finds the account behind a token.
+ * A node's OpenID providers, which map tokens to accounts.
  *
- * What is kept of a token says only which key signed which claims, and that never changes. Whether the token has ended,
- * the key was withdrawn or the account revoked is checked for each use by `AccessControl`.
+ * The token cache records only which key signed which claims, and that never changes. `AccessControl` checks expiry,
+ * key withdrawal and revocation on each use.
  */
 import { hash } from 'node:crypto'
 import { performance, wallMs } from '@millrace/record/real-timers'
@@ -21,7 +21,7 @@ import { ProviderKeys } from './provider-keys.ts'
 import type { SigningKey } from './signing-key.ts'
 import { accountOf, headerProblem, shown } from './token-checks.ts'
 
-/** `undecided`: the token may be valid, and its key cannot be fetched now. */
+/** A failed token verification. `undecided` means that the token may be valid, but its key cannot be fetched now. */
 export interface NoAccount {
   readonly type: 'invalid' | 'undecided'
   readonly reason: string
@@ -30,22 +30,25 @@ export interface NoAccount {
 interface Provider {
   readonly config: ProviderConfig
   readonly keys: ProviderKeys
-  /** Calls that wait for a fetch. */
+  /** Number of calls waiting for a key fetch. */
   waiting: number
 }
 
 type Log = Pick<Logger, 'info' | 'warn'>
 
-/** Calls that wait for the keys of one provider. More are refused at once: each takes memory, also after its caller has left. */
+/**
+ * Maximum calls waiting for one provider's keys. Further ones are rejected, since each uses memory even after its
+ * caller disconnects.
+ */
 const WAITING_MAX = 512
 /**
- * How long one call waits for keys in all; the fetch goes on without it. Longer than the pause between two fetches, and well
- * below the 3 s for which the SDK waits for an answer: a later one looks like an outage of this node.
+ * Total time that a call waits for keys; the fetch continues afterwards. Longer than the minimum fetch interval, and
+ * well below the SDK's 3 s timeout, which would make this node look down.
  */
 const WAIT_MS = 2_000
 
 export class Providers implements ProvidersView {
-  /** By issuer. */
+  /** Providers by issuer. */
   readonly #providers = new Map<string, Provider>()
   readonly #verified = new VerifiedTokens<Account>()
   readonly #kept: KeptKeys
@@ -77,7 +80,7 @@ export class Providers implements ProvidersView {
     }
   }
 
-  /** The account behind a token that was verified before, with a key that still counts. */
+  /** Returns the cached account of a verified token, if its signing key is still published. */
   known(token: string): Account | undefined {
     const account = this.#verified.get(token)
     return account !== undefined && this.hasKeyOf(account) ? account : undefined
@@ -87,7 +90,7 @@ export class Providers implements ProvidersView {
     return this.#providers.get(issuer)?.keys.keys.some(({ fingerprint }) => fingerprint === key) === true
   }
 
-  /** @returns the account also if its token has ended */
+  /** Verifies a token's signature and claims. An expired token still yields its account. */
   async verify(token: string): Promise<Account | NoAccount> {
     if (token.length > JWT_CHARS_MAX) return invalid(`it is longer than ${JWT_CHARS_MAX} characters`)
     const jwt = decodedJwt(token)
@@ -116,7 +119,7 @@ export class Providers implements ProvidersView {
     for (const { config, keys } of this.#providers.values()) {
       const { issuer, clientId, scopes, redirectUri, parameters, audience } = config
       if (clientId === undefined) continue
-      // A host may have characters that would end a rule of the page's policy.
+      // Drop origins with characters that could break out of the console's Content Security Policy.
       const origins = [new URL(issuer).origin, ...keys.origins].filter(origin => /^[\w.:/[\]-]+$/.test(origin))
       return { issuer, clientId, scopes, redirectUri, parameters, audience, origins: [...new Set(origins)] }
     }
@@ -133,20 +136,26 @@ export class Providers implements ProvidersView {
     }))
   }
 
-  /** Resolves when nothing is written to the data folder any more. */
+  /** Stops fetching keys. Resolves when pending writes to the key cache have finished. */
   close(): Promise<void> {
     for (const { keys } of this.#providers.values()) keys.close()
     return this.#kept.settled()
   }
 }
 
-/** Equals the digest of earlier versions while the settings that they lack are not used. */
+/**
+ * Hashes the authorisation settings. Newer settings are included only if set, so that the digest matches older nodes'
+ * digests.
+ */
 function digestOf({ audience, permissions, audienceClaim, subjectClaim }: ProviderConfig): string {
   const claims = (audienceClaim ?? subjectClaim) === undefined ? [] : [audienceClaim, subjectClaim]
   return hash('sha256', JSON.stringify([audience, permissions, ...claims])).slice(0, 12)
 }
 
-/** Asks the provider only if no key fits: it may have a new one, also under the same `kid`. */
+/**
+ * Finds the key that signed a token. If none matches, refetches the keys: the provider may have rotated one, even under
+ * the same `kid`.
+ */
 async function keyOf(provider: Provider, token: string, header: DecodedJwt['header']): Promise<SigningKey | NoAccount> {
   const { config, keys } = provider
   const { issuer } = config

@@ -6,21 +6,21 @@ import { isSignedBy } from '../../base/support/jwt.ts'
 import { ALGORITHMS } from './token-checks.ts'
 
 export interface SigningKey {
-  /** Changes with the key, also where the provider keeps its `kid`. */
+  /** Hash of the key material, which changes on rotation even if the provider reuses the `kid`. */
   readonly fingerprint: string
   readonly jwk: JWK
-  /** @param header that of the token */
+  /** @param header the token's decoded header */
   hasSigned(token: string, header: JWSHeaderParameters): Promise<boolean>
 }
 
-/** A token without `kid` is tried with each. */
+/** Maximum keys per key set, because a token without `kid` is tried against each. */
 const KEYS_MAX = 100
 const RSA_BITS_MIN = 2_048
 
 /**
- * Leaves out keys for encryption, and those that are weak, malformed or of unknown kinds.
+ * Parses a key set, skipping encryption keys and weak, malformed or unknown ones.
  *
- * @throws Error if no key is left: such an answer is a fault of the provider, and must not end all tokens
+ * @throws Error if no key remains: such a provider fault must not invalidate all tokens
  */
 export function signingKeysIn(keySet: unknown): readonly SigningKey[] {
   const listed: unknown = typeof keySet === 'object' && keySet !== null ? Reflect.get(keySet, 'keys') : undefined
@@ -32,7 +32,7 @@ export function signingKeysIn(keySet: unknown): readonly SigningKey[] {
 }
 
 function signingKey(listed: JWK | null): SigningKey | undefined {
-  // Everybody can sign with a private key (`d`) that was published.
+  // Skip a key whose private part (`d`) was published: anybody could sign with it.
   if (listed?.kty === undefined || (listed.use ?? 'sig') !== 'sig' || listed.d !== undefined) return undefined
   const material = materialOf(listed)
   if (material === undefined) return undefined

@@ -1,4 +1,7 @@
-/** What a token of a provider must say, apart from its signature. Each check returns what is wrong, without the token. Pure. */
+/**
+ * Validates the header and claims of an OpenID token. Each check returns a problem description that never contains the
+ * token. Pure.
+ */
 import { accountName, isSubject, SUBJECT_RULE } from '@millrace/topics'
 import type { ProviderConfig } from '../../base/config/node-config.ts'
 import { type DecodedJwt, isSeconds } from '../../base/support/jwt.ts'
@@ -6,13 +9,13 @@ import { shortened } from '../../base/support/shortened.ts'
 import type { Account } from './account.ts'
 import { claimAt, grantsFor, mismatchOf } from './claim-grants.ts'
 
-/** Only those with public keys: with a shared secret, anybody who knows the "key" of the provider could sign. */
+/** Asymmetric algorithms only: with HMAC, anybody who knows the provider's public key could sign tokens. */
 export const ALGORITHMS: string[] = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ]
 
-/** Of RFC 7519, RFC 9068 and SPIFFE. Other types are for other purposes, as `logout+jwt` is. */
+/** Accepted `typ` headers, from RFC 7519, RFC 9068 and SPIFFE. Others, such as `logout+jwt`, are not access tokens. */
 const TYPES = /^(?:application\/)?(?:jwt|at\+jwt|jose)$/i
 /** How Keycloak (`typ`) and Cognito (`token_use`) mark tokens that are not for access. */
 const OTHER_USES = /^(?:id|refresh|offline|logout)$/i
@@ -28,14 +31,14 @@ export function headerProblem({ alg, typ, crit }: DecodedJwt['header']): string 
     return `its algorithm (alg) is ${shown(alg)}, and must be one of ${ALGORITHMS.join(', ')}`
   if (typ !== undefined && !(typeof typ === 'string' && TYPES.test(typ)))
     return `its type (typ) is ${shown(typ)}: send an access token`
-  // An extension could change what the signature covers.
+  // Reject `crit`: a JWS extension could change what the signature covers.
   return crit === undefined ? undefined : 'its header must not have "crit"'
 }
 
 /**
- * @param claims of a token whose signature is verified
- * @param key the fingerprint of the key that signed it
- * @returns the account, whose token may have ended; or what is wrong
+ * @param claims the claims of a token with a verified signature
+ * @param key the fingerprint of the signing key
+ * @returns the account, even if the token has expired; or a problem description
  */
 export function accountOf(provider: ProviderConfig, claims: Claims, key: string, nowMs: number): Account | string {
   const { issuer, permissions, limits, clockToleranceMs, subjectClaim = ['sub'] } = provider
@@ -86,10 +89,10 @@ function usernameOf(claims: Claims): string {
   return shortened(name ?? '', USERNAME_BYTES_MAX).replaceAll(/\p{C}/gu, '?')
 }
 
-/** A value that a stranger may have chosen. */
+/** Formats an untrusted value for an error message, with bounded size. */
 export function shown(value: unknown): string {
   if (value === undefined) return 'missing'
-  // Writing what is nested thousands of times would overflow the stack.
+  // Serialising a deeply nested value would overflow the stack.
   const isFlat = [value].flat().every(item => typeof item !== 'object' || item === null)
   return isFlat ? shortened(JSON.stringify(value), SHOWN_BYTES_MAX) : 'not text'
 }

@@ -3,7 +3,7 @@ import { isIP, isIPv4 } from 'node:net'
 
 export interface Address {
   readonly host: string
-  /** 0: any free port. */
+  /** Port 0 selects any free port. */
   readonly port: number
 }
 

@@ -1,9 +1,9 @@
-/** Warns before the certificate of a node ends. */
+/** Warns before a node's certificate expires. */
 
 const DAY_MS = 86_400_000
 const WARNING_DAYS = 30
 
-/** The problem, and what to do; undefined if the certificate is valid for more than 30 days. */
+/** Returns an expiry warning with its remedy, or undefined if the certificate is valid for at least 30 more days. */
 export function certificateProblem(end: Date, nowMs: number): string | undefined {
   const days = Math.floor((end.getTime() - nowMs) / DAY_MS)
   if (days >= WARNING_DAYS) return undefined

@@ -4,7 +4,10 @@ import { getHeapStatistics } from 'node:v8'
 
 const MEMORY_SHARE = 1 / 4
 
-/** @param setting 0: a quarter of the smallest of the machine's memory, the container's limit and the heap's */
+/**
+ * @param setting the configured limit; 0 selects a quarter of the smallest of machine memory, container limit and heap
+ * limit
+ */
 export function heldBytesMax(setting: number): number {
   if (setting > 0) return setting
   // Without a limit, `constrainedMemory` is 0 or larger than the machine.

@@ -7,10 +7,10 @@
 type Variables = Readonly<Record<string, string | undefined>>
 
 const HOST = '_SERVICE_HOST'
-/** Suffixes after the name of the Service. */
+/** Suffixes that Kubernetes appends to a Service's name to form its environment variables. */
 const OF_SERVICE =
   /^(?:_SERVICE_HOST|_SERVICE_PORT(?:_[A-Z0-9_]+)?|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)$/
-/** People use this suffix for a port number, too, so the value decides. */
+/** Users also write `_PORT` variables, so only a value such as `tcp://…` marks one as set by Kubernetes. */
 const FIRST_PORT = { suffix: '_PORT', value: /^(?:tcp|udp|sctp):\/\// }
 
 /** Names of the variables that Kubernetes set for Services. */

@@ -25,13 +25,13 @@ import { checkTls } from './tls-rules.ts'
 export interface ConfigSources {
   /** Path of a YAML or JSON file. Default: the variable MILLRACE_CONFIG, else no file. */
   readonly file?: string | undefined
-  /** Default: none. Pass `process.env` to read MILLRACE_* variables. */
+  /** Environment variables. Default: none; pass `process.env` to read MILLRACE_* variables. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined
-  /** By dotted name: `{ 'listen.client': '127.0.0.1:0' }`. Undefined values are absent. */
+  /** Settings by dotted name: `{ 'listen.client': '127.0.0.1:0' }`. Undefined values are ignored. */
   readonly flags?: Readonly<Record<string, unknown>> | undefined
 }
 
-/** Variables with the prefix that are not settings of a node. */
+/** MILLRACE_* environment variables that are not node settings. */
 const OTHER_VARIABLES: readonly string[] = [
   'MILLRACE_CONFIG',
   'MILLRACE_URL',
@@ -46,7 +46,7 @@ const OTHER_VARIABLES: readonly string[] = [
 
 interface Given {
   readonly value: unknown
-  /** Source for messages: `millrace.yaml: listen.client`. */
+  /** Origin of the value, for error messages: `millrace.yaml: listen.client`. */
   readonly where: string
 }
 
@@ -72,7 +72,7 @@ function readFile(file: string, given: Map<string, Given>): void {
     tree = parseYaml(readText(file))
   } catch (error) {
     const reason = error instanceof Error ? error.message.split('\n')[0] : String(error)
-    // Without its cause, which quotes lines of the file: a key may be among them.
+    // Omit the parser's error as cause: it quotes lines of the file, which may contain a private key.
     throw new StartError('CONFIG_INVALID', `cannot read the config file ${file}: ${reason}`)
   }
   if (tree === null || tree === undefined) return
@@ -80,7 +80,7 @@ function readFile(file: string, given: Map<string, Given>): void {
   flatten(tree, '', (name, value) => put(given, name, value, `${file}: ${name}`))
 }
 
-/** @throws TextError where it is not UTF-8: a name would be read as another one */
+/** @throws TextError if the file is not UTF-8, because names in it would be silently misread */
 function readText(file: string): string {
   const bytes = toUtf8(readFileSync(file))
   if (!isUtf8(bytes)) throw new TextError(`${describeOtherText(likelyEncoding(bytes))}; save it as UTF-8`)
@@ -95,7 +95,7 @@ function readVariables(env: Readonly<Record<string, string | undefined>>, given:
     const name = byVariable.get(variable)
     if (name === undefined && ofServices.has(variable)) continue
     if (name === undefined) throw unknownName('variable', variable, [...byVariable.keys()])
-    // An earlier version may have made a folder whose name has the quotes or the line end.
+    // An earlier version may have created a data folder whose name includes the variable's quotes or newline.
     const isFolder = name === 'dataDir' && existsSync(value)
     put(given, name, isFolder ? value : variableText(value), variable)
   }
@@ -118,7 +118,7 @@ function unknownName(what: string, where: string, names: readonly string[], name
   }
   const nearest = nearestName(name, names) ?? nearestName(name.split('.').at(-1)!, names)
   const hint = nearest === undefined ? 'see docs/reference/settings.md' : `did you mean ${nearest}?`
-  // Lines of a key that are not indented look like settings.
+  // Unindented lines of a pasted private key parse as setting names and must not be echoed.
   const shown = mayBeSecret(where) ? `${where.slice(0, where.indexOf(':') + 1)} (it is not shown)` : where
   return new StartError('CONFIG_INVALID', `unknown ${what} ${shown}: ${hint}`)
 }
@@ -161,7 +161,7 @@ function assemble(given: ReadonlyMap<string, Given>): NodeConfig {
   return given.has('node') ? complete : { ...complete, node: certifiedNumber(complete.tls) ?? complete.node }
 }
 
-/** Checks rules that concern two settings. */
+/** Validates constraints between pairs of settings. */
 function checkTogether({ raft, auth }: NodeConfig): void {
   if (auth.openid.length > 0 && !auth.enabled)
     throw new StartError(

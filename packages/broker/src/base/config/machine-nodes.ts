@@ -1,20 +1,20 @@
-/** Settings of several nodes on one machine, which have one configuration. */
+/** Derives the settings of several nodes on one machine from a single configuration. */
 import { join } from 'node:path'
 import { StartError } from '../support/start-error.ts'
 import { formatAddress, parseAddress } from './address.ts'
 import type { NodeConfig } from './node-config.ts'
 
-/** What differs between the nodes, by the name of the setting. */
+/** The settings that differ between the nodes on one machine, keyed by setting name. */
 export interface MachineNode {
   readonly node: number
   readonly settings: Readonly<Record<string, string>>
 }
 
 /**
- * The first node has the number and the ports of the configuration, and each further one the next ones. Each has a folder
- * of its own in `dataDir`. Without `cluster.nodes` they are the whole cluster.
+ * Derives the settings of `count` nodes on one machine. Node ids and ports count up from the configured ones, and each
+ * node gets a subfolder of `dataDir`. Without `cluster.nodes`, these nodes form the whole cluster.
  *
- * @throws StartError CONFIG_INVALID when their ports overlap, and with `tls.cert` for several nodes
+ * @throws StartError CONFIG_INVALID if the ports overlap, or if `tls.cert` is set for several nodes
  */
 export function machineNodes(config: NodeConfig, count: number): readonly MachineNode[] {
   const { node: first, dataDir, listen, cluster, tls } = config

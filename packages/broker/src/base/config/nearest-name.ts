@@ -6,7 +6,7 @@ export function nearestName(name: string, candidates: readonly string[]): string
   let best: string | undefined
   let bestEdits = Number.POSITIVE_INFINITY
   for (const candidate of candidates) {
-    // Such a name is too far away, and comparing it would take long.
+    // A much longer name cannot be a near match, and its edit distance is expensive to compute.
     if (name.length > 2 * candidate.length + 2) continue
     const edits = editDistance(name.toLowerCase(), candidate.toLowerCase())
     if (edits < bestEdits) {
@@ -17,7 +17,7 @@ export function nearestName(name: string, candidates: readonly string[]): string
   return best !== undefined && bestEdits <= Math.max(2, Math.ceil(best.length / 3)) ? best : undefined
 }
 
-/** Ends a message about an unknown name: the one that was probably meant, or all that there are. */
+/** Builds the hint for an unknown name: the closest valid name, or else the list of all valid names. */
 export function hintFor(unknown: string, names: readonly string[]): string {
   const nearest = nearestName(unknown, names)
   return nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`

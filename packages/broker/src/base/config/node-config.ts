@@ -13,9 +13,9 @@ export interface ClusterNodeConfig {
 }
 
 export interface LimitsConfig {
-  /** 0: by the memory of the process. */
+  /** Memory budget for calls. 0 derives it from the memory of the process. */
   readonly heldBytesMax: number
-  /** 0: see `stateBytesMax()`. */
+  /** Memory budget for replica state. 0 derives it from the heap limit. */
   readonly stateBytesMax: number
   readonly streamInflightBytesMax: number
   readonly readBufferBytesMax: number
@@ -23,13 +23,13 @@ export interface LimitsConfig {
   readonly streamsPerConnectionMax: number
   readonly forwardsMax: number
   readonly takesMax: number
-  /** 0: see `readStreamsMax()`. */
+  /** Maximum number of open reads. 0 derives it from `heldBytesMax`. */
   readonly readStreamsMax: number
   readonly scheduledRecordsMax: number
 }
 
 export interface TlsConfig {
-  /** Files in PEM; '' where there is none. */
+  /** `cert`, `key` and `ca` are paths of PEM files, or '' if unset. */
   readonly cert: string
   readonly key: string
   readonly ca: string
@@ -41,25 +41,25 @@ export type TlsMode = 'accept' | 'dial' | 'require'
 
 /** One provider of `auth.openid`. */
 export interface ProviderConfig {
-  /** Exactly as the claim `iss` has it. */
+  /** Must equal the `iss` claim of tokens exactly. */
   readonly issuer: string
-  /** The claim `audienceClaim` must have one of these. */
+  /** Accepted audiences. A token's `audienceClaim` must contain one of them. */
   readonly audience: readonly string[]
-  /** Default: `aud`. */
+  /** Name of the claim that holds the audience. Default: `aud`. */
   readonly audienceClaim?: string | undefined
-  /** The first of these claims that a token has names its account. Default: `sub`. */
+  /** Claims that can name the account; the first one present in the token is used. Default: `sub`. */
   readonly subjectClaim?: readonly string[] | undefined
   readonly permissions: readonly PermissionLine[]
-  /** The public client of the console and of the command. */
+  /** Id of the public OAuth client that the console and the CLI log in with. */
   readonly clientId?: string | undefined
   readonly scopes: readonly string[]
-  /** The loopback address to which the provider sends the command's login back. Default: any port, and `/callback`. */
+  /** Loopback redirect URI for CLI logins. Default: any port, path `/callback`. */
   readonly redirectUri?: string | undefined
-  /** Further parameters of the logins of the console and of the command. */
+  /** Extra parameters for the authorization requests of the console and the CLI. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /** File with the CAs to trust in place of those of Node. */
   readonly ca?: string | undefined
-  /** Absent: as the provider's discovery document says. */
+  /** URL of the provider's signing keys (JWKS). Default: taken from its discovery document. */
   readonly keysUrl?: string | undefined
   /** File with a token that is sent to `keysUrl`. */
   readonly bearerFile?: string | undefined
@@ -67,12 +67,12 @@ export interface ProviderConfig {
   readonly plaintext: boolean
   readonly renewKeysMs: number
   readonly clockToleranceMs: number
-  /** Of each account. */
+  /** Limits that apply to each account of this provider separately. */
   readonly limits: IdentityInfo['limits']
 }
 
 export interface PermissionLine {
-  /** By the path of a claim, its values or their beginnings with `*`. Each claim must have one of them. */
+  /** Maps a claim path to its accepted values; a trailing `*` matches a prefix. Every listed claim must match. */
   readonly when: Readonly<Record<string, readonly string[]>>
   readonly allow: readonly GrantInfo[]
 }
@@ -80,7 +80,7 @@ export interface PermissionLine {
 export interface ConsoleConfig {
   readonly enabled: boolean
   readonly label: string
-  /** With `{traceId}` in it; '': none. */
+  /** URL template for trace links, containing `{traceId}`. '' disables the links. */
   readonly traceUrl: string
   readonly historyBytesMax: number
 }
@@ -92,7 +92,7 @@ export interface NodeConfig {
     readonly client: string
     readonly peer: string
     readonly admin: string
-    /** '': none. */
+    /** Address of the Kafka listener. '' disables it. */
     readonly kafka: string
     readonly plaintext: boolean
   }
@@ -113,7 +113,7 @@ export interface NodeConfig {
     readonly checkBytesPerSecondMax: number
     readonly tailCacheBytesMax: number
   }
-  /** Sizes in bytes, counts in entries or snapshots. */
+  /** Settings for taking, retaining and sending Raft snapshots. */
   readonly snapshots: {
     readonly entries: number
     readonly bytes: number

@@ -1,6 +1,6 @@
 /**
- * TLS of a running node: the files of its certificate, which may be renewed while it runs, what it calls other nodes
- * with, and which URLs begin with https.
+ * TLS state of a running node: its hot-reloaded certificate files, its credentials for calling other nodes, and the
+ * choice between http and https URLs.
  */
 import { X509Certificate } from 'node:crypto'
 import { type CertifiedNode, Credentials, certifiedNode, nodeUri, readMaterial, TlsFiles } from '@millrace/credentials'
@@ -12,7 +12,7 @@ import type { NodeConfig, TlsConfig, TlsMode } from './node-config.ts'
 
 const DAY_MS = 86_400_000
 
-/** Of a data folder. */
+/** The cluster and node that a data folder belongs to. */
 interface Identity {
   readonly clusterId: string
   readonly nodeId: number
@@ -46,9 +46,9 @@ export class NodeTls {
   }
 
   /**
-   * @param identity of this node, which the certificate must name
-   * @returns undefined without `tls.cert`
-   * @throws StartError CONFIG_INVALID for files that cannot be used, IDENTITY_MISMATCH for the certificate of another node
+   * @param identity this node's identity, which the certificate must name
+   * @returns undefined if `tls.cert` is unset
+   * @throws StartError CONFIG_INVALID for unusable files, IDENTITY_MISMATCH for another node's certificate
    */
   static open({ tls }: Pick<NodeConfig, 'tls'>, identity: Identity, log: Log): NodeTls | undefined {
     if (tls.cert === '') return undefined
@@ -65,12 +65,12 @@ export class NodeTls {
     return certificateProblem(this.files.certificate.validToDate, wallMs())
   }
 
-  /** The URL of a node as clients and other nodes get it. Operators change `tls.mode` only, and not the URLs. */
+  /** Returns a node's URL with the scheme to advertise, so that operators only change `tls.mode` and not the URLs. */
   advertisedUrl(url: string): string {
     return this.mode === 'require' ? secureUrl(url) : url
   }
 
-  /** For calls to another node of the cluster, which must present its certificate. */
+  /** Credentials for calling another node of the cluster. They verify that the peer's certificate names that node. */
   credentialsFor(node: number): Credentials {
     return this.credentials.forNode({ clusterId: this.#owner.clusterId, node })
   }
@@ -128,7 +128,7 @@ function asStartError<T>(open: () => T): T {
   }
 }
 
-/** @throws StartError IDENTITY_MISMATCH */
+/** @throws StartError IDENTITY_MISMATCH if the certificate does not name the expected node */
 function checkOwner(certificate: X509Certificate, expected: CertifiedNode): void {
   const owner = certifiedNode(certificate)
   if (owner !== undefined && nodeUri(owner) === nodeUri(expected)) return
@@ -136,7 +136,7 @@ function checkOwner(certificate: X509Certificate, expected: CertifiedNode): void
     owner === undefined
       ? `names no node, by a URI such as ${nodeUri(expected)} among its alternative names`
       : `is the certificate of ${nameOf(owner)}`
-  // A CA of `millrace certs` signs for one cluster.
+  // A CA from `millrace certs` signs for one cluster only, so another cluster needs a new CA.
   const command =
     owner === undefined || owner.clusterId === expected.clusterId ? 'create-node' : 'create-ca and create-node'
   const message = `tls.cert ${found}, and this is ${nameOf(expected)}: use the certificate of this node, or make one with millrace certs ${command}`
@@ -147,10 +147,10 @@ function nameOf({ clusterId, node }: CertifiedNode): string {
   return `node ${node} of cluster ${clusterId}`
 }
 
-/** The same host and port with TLS. */
+/** Converts an http URL to https, keeping host and port. */
 export function secureUrl(url: string): string {
   return url.replace(/^http:\/\/([^/?#]+)/i, (_, authority: string) =>
-    // The default port differs.
+    // Make port 80 explicit, because https would default to 443.
     /:\d+$/.test(authority) ? `https://${authority}` : `https://${authority}:80`,
   )
 }

@@ -10,7 +10,7 @@ import { boolean, duration, httpUrl, quantity, type Schema, text } from './setti
 
 const MINUTE_MS = 60_000
 
-/** A map that has no other names than these. */
+/** Schema for a map that rejects unknown keys. */
 function closed(entries: v.ObjectEntries, example: string): Schema {
   const notMap = `must be a map such as ${example}`
   return v.pipe(
@@ -57,7 +57,7 @@ const redirectUri = v.pipe(
   v.check(value => URL.canParse(value), 'must have a port up to 65535'),
 )
 
-/** The login itself sets these, or depends on their absence. */
+/** OAuth parameters that cannot be configured, because the login flow sets them or relies on their absence. */
 const OWN_PARAMETERS = /^(?:client_(?:id|secret)|code_.*|nonce|redirect_uri|request(?:_uri)?|response_.*|scope|state)$/
 
 const parameters: Schema = v.pipe(
@@ -72,7 +72,7 @@ const parameters: Schema = v.pipe(
   ),
 )
 
-/** YAML would round a long number, and drop the zeros that one begins with. */
+/** Claim values must not be YAML numbers: the parser would round long ones and drop leading zeros. */
 const claimValue: Schema = v.pipe(
   v.union([v.string(), v.boolean()], 'must be text, true or false: put a number in quotes'),
   v.transform(String),
@@ -82,7 +82,9 @@ const claimValue: Schema = v.pipe(
 
 const WHEN_RULE = "must be a map of claims and their values, such as { groups: operators }; { sub: '*' } is everybody"
 
-/** Not `v.record`, which leaves some names out: a line would then match more accounts. */
+/**
+ * Avoids `v.record`, which silently drops some keys. A permission line would then match more accounts than intended.
+ */
 const when: Schema = v.pipe(
   v.custom<object>(value => typeof value === 'object' && value !== null && !Array.isArray(value), WHEN_RULE),
   v.transform((value): unknown => new Map(Object.entries(value))),
@@ -101,7 +103,10 @@ const grant: Schema = v.pipe(
   }),
 )
 
-/** @returns what is wrong, where it is none */
+/**
+ * Parses a grant such as `read:orders`.
+ * @returns an error message if the text is invalid
+ */
 function grantOf(written: string): GrantInfo | string {
   const [name = '', ...rest] = written.split(':')
   const permission = GRANTED_PERMISSIONS.find(known => known === name)
@@ -170,7 +175,7 @@ function listRule(list: readonly ProviderConfig[]): string | undefined {
   return 'people sign in at one provider: give only that one a clientId'
 }
 
-/** Is asked only about values whose parts are valid. */
+/** Builds a cross-field check that runs only if all individual fields are valid. */
 function rule<T>(problemOf: (value: T) => string | undefined): v.RawCheckAction<unknown> {
   return v.rawCheck(({ dataset, addIssue }) => {
     const message = dataset.issues === undefined ? problemOf(dataset.value as T) : undefined
@@ -186,7 +191,8 @@ export const providers: Schema = v.pipe(
 )
 
 /**
- * The rest of a message that begins with the name of the setting. It shows the wrong part only, since the whole is long.
+ * Describes an invalid `auth.openid`, as text to follow the setting's name. Quotes only the invalid part, because the
+ * whole value is long.
  *
  * @param given the value of the setting
  */
@@ -195,7 +201,7 @@ export function providerProblem({ path, message, input, type }: v.BaseIssue<unkn
   const keys = (path ?? [])
     .slice(isList ? 0 : 1)
     .map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
-  // A name that is unknown may be that of a secret, and a URL may have a password.
+  // Do not echo possible secrets: an unknown key may hold one, and a URL may contain a password.
   const isShown = type !== 'strict_object' && typeof input === 'string' && !mayBeSecret(input) && !input.includes('@')
   return `${keys.join('')}: ${isShown ? `${JSON.stringify(input)} ` : ''}${message}`
 }

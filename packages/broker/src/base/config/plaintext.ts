@@ -7,7 +7,7 @@ type Config = Pick<NodeConfig, 'listen' | 'tls' | 'auth'>
 
 const LISTENERS = ['client', 'peer', 'admin', 'kafka'] as const
 
-/** What a listener lacks, and the settings that add it. */
+/** A protection that a listener lacks, and the settings that add it. */
 interface Lack {
   readonly what: 'encryption' | 'authentication'
   readonly settings: readonly string[]

@@ -6,10 +6,10 @@ const HELD_BYTES_PER_READ = 32_768
 const DEFAULT_MIN = 4_096
 const DEFAULT_MAX = 16_384
 
-/** Asking for the memory reads files, so it is done once for each node. */
+/** Caches the default per node, because querying the memory limit reads files. */
 const defaults = new WeakMap<LimitsConfig, number>()
 
-/** The setting; for 0, one read for each 32 KiB of `limits.heldBytesMax`, from 4,096 to 16,384. */
+/** Resolves `limits.readStreamsMax`. 0 allows one read per 32 KiB of `limits.heldBytesMax`, from 4,096 to 16,384. */
 export function readStreamsMax(limits: LimitsConfig): number {
   if (limits.readStreamsMax > 0) return limits.readStreamsMax
   const known = defaults.get(limits)

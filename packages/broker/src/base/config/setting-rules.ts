@@ -1,4 +1,4 @@
-/** The rules that the values of settings share. Each accepts values from files, variables and flags. */
+/** Validation schemas shared by settings. Each accepts values from files, environment variables and flags. */
 import * as v from 'valibot'
 import { parseBoolean } from '../text/plain-value.ts'
 import { type QuantityRange, readQuantity } from '../text/quantity.ts'

@@ -1,6 +1,6 @@
 /**
- * The closed table of settings: name, rule, default, meaning. Everything else about the configuration follows from it:
- * the environment variables, the nearest name of a misspelt one, docs/reference/settings.md.
+ * The table of all settings: name, schema, default and description. Environment variables, spelling suggestions and
+ * docs/reference/settings.md are derived from it.
  */
 import * as v from 'valibot'
 import { formatDuration, formatSize } from '../text/quantity.ts'
@@ -8,16 +8,16 @@ import { ADDRESS_RULE, parseAddress } from './address.ts'
 import { providers } from './openid-settings.ts'
 import { boolean, duration, httpUrl, integer, list, type Schema, size, text } from './setting-rules.ts'
 
-/** One row. `schema` accepts values from files, variables and flags. */
+/** One row of the settings table. `schema` accepts values from files, environment variables and flags. */
 export interface Setting {
-  /** Dotted path: `listen.client`. */
+  /** The setting's dotted name, such as `listen.client`. */
   readonly name: string
   /** The environment variable: `MILLRACE_LISTEN_CLIENT`. */
   readonly variable: string
   readonly kind: 'text' | 'number' | 'boolean' | 'size' | 'duration' | 'list' | 'nodes' | 'providers' | 'choice'
   readonly schema: v.GenericSchema<unknown, unknown>
   readonly fallback: unknown
-  /** The default as the reference shows it. */
+  /** The default, formatted for the settings reference page. */
   readonly defaultText: string
   readonly meaning: string
 }
@@ -27,7 +27,7 @@ const address: Schema = v.pipe(
   v.check(text => parseAddress(text) !== undefined, `must be ${ADDRESS_RULE}`),
 )
 
-/** As browsers send it: in lower case, and without a port that the scheme implies. */
+/** Normalises an origin to the form that browsers send: lower case, without the scheme's default port. */
 const origin: v.GenericSchema<string, string> = v.pipe(
   v.string(),
   v.check(text => httpUrl(text) && /^[^/]+\/\/[^/?#@]+\/?$/.test(text), 'must be an origin: scheme://host[:port]'),
@@ -57,7 +57,7 @@ const tlsMode: Schema = v.picklist(['accept', 'dial', 'require'], 'must be one o
 
 const MIB = 1_048_576
 
-/** All settings, in the order of the reference. */
+/** All settings, in the order of the reference page. */
 export const SETTINGS: readonly Setting[] = [
   row(
     'node',

@@ -2,12 +2,18 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
-/** Reserve and shares may double it, and calls may hold another quarter. */
+/**
+ * State gets a quarter of the memory: reserves and per-replica shares may double that, and calls may hold another
+ * quarter.
+ */
 const MEMORY_SHARE = 1 / 4
-/** V8's heap limit includes up to this much for young objects, which cannot hold state. It is less on small machines. */
+/** Maximum size of V8's young generation, which counts towards the heap limit but cannot hold long-lived state. */
 const YOUNG_BYTES_MAX = 192 * 1_048_576
 
-/** @param setting 0: a quarter of the smallest of the machine's memory, the container's limit and the heap for old objects */
+/**
+ * @param setting the configured limit; 0 selects a quarter of the smallest of machine memory, container limit and
+ * old-generation heap
+ */
 export function stateBytesMax(setting: number, heapLimitBytes: number = getHeapStatistics().heap_size_limit): number {
   if (setting > 0) return setting
   const oldBytes = Math.max(heapLimitBytes - YOUNG_BYTES_MAX, heapLimitBytes / 3)

@@ -1,4 +1,4 @@
-/** Rules for the settings of TLS and authentication that concern more than one of them. */
+/** Cross-field validation of the TLS and authentication settings. */
 import { StartError } from '../support/start-error.ts'
 import type { NodeConfig } from './node-config.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Encodes large messages as protobuf-es does, but in pieces. Protobuf-es encodes a message at once, and builds base64 one
- * character at a time, which takes a hundred times the memory of the bytes.
+ * Encodes large messages incrementally, yielding to the event loop. Protobuf-es encodes a message in one blocking call
+ * and builds base64 one character at a time, which takes a hundred times the memory of the input.
  */
 import {
   create,
@@ -17,20 +17,20 @@ import { inPieces, type Steps } from './in-pieces.ts'
 
 export type Encoding = 'binary' | 'json'
 
-/** Offset 0 appears in JSON as 0, not as an absent field. */
+/** Protobuf JSON options. Default values are emitted, so that offset 0 appears as 0 instead of being omitted. */
 export const JSON_OPTIONS = { ignoreUnknownFields: false, alwaysEmitImplicit: true } as const
 
-/** What is encoded at once, and the size of chunks that small parts are joined to. */
+/** Bytes encoded in one step; also the size of the chunks that small parts are joined into. */
 const PIECE_BYTES = 16_384
-/** What a field counts for beside its text or bytes. */
+/** Estimated overhead of a field, in addition to its text or bytes. */
 const FIELD_BYTES = 8
 
-/** Whether a message, or its JSON, is too large to be converted at once. */
+/** Whether a message, or its JSON, is too large to convert in one synchronous step. */
 export function isLarge(message: unknown): boolean {
   return roomAfter(message, PIECE_BYTES) < 0
 }
 
-/** Stops counting below zero. */
+/** Subtracts the estimated size of `value` from a byte budget. Stops walking arrays once the result is negative. */
 function roomAfter(value: unknown, room: number): number {
   if (typeof value === 'string' || value instanceof Uint8Array) return room - FIELD_BYTES - value.length
   let left = room - FIELD_BYTES
@@ -78,7 +78,7 @@ export async function encodeInPieces(
   return chunks
 }
 
-/** Whether a field is written here where its message is large. Numbers are left to protobuf-es. */
+/** Whether a field of a large message is encoded incrementally. Numeric fields are left to protobuf-es. */
 function isBulky({ message, scalar }: DescField): boolean {
   return message !== undefined || scalar === ScalarType.BYTES || scalar === ScalarType.STRING
 }
@@ -92,7 +92,7 @@ function without({ desc, message }: ReflectMessage, fields: readonly DescField[]
 type Bulk = ReflectMessage | Uint8Array | string
 type List = DescField & { readonly fieldKind: 'list' }
 
-/** Divides a list into its large items, and runs of small ones. A run is a message with nothing else. */
+/** Splits a repeated field into large items and runs of small items. Each run is a message with only that field set. */
 function* partsOf(message: ReflectMessage, list: List): Generator<{ readonly run: Message } | { readonly item: Bulk }> {
   const items = (message.message as unknown as Readonly<Record<string, readonly unknown[]>>)[list.localName]!
   for (let start = 0; start < items.length; ) {
@@ -150,7 +150,7 @@ function* writeJsonField(message: ReflectMessage, field: DescField, chunks: Chun
   else yield* writeJsonValue(message.get(field) as Bulk, chunks)
 }
 
-/** @param list not empty */
+/** @param list must not be empty */
 function* writeJsonList(message: ReflectMessage, list: List, chunks: Chunks): Steps<void> {
   let before = '['
   for (const part of partsOf(message, list)) {
@@ -163,7 +163,7 @@ function* writeJsonList(message: ReflectMessage, list: List, chunks: Chunks): St
   chunks.add(']')
 }
 
-/** @param map not empty */
+/** @param map must not be empty */
 function* writeJsonMap(map: ReflectMap, chunks: Chunks): Steps<void> {
   let before = '{'
   for (const [key, value] of map) {

@@ -1,4 +1,4 @@
-/** Runs long work that is written as a generator: it yields wherever other calls may get their turn. */
+/** Runs long computations in time slices. A computation is a generator that yields wherever other calls may run. */
 import { MillraceError } from '@millrace/record'
 import { resultInPieces } from '@millrace/topics'
 import { giveWay } from '../support/give-way.ts'
@@ -6,9 +6,9 @@ import { giveWay } from '../support/give-way.ts'
 export type Steps<T> = Generator<undefined, T, undefined>
 
 /**
- * Work that never yields costs no more than a call.
+ * Runs a generator to completion in time slices. One that never yields costs no more than a function call.
  *
- * @param signal fires when nobody needs the result any more
+ * @param signal cancels the work
  * @throws MillraceError CANCELLED
  */
 export function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
@@ -19,7 +19,7 @@ export function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
   return resultInPieces(steps, () => giveWay()?.then(checkSignal) ?? checkSignal())
 }
 
-/** Items of a list between two pauses, where each takes microseconds. */
+/** List items processed between two yields, assuming that each takes microseconds. */
 const ITEMS_PER_STEP = 128
 
 /** Whether a loop over a list should yield before this item. Short lists never do. */
@@ -27,7 +27,7 @@ export function isStepEnd(at: number): boolean {
   return at % ITEMS_PER_STEP === ITEMS_PER_STEP - 1
 }
 
-/** As `items.map`, in steps. */
+/** Maps an array, yielding periodically so that other work can run. */
 export function* mapped<T, U>(items: readonly T[], convert: (item: T, at: number) => U): Steps<U[]> {
   const results: U[] = []
   for (let at = 0; at < items.length; at++) {

@@ -1,11 +1,14 @@
-/** Parses the JSON of a request in pieces: `JSON.parse` takes a tenth of a second for megabytes of small values. */
+/** Parses request JSON incrementally: `JSON.parse` blocks for a tenth of a second on megabytes of small values. */
 import type { Steps } from './in-pieces.ts'
 
-/** Characters that are parsed at once. */
+/** Characters parsed in one step. */
 const PIECE = 16_384
-/** Of values that are longer than a piece. Each level is scanned again. */
+/** Maximum nesting of JSON values too long to parse in one step. Each nesting level rescans the text. */
 const DEPTH_MAX = 8
-/** Of an object that is longer than a piece. No request has as many, and listing them is slow. */
+/**
+ * Maximum members of a JSON object too long to parse in one step. No valid request has more, and enumerating them is
+ * slow.
+ */
 const MEMBERS_MAX = 4_096
 
 const QUOTE = 0x22
@@ -15,7 +18,7 @@ const BACKSLASH = 0x5c
 const isOpening = (code: number): boolean => code === 0x5b || code === 0x7b
 const isClosing = (code: number): boolean => code === 0x5d || code === 0x7d
 
-/** About the number of values in a JSON text, without parsing it. */
+/** Estimates the number of values in a JSON text without parsing it. */
 export function* countJsonValues(text: string): Steps<number> {
   let values = 1
   let pauseAt = PIECE
@@ -32,10 +35,10 @@ export function* countJsonValues(text: string): Steps<number> {
 }
 
 /**
- * Puts the values of members with this name into strings, so that parsing leaves them as they were written: it would round
- * large numbers. They are not checked.
+ * Wraps the value of each JSON member called `name` in a string, so that parsing preserves its text instead of rounding
+ * large numbers. The values are not validated.
  *
- * @param depth number of objects and arrays around such a member
+ * @param depth nesting depth of the members
  * @throws SyntaxError
  */
 export function* quoteMembers(text: string, name: string, depth: number): Steps<string> {
@@ -69,7 +72,10 @@ export function* quoteMembers(text: string, name: string, depth: number): Steps<
   return parts.join('') + text.slice(copied)
 }
 
-/** As `JSON.parse`. @throws SyntaxError, also for what is nested too deeply or has too many members */
+/**
+ * Incremental `JSON.parse`.
+ * @throws SyntaxError for invalid JSON, excessive nesting or too many members
+ */
 export function* parseJsonInPieces(json: string, depth: number = 0): Steps<unknown> {
   if (json.length <= PIECE) return JSON.parse(json)
   const text = json.trim()
@@ -103,8 +109,8 @@ function* parseMember(member: string, depth: number): Steps<[string, unknown]> {
 }
 
 /**
- * Splits what stands between two brackets at its commas: into runs of values up to a piece, and single longer values.
- * Yields undefined where it has only scanned for a while.
+ * Splits the content of a JSON array or object at top-level commas, into runs of short values and single long values.
+ * Yields undefined periodically so that the caller can pause.
  */
 function* runsOf(text: string): Generator<string | undefined> {
   let start = 0
@@ -130,7 +136,7 @@ function* runsOf(text: string): Generator<string | undefined> {
   yield text.slice(start)
 }
 
-/** The place of the closing quote, or the end of the text. */
+/** Index of the string's closing quote, or the length of the text if there is none. */
 function stringEnd(text: string, opening: number): number {
   for (let at = text.indexOf('"', opening + 1); at !== -1; at = text.indexOf('"', at + 1)) {
     let backslashes = 0

@@ -1,4 +1,4 @@
-/** Counts what a binary message would become, without decoding it: two bytes can become an object. */
+/** Counts the values in a protobuf message without decoding it, because two bytes can decode to a whole object. */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
@@ -18,7 +18,7 @@ export class ValueCounter {
   values = 0
   readonly #bytes: Uint8Array
   readonly #reader: BinaryReader
-  /** The messages around the place of the reader, the innermost last. An entry of a map has no type. */
+  /** Stack of the messages that enclose the read position, innermost last. A map entry has no type. */
   readonly #open: { readonly type: DescMessage | undefined; readonly end: number }[]
 
   constructor(type: DescMessage, bytes: Uint8Array) {
@@ -28,8 +28,9 @@ export class ValueCounter {
   }
 
   /**
-   * @returns whether the message has ended before so many more values
-   * @throws Error for bytes that are no message
+   * Counts up to `more` further values.
+   * @returns whether the end of the message was reached
+   * @throws Error for malformed protobuf
    */
   count(more: number): boolean {
     const until = this.values + more
@@ -47,7 +48,8 @@ export class ValueCounter {
     const [number, wireType] = reader.tag()
     const field = type && fieldOf(type, number)
     this.values++
-    // The decoder goes by the field and not by the wire type, so it would read other values than are counted here.
+    // Reject mismatched wire types: the decoder follows the schema, so it would read other values than are counted
+    // here.
     if (field !== undefined && !mayHave(field, wireType)) throw new Error(`${field.name} has wire type ${wireType}`)
     if (type === undefined && (number > 2 || wireType !== WireType.LengthDelimited))
       throw new Error(`an entry of a map has field ${number} of wire type ${wireType}`)
@@ -68,7 +70,7 @@ export class ValueCounter {
 }
 
 const GROUP_DEPTH_MAX = 100
-/** In bytes. All other numbers are varints. */
+/** Byte widths of the fixed-size protobuf scalars. All other numbers are varints. */
 const FIXED_WIDTHS = new Map<ScalarType | undefined, 4 | 8>([
   [ScalarType.FIXED32, 4],
   [ScalarType.SFIXED32, 4],

@@ -1,12 +1,12 @@
-/** Writes the lines that callers cause. Each has at most 1 KB, and warnings are limited in rate. */
+/** Writes log lines that callers can trigger. Each line is capped at 1 KB, and warnings are rate-limited. */
 import { setTimeout } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import { shortenedValues } from './shortened.ts'
 
-/** The rest of a line is for names of fields, numbers, the time and the message. */
+/** Text budget of a 1 KB log line. The remainder is for field names, numbers, the timestamp and the message. */
 const TEXT_BYTES_MAX = 680
 const PERIOD_MS = 10_000
-/** Warnings in one period about all strangers together, and about each identity. */
+/** Maximum warnings per period: for all unauthenticated callers together, and for each identity. */
 const STRANGER_LINES_MAX = 50
 const IDENTITY_LINES_MAX = 500
 
@@ -19,21 +19,21 @@ interface Period {
 
 export class CallerLog {
   readonly #log: Pick<Logger, 'info' | 'warn'>
-  /** By the name of the identity. */
+  /** Current rate-limit period by identity name. */
   readonly #periods = new Map<string, Period>()
 
   constructor(log: Pick<Logger, 'info' | 'warn'>) {
     this.#log = log
   }
 
-  /** Is never left out. */
+  /** Logs at info level, without a rate limit. */
   info(facts: Facts, message: string): void {
     this.#log.info(shortenedValues(facts, TEXT_BYTES_MAX), message)
   }
 
   /**
-   * @param message must not hold text of the caller
-   * @param who the identity; default: a stranger
+   * @param message must not contain caller-supplied text
+   * @param who the identity name; '' for an unauthenticated caller
    */
   warn(facts: Facts, message: string, who = ''): void {
     const period = this.#periodOf(who)
@@ -45,7 +45,7 @@ export class CallerLog {
     this.#log.warn(shortenedValues(facts, TEXT_BYTES_MAX), message)
   }
 
-  /** Counts a warning that is not written. */
+  /** Counts a suppressed warning. */
   leaveOut(who: string): void {
     this.#periodOf(who).leftOut++
   }

@@ -11,7 +11,7 @@ import type { Logger } from 'pino'
 import { COMPRESSED_UNDER_IDENTITY, protocolError } from './protocol-error.ts'
 import { shortened, shortenedValues } from './shortened.ts'
 
-/** Of the message of an error, and of its details. Both may repeat what the caller has sent. */
+/** Size limit for an error's message and for its details, both of which may echo caller input. */
 const ERROR_TEXT_BYTES_MAX = 4_096
 
 /** Connect codes by their names in ERRORS. */
@@ -21,12 +21,12 @@ const CODES: ReadonlyMap<string, Code> = new Map(
     .map(([name, code]) => [name.replace(/(?<!^)[A-Z]/g, letter => `_${letter}`).toLowerCase(), code]),
 )
 
-/** The message and the details of an error, as a caller gets them. */
+/** Truncates an error's message and details for sending to a caller. */
 export function shownText({ message, details }: MillraceError): Pick<MillraceError, 'message' | 'details'> {
   return { message: shortened(message, ERROR_TEXT_BYTES_MAX), details: shortenedValues(details, ERROR_TEXT_BYTES_MAX) }
 }
 
-/** The detail that travels with an error. */
+/** Builds the protobuf `ErrorDetail` that is sent with an error. */
 export function errorDetail(error: MillraceError): ErrorDetail {
   const shown = shownText(error)
   const details: Record<string, string> = {}
@@ -59,9 +59,9 @@ export function toConnectError(error: unknown): ConnectError {
 }
 
 /**
- * Converts what a handler threw into the error for the client, and logs it if it is a defect.
+ * Converts a handler's exception into the client's error, and logs it if it is a bug.
  *
- * @param isCallOver the client has gone: nothing that fails now is a defect
+ * @param isCallOver whether the client has disconnected, in which case failures are expected and not logged
  */
 export function handlerError(
   log: Pick<Logger, 'error'>,
@@ -83,9 +83,9 @@ export function toMillraceError(error: unknown): MillraceError {
 }
 
 /**
- * Converts the error of a call to another node. Without a detail, the connection failed: if it was refused, nothing was
- * sent; otherwise the outcome is unknown. That includes Connect's `Canceled`, which is how a crash of the other node looks.
- * A caller who did give up hears no answer.
+ * Converts the error of a call to another node. An error without an `ErrorDetail` is a connection failure: if the
+ * connection was refused, nothing was sent; otherwise the outcome is unknown. That includes Connect's `Canceled`, which
+ * a crash of the other node causes. A caller that really cancelled never sees the error.
  */
 export function fromConnectError(error: ConnectError): MillraceError {
   const [detail] = error.findDetails(ErrorDetailSchema)
@@ -99,7 +99,7 @@ export function fromConnectError(error: ConnectError): MillraceError {
     const reason = tlsProblem ?? error.rawMessage
     return new MillraceError('UNREACHABLE', `the other node cannot be reached: ${reason}`, options)
   }
-  // Nodes of older versions do not have the call.
+  // The other node runs an older version that lacks this RPC.
   if (error.code === Code.Unimplemented) {
     const message = error.rawMessage || 'the node that leads is of an older version, which does not know this call'
     return new MillraceError('UNSUPPORTED', message, options)

@@ -1,4 +1,4 @@
-/** The connection of a request: who is at its other end. Looked up once for each connection. */
+/** Looks up a request's connection and its peer. The client certificate is cached per connection. */
 import type { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -8,10 +8,10 @@ import type { NodeRequest } from './node-http.ts'
 const known = new WeakMap<object, Presented>()
 const NOTHING: Presented = { type: 'none' }
 
-/** Emits `close`, and may have done so if it is `destroyed`. */
+/** A socket or HTTP/2 session. If `destroyed` is set, its `close` event may already have fired. */
 export type Connection = EventEmitter & { readonly destroyed?: boolean }
 
-/** The same object for all requests of a connection. */
+/** Returns an object that identifies the connection: all requests on it get the same one. */
 export function connectionOf(request: NodeRequest): Connection {
   if (!('stream' in request)) return request.socket
   return request.stream.session ?? request.stream
@@ -34,12 +34,15 @@ export function schemeOf(request: NodeRequest): 'http' | 'https' {
   return socketOf(request) instanceof TLSSocket ? 'https' : 'http'
 }
 
-/** '' once the connection is closed. */
+/** The caller's IP address, or '' once the connection is closed. */
 export function remoteAddressOf(request: NodeRequest): string {
   return socketOf(request)?.remoteAddress ?? ''
 }
 
-/** For HTTP/2 this is a proxy, for which `in` does not work. Undefined once the connection is closed. */
+/**
+ * The request's socket, or undefined once an HTTP/2 session is closed. For HTTP/2 it is a proxy that does not support
+ * `in`.
+ */
 export function socketOf(request: NodeRequest): Socket | undefined {
   if (!('stream' in request)) return request.socket
   const { session } = request.stream

@@ -1,10 +1,12 @@
-/** What a node counts. Plain numbers, so that the hot path can increment them; /metrics reads them. */
+/**
+ * A node's metric counters. They are plain numbers, which are cheap to increment on the hot path; /metrics reads them.
+ */
 import { LatencyHistogram } from './latency-histogram.ts'
 
 export class BrokerCounters {
   recordsAppended = 0
   bytesAppended = 0
-  /** By topic. */
+  /** Appended records by topic name. */
   readonly topicRecords: Map<string, number> = new Map()
   appendsRefused = 0
   recordsRead = 0

@@ -28,7 +28,7 @@ export function isMissing(error: unknown): boolean {
   return errnoOf(error) === 'ENOENT'
 }
 
-/** Replaces a file as a whole: an interrupted write leaves the old one. Durable when it resolves. */
+/** Replaces a file atomically. The new content is durable when the promise resolves. */
 export async function writeDurably(folder: string, name: string, text: string): Promise<void> {
   const path = join(folder, name)
   const file = await open(`${path}.new`, 'w', 0o600)

@@ -1,21 +1,24 @@
 /**
- * Cuts long work into pieces, so that heartbeats and other calls get their turn. All long work of the process shares one
- * piece in each turn of the event loop: a hundred large calls make a turn no longer than one does.
+ * Time-slices long computations so that heartbeats and other calls can run. All computations of the process share one
+ * slice per event loop iteration, so a hundred large calls block the loop no longer than one does.
  *
  *     for (const name of names) {
  *       await giveWay()
- *       // what takes well below a millisecond
+ *       // work that takes well under a millisecond
  *     }
  */
 import { nextTurn, performance, queueMicrotask } from '@millrace/record/real-timers'
 
 const PIECE_MS = 8
 
-/** Undefined while no long work runs. */
+/** End of the current time slice. Undefined while no long computation runs. */
 let pieceEndMs: number | undefined
 const waiting = new Set<() => void>()
 
-/** @returns undefined while the piece of this turn lasts; otherwise resolves in a later turn, in the order of the calls */
+/**
+ * @returns undefined while the current time slice lasts; otherwise a promise that resolves in a later slice, in FIFO
+ * order
+ */
 export function giveWay(): Promise<void> | undefined {
   if (pieceEndMs === undefined) return beginPiece()
   return performance.now() < pieceEndMs ? undefined : new Promise(resolve => waiting.add(resolve))
@@ -33,13 +36,16 @@ function endPiece(): void {
   wakeNext()
 }
 
-/** Those that wait go on one after the other while the piece lasts, so short work does not take a turn each. */
+/**
+ * Resumes waiters one by one while the time slice lasts, so that short tasks do not each need an event loop iteration.
+ */
 function wakeNext(): void {
   const [next] = waiting
   if (next === undefined) return
   waiting.delete(next)
   next()
-  // A tick that a microtask asks for comes after all microtasks: by then the woken work waits again, or is done.
+  // A `nextTick` queued from a microtask runs after all microtasks, when the resumed task has finished or is waiting
+  // again.
   queueMicrotask(() =>
     process.nextTick(() => {
       if (pieceEndMs !== undefined && performance.now() < pieceEndMs) wakeNext()

@@ -7,9 +7,9 @@ export const STREAM_WINDOW_BYTES: number = 4 * 1_048_576
 /** Bytes in flight of all request streams of a connection together. */
 const SESSION_WINDOW_BYTES = 16 * 1_048_576
 
-/** Unsent bytes of all streams of a connection, above which each stream may add only one small piece at a time. */
+/** Unsent bytes per connection above which each stream may queue only one small chunk at a time. */
 const QUEUE_BYTES_MAX = 16 * 1_048_576
-/** What each stream may add beyond that: two pieces, and the memory that Node needs for the stream. */
+/** Memory per stream beyond the connection's queue limit: two chunks plus Node's own overhead. */
 const STREAM_BYTES_MAX = 2 * PIECE_BYTES + 32_768
 
 const queues = new WeakMap<Http2Session, ConnectionQueue>()
@@ -24,8 +24,9 @@ export function queueOf(session: Http2Session | undefined): ConnectionQueue {
 }
 
 /**
- * Node refuses new streams on a connection that holds more, and then closes it. So this is more than stalled readers
- * can accumulate, including a whole message that was begun while there was room, and requests in flight.
+ * Memory limit of an HTTP/2 session. Above it, Node refuses new streams and then closes the connection. It must
+ * therefore exceed what stalled readers can accumulate, plus one message begun below the queue limit, plus requests in
+ * flight.
  */
 function sessionBytesMax(streamsMax: number): number {
   return 2 * QUEUE_BYTES_MAX + SESSION_WINDOW_BYTES + streamsMax * STREAM_BYTES_MAX
@@ -35,7 +36,7 @@ export function http2Options(streamsPerConnectionMax: number): ServerOptions {
   return {
     maxDeflateDynamicTableSize: 4_096,
     maxSettings: 32,
-    // In megabytes.
+    // Node expects this option in megabytes.
     maxSessionMemory: Math.ceil(sessionBytesMax(streamsPerConnectionMax) / 1_000_000),
     maxHeaderListPairs: 128,
     maxOutstandingPings: 10,

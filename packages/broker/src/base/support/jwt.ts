@@ -1,25 +1,25 @@
-/** What signed tokens for streams and the tokens of OpenID providers share. */
+/** JWT helpers shared by signed stream tokens and OpenID tokens. */
 import type { KeyInput } from 'jose'
 import { decodeProtectedHeader } from 'jose/decode/protected_header'
 import { JOSEError } from 'jose/errors'
 import { compactVerify } from 'jose/jws/compact/verify'
 import { decodeJwt } from 'jose/jwt/decode'
 
-/** What a token says, before anything is verified. */
+/** The unverified header and claims of a JWT. */
 export interface DecodedJwt {
   readonly header: Readonly<Record<string, unknown>>
   readonly claims: Readonly<Record<string, unknown>>
 }
 
-/** Half of what a port accepts of all headers of a request together. Some providers put many groups into a token. */
+/** Maximum JWT length: half the size limit for a request's headers. Some providers list many user groups in a token. */
 export const JWT_CHARS_MAX = 16_000
 
-/** Whether a text has the form of a JWT, whose first part begins with a brace. The tokens of identities have no dots. */
+/** Whether a token looks like a JWT: three parts, the first encoding a JSON object. Identity tokens contain no dots. */
 export function isJwt(token: string): boolean {
   return /^e[wy][\w-]*\.[\w-]*\.[\w-]*$/.test(token)
 }
 
-/** Undefined where its parts are not JSON objects. */
+/** Decodes a JWT without verifying it. Returns undefined if header or claims are not JSON objects. */
 export function decodedJwt(token: string): DecodedJwt | undefined {
   try {
     return { header: decodeProtectedHeader(token), claims: decodeJwt(token) }
@@ -30,8 +30,8 @@ export function decodedJwt(token: string): DecodedJwt | undefined {
 }
 
 /**
- * @param key may throw a `JOSEError` if there is none for the token. jose does not get this function: it would copy the
- *   header for it, and overflow the stack with one that is nested deeply
+ * @param key returns the verification key, or throws a `JOSEError` if there is none. It is resolved here because jose
+ * copies the header for a key callback, and a deeply nested header would overflow the stack
  */
 export async function isSignedBy(
   token: string,
@@ -47,7 +47,7 @@ export async function isSignedBy(
   }
 }
 
-/** Times in milliseconds, a common mistake, are above the bound. */
+/** Whether a value is a plausible Unix time in seconds. Rejects milliseconds, a common mistake. */
 export function isSeconds(value: unknown): value is number {
   return typeof value === 'number' && value >= 0 && value < 1e11
 }

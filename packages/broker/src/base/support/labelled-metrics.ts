@@ -1,12 +1,12 @@
 /**
- * Metrics with labels in Prometheus' text format, for the page that prom-client makes: with thousands of topics that would
- * take many times as long.
+ * Renders labelled metrics in Prometheus' text format. With thousands of topics, prom-client would be many times
+ * slower.
  */
 export interface LabelledMetric<T> {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
-  /** Undefined: there is none for this row. */
+  /** Returns the metric's value for a row, or undefined to omit the sample. */
   readonly read: (row: T) => number | undefined
 }
 

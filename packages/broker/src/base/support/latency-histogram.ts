@@ -31,15 +31,15 @@ export class LatencyHistogram {
     return this.#counts.reduce((sum, value) => sum + value, 0)
   }
 
-  /** To be given to {@link quantileSince} later. */
+  /** Copies the bucket counts, as a baseline for {@link quantileSince}. */
   counts(): Float64Array {
     return this.#counts.slice()
   }
 
   /**
-   * Upper bound of the bucket with this quantile of the values that came since `before`.
+   * Upper bound of the bucket that holds the quantile of the values observed since `before`.
    *
-   * @returns undefined: there were none
+   * @returns undefined if nothing was observed
    */
   quantileSince(before: Float64Array, quantile: number): number | undefined {
     const counts = this.#counts.map((count, bucket) => count - before[bucket]!)

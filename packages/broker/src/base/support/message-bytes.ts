@@ -1,6 +1,6 @@
 /** Estimates the size of a decoded message without encoding it. */
 
-/** For each field and each item of a list. */
+/** Estimated overhead of each field and each list item. */
 const VALUE_BYTES = 16
 
 export function messageBytes(value: unknown): number {

@@ -1,4 +1,4 @@
-/** Metrics without labels whose values are read for each page. */
+/** Registers unlabelled metrics whose values are read at each scrape. */
 import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 
 export function addGauge(registry: Registry, name: string, help: string, read: () => number): void {

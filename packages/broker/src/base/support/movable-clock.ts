@@ -1,4 +1,4 @@
-/** The clocks of this process, which can be put forward: for brokers in memory, whose tests have no time to wait. */
+/** A process clock that can be advanced, so that tests with an in-memory broker need not wait. */
 import { processClock } from './timing.ts'
 
 export class MovableClock implements Required<typeof processClock> {
@@ -24,7 +24,7 @@ export class MovableClock implements Required<typeof processClock> {
     processClock.nextTurn(run)
   }
 
-  /** Timers take the time that they say. */
+  /** Timers run in real time; advancing the clock does not fire them. */
   setTimer(delayMs: number, run: () => void): { cancel(): void } {
     return processClock.setTimer(delayMs, run)
   }

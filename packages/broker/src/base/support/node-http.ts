@@ -1,4 +1,4 @@
-/** What requests and responses of Node's HTTP/1.1 and HTTP/2 servers have in common. */
+/** Helpers that work on the requests and responses of both Node's HTTP/1.1 and HTTP/2 servers. */
 import type { IncomingMessage } from 'node:http'
 import { constants, type Http2ServerRequest } from 'node:http2'
 import type { universalResponseToNodeResponse } from '@connectrpc/connect-node'
@@ -6,7 +6,10 @@ import { PIECE_BYTES } from '@millrace/connect-stream'
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest
 
-/** The type that connect-node accepts: the two classes differ only in the overloads of `write` and `writeHead`. */
+/**
+ * An HTTP/1.1 or HTTP/2 response, typed as connect-node does. The two differ only in the overloads of `write` and
+ * `writeHead`.
+ */
 export type NodeResponse = Parameters<typeof universalResponseToNodeResponse>[1]
 
 /** The value of a header; repeated headers are joined. */
@@ -20,7 +23,7 @@ export function hostOf(request: NodeRequest): string | undefined {
   return header(request, ':authority') ?? header(request, 'host')
 }
 
-/** The length of the body; undefined if only its end will tell. */
+/** The declared length of the request body, or undefined for a streamed body of unknown length. */
 export function announcedBytes(request: NodeRequest): number | undefined {
   if ('stream' in request && request.stream.endAfterHeaders) return 0
   const length = request.headers['content-length']
@@ -28,18 +31,21 @@ export function announcedBytes(request: NodeRequest): number | undefined {
   return 'stream' in request || request.headers['transfer-encoding'] !== undefined ? undefined : 0
 }
 
-/** Bytes that were written and that the connection has not taken. */
+/** Response bytes that are still in the write buffer. */
 export function unsentBytes(response: NodeResponse): number {
   return 'stream' in response ? response.stream.writableLength : response.writableLength
 }
 
-/** Ends a call without an answer, and frees what it has not sent. To the client it is a lost connection. */
+/** Aborts a call without a response and frees its unsent data. The client sees a lost connection. */
 export function breakOff(request: NodeRequest): void {
   if ('stream' in request) request.stream.destroy(new Error('the node has ended the call'))
   else request.socket.destroy()
 }
 
-/** Stops a sender whose body has not ended, once it has the answer. Must be called before the answer is written. */
+/**
+ * If the request body is incomplete, closes the stream or connection after the response. Call this before writing the
+ * response.
+ */
 export function endAfterAnswer(request: NodeRequest, response: NodeResponse): void {
   if (request.complete) return
   if ('stream' in request) request.stream.once('finish', () => setImmediate(() => request.stream.close()))
@@ -67,25 +73,25 @@ export function isClosed(response: NodeResponse): boolean {
   return 'stream' in response ? response.stream.destroyed : response.destroyed
 }
 
-/** Of a response that is closed. */
+/** Whether a closed response was sent completely and with a success status. */
 function isSent(response: NodeResponse): boolean {
   const isReset = 'stream' in response && response.stream.rstCode !== constants.NGHTTP2_NO_ERROR
   return response.writableFinished && !isReset && response.statusCode < 400
 }
 
-/** Splits a chunk into pieces that a connection can hold for each of its streams. */
+/** Splits a buffer into slices small enough for a connection to queue one per stream. */
 export function* piecesOf(chunk: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at === 0 || at < chunk.length; at += PIECE_BYTES) yield chunk.subarray(at, at + PIECE_BYTES)
 }
 
-/** Writes a chunk and waits until the peer can take more. Resolves to false if the response has ended. */
+/** Writes a chunk, respecting backpressure. Resolves to false if the response has ended. */
 export async function writeAll(response: NodeResponse, chunk: string | Uint8Array): Promise<boolean> {
   const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
   for (const piece of piecesOf(bytes)) if (!(await writePiece(response, piece))) return false
   return true
 }
 
-/** As {@link writeAll}, for at most `PIECE_BYTES`. */
+/** Writes at most `PIECE_BYTES` and waits for `drain` if needed. Resolves to false if the response has ended. */
 export async function writePiece(response: NodeResponse, chunk: string | Uint8Array): Promise<boolean> {
   if (response.writableEnded || isClosed(response)) return false
   if (response.write(chunk)) return true

@@ -9,7 +9,10 @@ import { LIMITS, MillraceError } from '@millrace/record'
 /** Message of connect-es for a compressed message in a stream without compression. Its code is `internal`. */
 export const COMPRESSED_UNDER_IDENTITY = 'received compressed envelope, but do not know how to decompress'
 
-/** The error for the client, or undefined where this is no protocol error or it has a detail already. */
+/**
+ * Converts a connect-es protocol error for the client. Returns undefined for other errors and for those with an
+ * `ErrorDetail`.
+ */
 export function protocolError(error: ConnectError): MillraceError | undefined {
   if (error.findDetails(ErrorDetailSchema).length > 0) return undefined
   const { code, rawMessage } = error

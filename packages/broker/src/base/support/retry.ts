@@ -1,10 +1,10 @@
-/** Repeats what failed, with growing waits. */
+/** Retries with exponential backoff. */
 import { sleep } from '@millrace/record/real-timers'
 
 export interface Retries {
   readonly firstMs: number
   readonly maxMs: number
-  /** Ends a wait early. */
+  /** Cuts a backoff short. */
   readonly signal: AbortSignal
   /** @param delayMs wait before the next attempt */
   readonly mayRetry: (error: unknown, delayMs: number) => boolean

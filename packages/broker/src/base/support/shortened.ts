@@ -1,17 +1,17 @@
-/** Bounds text that may hold what a caller has sent, for the log and for error messages, and takes tokens out of it. */
+/** Truncates caller-supplied text for logs and error messages, and redacts tokens in it. */
 import { withoutTokens } from '@millrace/credentials'
 import { JWT_CHARS_MAX } from './jwt.ts'
 
 const GAP = ' … '
 
 /**
- * Leaves out the middle of a long text, since messages say at their end what is wrong.
+ * Elides the middle of a long text, because error messages state the problem at their end.
  *
- * @param bytesMax as JSON, which writes a control character in six bytes
+ * @param bytesMax limit of the JSON-encoded size, in which a control character takes six bytes
  */
 export function shortened(text: string, bytesMax: number): string {
   if (text.length <= bytesMax && jsonBytes(text) <= bytesMax) return withoutTokens(text)
-  // Before the cut, which could leave a part of a token that is no longer recognised.
+  // Redact before truncating: a token cut in half would no longer be recognised.
   const reach = 2 * bytesMax + JWT_CHARS_MAX
   const [head, tail] = [withoutTokens(text.slice(0, reach)), withoutTokens(text.slice(-reach))]
   if (text.length <= reach && jsonBytes(head) <= bytesMax) return head
@@ -33,7 +33,7 @@ export function shortenedValues<T>(
   const result: Record<string, T | string> = { ...values }
   let leftBytes = bytesMax
   for (const [at, { name, text }] of texts.entries()) {
-    // What a short text does not need is left to the longer ones.
+    // Budget that a short text leaves unused goes to the longer ones.
     const short = shortened(text, Math.floor(leftBytes / (texts.length - at)))
     result[name] = short
     leftBytes -= jsonBytes(short)

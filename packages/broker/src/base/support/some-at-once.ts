@@ -1,10 +1,9 @@
-/** Works through a list with a bounded number of tasks. */
 import { giveWay } from './give-way.ts'
 
 /**
- * Like `Promise.all(items.map(work))`, with at most `atOnce` calls running. Later items give way to other work of the process.
+ * Like `Promise.all(items.map(work))` with bounded concurrency. Yields to the event loop between items.
  *
- * @throws the first error; calls that are running go on
+ * @throws the first error; calls in flight continue
  */
 export async function mapSomeAtOnce<T, R>(
   items: readonly T[],

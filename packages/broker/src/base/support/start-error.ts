@@ -1,7 +1,6 @@
 /**
- * Why a node could not start: a closed list of codes, and a message of one line. The command prints the message and
- * chooses the exit code. Nothing has been changed on disk when such an error is thrown, unless its message says
- * otherwise.
+ * Reasons why a node could not start. The CLI prints the one-line message and maps the code to an exit code. Nothing on
+ * disk has changed unless the message says so.
  */
 import { errnoOf, LogError, spaceLack } from '@millrace/log-store'
 import { StateStoreError } from '@millrace/topics'
@@ -12,7 +11,7 @@ export type StartErrorCode =
   /** A listener that is not on loopback, without `listen.plaintext: true`. */
   | 'PLAINTEXT_REFUSED'
   | 'PORT_IN_USE'
-  /** The address of a listener is not one of this machine, or its port needs more rights. */
+  /** A listener's address does not belong to this machine, or its port is privileged. */
   | 'ADDRESS_UNAVAILABLE'
   /** Another process runs on the data folder. */
   | 'FOLDER_IN_USE'
@@ -23,11 +22,14 @@ export type StartErrorCode =
   /** `init` on a folder that holds more than an interrupted `init` of the same node. */
   | 'FOLDER_NOT_EMPTY'
   /**
-   * `serve` would found a cluster that exists already: it was founded without this node, or this node has lost its data
+   * `serve` would bootstrap a cluster that already exists: either without this node, or this node has lost its data
    * folder.
    */
   | 'CLUSTER_EXISTS'
-  /** The node was removed from its cluster. Passed to `ServeHooks.onRemoved`, since the node serves by then. */
+  /**
+   * The node was removed from its cluster. Reported through `ServeHooks.onRemoved`, because the node is already
+   * serving.
+   */
   | 'NODE_REMOVED'
   /** The folder belongs to another node or cluster than the config says. */
   | 'IDENTITY_MISMATCH'
@@ -47,9 +49,9 @@ export class StartError extends Error {
   }
 
   /**
-   * Converts failures of the operating system and the log store; returns other errors unchanged.
+   * Converts OS and log store failures to a StartError; returns other errors unchanged.
    *
-   * @param what was being opened, for the message
+   * @param what the resource that was being opened, for the message
    */
   static from(error: unknown, what: string): unknown {
     if (error instanceof StartError) return error
@@ -62,14 +64,14 @@ export class StartError extends Error {
     return new StartError(code, `${what}: ${reasonOf(error)}`, error)
   }
 
-  /** By name, so that it holds for errors of another copy of the package, too. */
+  /** Compares the error name, so that `instanceof` also works across copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && value.name === 'StartError'
   }
 }
 
 function reasonOf(error: unknown): string {
-  // Node has no message for an exceeded quota.
+  // Node.js has no error message for EDQUOT.
   if (errnoOf(error) === 'EDQUOT') return spaceLack(error)
   return error instanceof Error ? error.message : String(error)
 }

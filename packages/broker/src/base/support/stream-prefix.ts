@@ -1,2 +1,5 @@
-/** Begins the URL of each stream. The singular form is for the protocol's Yjs server, which has `/v1/stream/yjs/` built in. */
+/**
+ * URL prefix of the stream routes. The singular form serves the Durable Streams Yjs server, which hard-codes
+ * `/v1/stream/yjs/`.
+ */
 export const ANY_STREAM_PREFIX: RegExp = /^\/v1\/streams?\//

@@ -1,4 +1,4 @@
-/** Waits that end: each wait of the broker has a time limit, a signal, or both. */
+/** Timeout helper and process clocks. Every wait in the broker has a time limit, an abort signal, or both. */
 import { uptime } from 'node:os'
 import type { Clock } from '@millrace/raft-node'
 import { clearTimeout, performance, setImmediate, setTimeout, wallMs } from '@millrace/record/real-timers'

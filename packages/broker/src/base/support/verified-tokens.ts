@@ -1,12 +1,12 @@
-/** Keeps what was found out about tokens, so that a signature is verified once and not for each request. */
+/** Caches token verification results, so that a signature is verified once and not on every request. */
 import { hash } from 'node:crypto'
 
-/** About 400 bytes each with usual names. A token that was pushed out is verified again. */
+/** Cache capacity in tokens, at about 400 bytes each. An evicted token is verified again. */
 const TOKENS_MAX = 20_000
 
 export class VerifiedTokens<T> {
   readonly #max: number
-  /** By the hash of the token; the oldest first. */
+  /** Verification results by token hash, oldest first. */
   readonly #found = new Map<string, T>()
 
   constructor(max: number = TOKENS_MAX) {

@@ -1,27 +1,30 @@
-/** Names and conditions of flows, as queries and options of the command write them. */
+/** Parses flow names and flow conditions from HTTP queries and CLI options. */
 import type { FlowName } from '@millrace/record'
 
-/** A condition of a flow, as the SDK takes it. */
+/** A flow condition in the form that the SDK accepts. */
 export type AfterCondition = {
-  /** Of the jobs. Default: any. */
+  /** Topic of the jobs to count. Default: any topic. */
   readonly topic?: string
   readonly group: string
 } & ({ readonly jobs: number } | { readonly done: number })
 
-/** What {@link parseFlowName} takes, to follow "is not". */
+/** Describes the syntax of a flow name, for error messages of the form "X is not …". */
 export const FLOW_NAME_FORM = 'TOPIC/ID of the last record of a flow, such as reports/import-7'
 
-/** What {@link parseConditions} takes, to follow "is not". */
+/** Describes the syntax of flow conditions, for error messages of the form "X is not …". */
 export const CONDITIONS_FORM =
   'GROUP:JOBS or TOPIC/GROUP:JOBS, where JOBS is jobs=N, done=N or N, such as rows/import:jobs=50000; commas separate several'
 
-/** Names of topics have no slash, so all later ones belong to the id. Undefined: the text has another form. */
+/** Parses `TOPIC/ID`, splitting at the first slash because topic names contain none. Returns undefined if malformed. */
 export function parseFlowName(text: string): FlowName | undefined {
   const [, topic, id] = /^([^/]+)\/(.+)$/s.exec(text) ?? []
   return topic === undefined || id === undefined ? undefined : { topic, id }
 }
 
-/** A bare number means `done`. Undefined: the text has another form. The names are not checked. */
+/**
+ * Parses comma-separated flow conditions; a bare number means `done=N`. Returns undefined if malformed. Names are not
+ * validated.
+ */
 export function parseConditions(text: string): readonly AfterCondition[] | undefined {
   const conditions: AfterCondition[] = []
   for (const part of text.split(',')) {

@@ -42,7 +42,7 @@ type End = 'before' | 'after'
 
 export class JsonItems implements Splitter {
   readonly #recordBytesMax: number
-  /** The outermost bracket. */
+  /** Byte value of the outermost opening bracket. */
   #outermost = 0
   /** Number of open brackets. */
   #depth = 0
@@ -63,10 +63,10 @@ export class JsonItems implements Splitter {
     return this.#depth > 0
   }
 
-  /** @param records absent: only finds out whether the value {@link isOpen} */
+  /** @param records receives the completed records; omit it to only update {@link isOpen} */
   push(bytes: Uint8Array, records?: Buffer[]): void {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    /** Where the unfinished record begins. */
+    /** Index in the chunk at which the unfinished record starts. */
     let start = 0
     for (let i = 0; i < chunk.length; i++) {
       if (this.#inString) {
@@ -128,7 +128,7 @@ export class JsonItems implements Splitter {
     this.#last = 'value'
     this.#depth -= 1
     if (this.#depth > 0) return undefined
-    // parseJson checks the inner brackets.
+    // Only the outermost bracket pair is matched here; `parseJson` checks the inner ones.
     if (byte !== this.#outermost + TO_CLOSING) throw this.#error(`is not JSON: ${show(byte)} closes another bracket`)
     if (this.#outermost !== ARRAY) return 'after'
     if (!isEmpty) return 'before'
@@ -138,7 +138,7 @@ export class JsonItems implements Splitter {
 
   /** Index of the closing quote, or the length of the chunk. */
   #stringEnd(chunk: Buffer, from: number): number {
-    // Most bytes are in strings, so this loop changes no property per byte.
+    // Hot loop: most bytes are inside strings, so avoid writing a property per byte.
     let i = this.#isEscaped ? from + 1 : from
     this.#isEscaped = false
     for (; i < chunk.length; i++) {

@@ -25,7 +25,7 @@ export class JsonSplitter implements Splitter {
     if (items) this.#splitter = new JsonItems(options)
   }
 
-  /** What a record is called in messages. */
+  /** The word for a record in error messages. */
   get unit(): 'line' | 'item' {
     return this.#splitter instanceof JsonItems ? 'item' : 'line'
   }

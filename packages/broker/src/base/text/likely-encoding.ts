@@ -3,7 +3,7 @@ import { decodeWindows1252 } from './windows-1252.ts'
 
 export interface LikelyEncoding {
   readonly name: string
-  /** The first word with non-ASCII letters, decoded. Readers who know the text can judge the guess by it. */
+  /** The first word with non-ASCII letters, decoded, so that the user can check the guessed encoding. */
   readonly word: string
 }
 
@@ -14,17 +14,20 @@ const WIDE: readonly { readonly name: string; readonly text: RegExp; readonly by
   { name: 'shift_jis', text: /[ぁ-ん]/ },
   { name: 'euc-jp', text: /[ぁ-ん]/ },
   { name: 'euc-kr', text: /[가-힣]{2}/, bytes: /^(?:[\0-\x7f]|[\xa1-\xc8][\xa1-\xfe])*$/ },
-  // Only the common characters, in the first half of the table: text in other languages resembles the second half.
+  // Match only the common characters in the first half of the GB table: other languages resemble the second half.
   { name: 'gb18030', text: /\p{Script=Han}{2}/u, bytes: /^(?:[\0-\x7f]|[\xa1-\xd7][\xa1-\xfe])*$/ },
   { name: 'big5', text: /\p{Script=Han}{2}/u, bytes: /^(?:[\0-\x7f]|[\xa1-\xc6][\x40-\x7e\xa1-\xfe])*$/ },
 ]
 
-/** Letters of Mac OS Roman at codes where Windows has signs that never follow a lower-case letter. */
+/**
+ * Detects Mac OS Roman: its accented letters use codes that in Windows-1252 are symbols, which never follow a
+ * lower-case letter.
+ */
 const MACINTOSH = /[a-z][\x87-\x8a\x8c-\x90\x98-\x9f]/
-/** Letters of another alphabet follow each other; accented Latin letters mostly stand alone. */
+/** Detects a non-Latin alphabet by runs of high bytes; accented Latin letters mostly stand alone. */
 const OTHER_ALPHABET = /[\xa8\xb8\xc0-\xff]{3}/
 
-/** Undefined where the text is UTF-8 with a few invalid bytes, which no other encoding explains. */
+/** Guesses the encoding from a sample. Returns undefined for UTF-8 with a few invalid bytes. */
 export function likelyEncoding(bytes: Uint8Array): LikelyEncoding | undefined {
   const sample = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.byteLength, SAMPLE_BYTES))
   if (isMostlyUtf8(sample)) return undefined

@@ -20,12 +20,15 @@ export interface SplitterOptions {
 /** Splits text into records. */
 export interface Splitter {
   /**
-   * Adds the records that this chunk completes. They may be views on it.
+   * Appends the records that this chunk completes to `records`. They may be views of the chunk.
    *
-   * @throws TextError with the number of the invalid record; the ones before it were added
+   * @throws TextError with the number of the invalid record; earlier records have been appended
    */
   push(chunk: Uint8Array, records: Buffer[]): void
-  /** Adds the last record. @throws TextError as `push` */
+  /**
+   * Flushes the last record at the end of the input.
+   * @throws TextError if that record is invalid
+   */
   end(records: Buffer[]): void
 }
 
@@ -104,7 +107,7 @@ export class LineSplitter implements Splitter {
     checkRecordSize(bytes, this.#recordBytesMax, this.#count + 1)
   }
 
-  /** A copy in which all lines end with LF. Lines of a later chunk may end with LF or CRLF. */
+  /** Copies a chunk with CR and CRLF normalised to LF, including a CRLF that spans two chunks. */
   #withLf(chunk: Buffer): Buffer {
     // Latin-1 maps each byte to one character and back.
     const text = chunk.toString('latin1')

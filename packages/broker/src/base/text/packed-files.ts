@@ -8,7 +8,7 @@ const PACKED: readonly { readonly bytes: readonly number[]; readonly what: strin
   { bytes: [0x50, 0x4b, 0x03, 0x04], what: 'a zip archive or an Office document: unpack it, or save it as text' },
 ]
 
-/** @throws TextError naming the format */
+/** @throws TextError naming the format, if the bytes begin like a compressed file or an archive */
 export function refusePackedFile(head: Uint8Array): void {
   const packed = PACKED.find(({ bytes }) => bytes.every((byte, i) => head[i] === byte))
   if (packed !== undefined) throw new TextError(`is not text but ${packed.what}`)

@@ -1,4 +1,4 @@
-/** Values as people and programs write them in variables, files and queries. */
+/** Lenient parsing of values from environment variables, config files and queries. */
 
 const BOOLEANS: Readonly<Record<string, boolean>> = {
   true: true,
@@ -11,15 +11,15 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   0: false,
 }
 
-/** `true`, `True` as Python writes it, `yes`, `on`, `1`, and their opposites; undefined for anything else. */
+/** Parses `true`, `yes`, `on`, `1` and their opposites, ignoring case. Returns undefined for anything else. */
 export function parseBoolean(text: string): boolean | undefined {
   const word = text.trim().toLowerCase()
   return Object.hasOwn(BOOLEANS, word) ? BOOLEANS[word] : undefined
 }
 
 /**
- * The value of a variable without what an env file leaves there: the line end of Windows, and quotes, which
- * `docker --env-file` takes for part of the value.
+ * Strips env-file artefacts from a variable's value: a Windows line ending, and quotes, which `docker --env-file`
+ * keeps.
  */
 export function variableText(value: string): string {
   const text = value.replace(/[\r\n]+$/, '')

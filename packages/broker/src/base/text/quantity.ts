@@ -1,12 +1,12 @@
 /**
- * Parses and formats whole numbers, sizes such as `128MiB` and durations such as `7d`: in settings, options of the command
- * and queries. A size or duration without unit is bytes or milliseconds; a part of one is rounded.
+ * Parses and formats integers, sizes such as `128MiB` and durations such as `7d`, for settings, CLI options and
+ * queries. The default units are bytes and milliseconds; fractions of those are rounded.
  */
 import type { NumberField } from '@millrace/record'
 
 export interface QuantityRange {
   readonly kind: NumberField['kind']
-  /** Default 0. Both ends belong to the range. */
+  /** Lower bound, default 0. Both bounds are inclusive. */
   readonly min?: number
   readonly max?: number | undefined
   readonly fractions?: true | undefined
@@ -39,7 +39,7 @@ const RULES = {
   duration: `a duration such as 150ms, 10s or 7d (units ${Object.keys(DURATION_UNITS).join(', ')})`,
 } as const
 
-/** The value, or what the text has to be instead, to follow "must be" and "is not": `at least 1MiB`. */
+/** Returns the parsed number or, if invalid, the requirement as text to follow "must be": `at least 1MiB`. */
 export function readQuantity(
   text: string | number,
   { kind, min = 0, max = Number.MAX_SAFE_INTEGER, fractions }: QuantityRange,
@@ -53,12 +53,12 @@ export function readQuantity(
   return value < min ? `at least ${format(min)}` : `at most ${format(max)}`
 }
 
-/** Bytes, or undefined where the text is not a size. */
+/** Parses a size such as `128MiB` into bytes. Returns undefined if it is malformed. */
 export function parseSize(text: string | number): number | undefined {
   return parse(text, 'size')
 }
 
-/** Milliseconds, or undefined where the text is not a duration. */
+/** Parses a duration such as `7d` into milliseconds. Returns undefined if it is malformed. */
 export function parseDuration(text: string | number): number | undefined {
   return parse(text, 'duration')
 }

@@ -16,7 +16,7 @@ export interface PlacedRecord {
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** The line, without a newline. */
+/** Renders a record as a line of JSON, without a trailing newline. */
 export function renderRecord({ topic, partition, offset, timestamp, record }: PlacedRecord): string {
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}`
   const due = record.scheduledFor === undefined ? '' : `,"scheduledFor":${record.scheduledFor}`
@@ -29,7 +29,7 @@ function renderKey(key: Uint8Array | null): string {
   return text === undefined ? `"key":"${base64(key)}","keyEncoding":"base64"` : `"key":${JSON.stringify(text)}`
 }
 
-/** The members of a line that hold the value. */
+/** Renders the JSON members that describe a record's value. */
 export function renderValue({
   value,
   contentType,
@@ -45,7 +45,7 @@ export function renderValue({
 function renderHeaders({ headers }: PlacedRecord['record']): string {
   if (headers.length === 0) return ''
   const shown = headers.map(({ name, value }) => ({ name, value: decodeText(value) ?? { base64: base64(value) } }))
-  // Names may repeat, and those of an object must not.
+  // Header names may repeat, but the keys of a JSON object must be unique.
   const byName = new Map(shown.map(({ name, value }) => [name, value]))
   const members = Array.from(byName, ([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`)
   const list = byName.size === shown.length ? '' : `,"headerList":${JSON.stringify(shown)}`
@@ -69,7 +69,7 @@ function isJson(contentType: string): boolean {
   return type === 'application/json' || type.endsWith('+json')
 }
 
-/** The original text, on one line. Parsing and printing it would change numbers above 2^53. */
+/** Returns valid JSON verbatim on one line, else undefined. Re-serialising would change numbers above 2^53. */
 function asJson(text: string): string | undefined {
   try {
     JSON.parse(text)
@@ -79,7 +79,10 @@ function asJson(text: string): string | undefined {
   return onOneLine(text)
 }
 
-/** Valid JSON without line breaks and indentation. JSON has line breaks between tokens only, never in a string. */
+/**
+ * Removes line breaks and indentation from valid JSON. This is safe because JSON strings cannot contain raw line
+ * breaks.
+ */
 export function onOneLine(json: string): string {
   return /[\n\r]/.test(json) ? json.replaceAll(/[\n\r][\t\n\r ]*/g, '') : json
 }

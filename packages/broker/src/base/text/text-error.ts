@@ -1,4 +1,4 @@
-/** Text that cannot be used as it is. The caller puts the name of the text before the message, and advice after it. */
+/** Error for unusable input text. The caller prefixes the message with the input's name and appends advice. */
 
 interface TextErrorOptions {
   readonly cause?: unknown

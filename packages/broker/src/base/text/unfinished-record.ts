@@ -32,7 +32,7 @@ export class UnfinishedRecord {
   }
 }
 
-/** @param record its number, from 1 */
+/** @param record the record's 1-based number, for the error */
 export function checkRecordSize(bytes: number, bytesMax: number, record: number): void {
   if (bytes > bytesMax) throw new TextError(`is larger than ${bytesMax} bytes, the limit of a record`, { record })
 }

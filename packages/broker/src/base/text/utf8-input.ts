@@ -7,7 +7,7 @@ import { refusePackedFile } from './packed-files.ts'
 import { TextError } from './text-error.ts'
 import { decodeWindows1252 } from './windows-1252.ts'
 
-/** Longer marks first: the mark of UTF-32 begins with that of UTF-16. */
+/** Byte-order marks, longest first because the UTF-32 mark starts with the UTF-16 mark. */
 const MARKS: readonly { readonly bytes: readonly number[]; readonly encoding: string }[] = [
   { bytes: [0xff, 0xfe, 0, 0], encoding: 'utf-32' },
   { bytes: [0, 0, 0xfe, 0xff], encoding: 'utf-32' },
@@ -16,17 +16,17 @@ const MARKS: readonly { readonly bytes: readonly number[]; readonly encoding: st
   { bytes: [0xfe, 0xff], encoding: 'utf-16be' },
 ]
 
-/** How much of a text without a mark is checked for NUL bytes. */
+/** Bytes scanned for NULs to detect UTF-16 without a byte-order mark. */
 const SAMPLE_BYTES = 4_096
-/** From this number on, NUL bytes that are all at odd or all at even places mean UTF-16. */
+/** Minimum number of NUL bytes, all at odd or all at even positions, that indicates UTF-16. */
 const NULS_MIN = 3
 
 type Convert = (chunk: Uint8Array, isLast: boolean) => Uint8Array
 
 export interface Utf8InputOptions {
   /**
-   * Encoding of the text, by a name of {@link encodingNamed}. A byte-order mark of another encoding takes precedence,
-   * except over `utf-8`, which leaves all bytes but its own mark unchanged. Default: what the mark says, else UTF-8.
+   * Input encoding, as named by {@link encodingNamed}. A byte-order mark overrides it, unless it is `utf-8`, which only
+   * strips its own mark. Default: from the mark, else UTF-8.
    */
   readonly encoding?: string | undefined
   /** The text may contain NUL bytes: they are not taken as a sign of UTF-16. */
@@ -45,7 +45,7 @@ export function encodingNamed(name: string): string | undefined {
 export class Utf8Input {
   readonly #encoding: string | undefined
   readonly #hasNuls: boolean
-  /** Bytes that may be the beginning of a mark. */
+  /** Buffered bytes that may be the start of a byte-order mark. */
   #head: Uint8Array = new Uint8Array()
   #convert: Convert | undefined
 
@@ -69,7 +69,10 @@ export class Utf8Input {
     return this.#begin(head)(head.subarray(this.#markLength(head)), false)
   }
 
-  /** Returns what was held back. @throws TextError as `push`, or where the last character is incomplete */
+  /**
+   * Flushes the buffered bytes.
+   * @throws TextError for invalid text or an incomplete last character
+   */
   end(): Uint8Array {
     const head = this.#convert === undefined ? this.#head : new Uint8Array()
     this.#convert ??= this.#begin(head)
@@ -97,7 +100,10 @@ export class Utf8Input {
   }
 }
 
-/** Converts a complete text. @throws TextError as {@link Utf8Input} */
+/**
+ * Converts a complete text to UTF-8.
+ * @throws TextError for invalid text or an unsupported encoding
+ */
 export function toUtf8(bytes: Uint8Array, options?: Utf8InputOptions): Uint8Array {
   const input = new Utf8Input(options)
   const text = input.push(bytes)
@@ -105,7 +111,7 @@ export function toUtf8(bytes: Uint8Array, options?: Utf8InputOptions): Uint8Arra
   return rest.length === 0 ? text : Buffer.concat([text, rest])
 }
 
-/** Whether these bytes may be the beginning of the mark. */
+/** Whether `head` is a proper prefix of the byte-order mark. */
 function isBeginning(head: Uint8Array, mark: readonly number[]): boolean {
   return head.length < mark.length && head.every((byte, i) => mark[i] === byte)
 }
@@ -124,7 +130,10 @@ function converterFrom(encoding: string): Convert {
   }
 }
 
-/** Such text would be split within characters, since many of them contain the byte of a line end. */
+/**
+ * Rejects UTF-16 without a byte-order mark: many of its characters contain a newline byte, so line splitting would cut
+ * them.
+ */
 function refuseUnmarkedUtf16(head: Uint8Array): void {
   const nuls = [0, 0]
   const sample = head.subarray(0, SAMPLE_BYTES)

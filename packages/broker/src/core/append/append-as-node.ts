@@ -1,11 +1,11 @@
-/** Appends that a node makes by itself. */
+/** Appends that a node issues on its own behalf. */
 import { performance } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended } from '@millrace/topics'
 import { findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { appendToLeader } from './append-router.ts'
 
-/** Appends to a partition, whichever node leads it. @throws MillraceError */
+/** Appends to a partition, whichever node leads it. */
 export async function appendAsNode(
   context: BrokerContext,
   name: string,

@@ -23,7 +23,7 @@ import { appendCounted, checkSupported, scheduleCounted } from './partition-appe
 export interface AppendCall {
   /** Another node forwarded the call: it is not forwarded again. */
   readonly forwarded: boolean
-  /** In terms of `performance.now()`. */
+  /** Deadline on the `performance.now()` clock. */
   readonly deadline: number
   readonly signal: AbortSignal
   /** Expected id of the topic; 0 accepts any topic of this name. */
@@ -31,10 +31,10 @@ export interface AppendCall {
 }
 
 /**
- * Appends one batch.
+ * Appends one batch on the partition's leader.
  *
- * @throws MillraceError UNSUPPORTED, and as Partition.append; APPEND_TIMEOUT and CANCELLED with the outcome `unknown` once a leader
- *   has the batch
+ * @throws MillraceError UNSUPPORTED and the errors of `Partition.append`; APPEND_TIMEOUT and CANCELLED with outcome
+ * `unknown` once a leader has the batch
  */
 export function appendToLeader(
   context: BrokerContext,
@@ -57,7 +57,7 @@ async function attempts(
 ): Promise<Appended> {
   const { stopping, nodeId } = context
   const { forwarded, signal, deadline } = call
-  // Before the batch is passed on, too: an older leader would store it without its conditions.
+  // Check before forwarding too: a leader of an older version would store the batch and ignore its conditions.
   if (batch.conditions !== undefined) await requireKeys(context, topic)
   const attempt = (): Promise<Appended> =>
     atLeader(context, {
@@ -103,7 +103,9 @@ function appendLocally(
   return inTime(appended, cutoffs)
 }
 
-/** How much earlier the other node times out, so that its answer arrives before this node's time limit. */
+/**
+ * The leader's timeout is shorter by this margin, so that its response arrives before the forwarding node times out.
+ */
 const ANSWER_MARGIN_MS = 50
 
 async function appendRemotely(
@@ -115,7 +117,7 @@ async function appendRemotely(
   { deadline, signal, topicId = 0n }: AppendCall,
 ): Promise<Appended> {
   const leftMs = Math.max(1, Math.floor(deadline - performance.now()))
-  // The timers of connect-es accept no more. Then the other node's own limit counts.
+  // connect-es timers cannot exceed TIMER_MS_MAX. For longer deadlines, the leader's own timeout applies.
   const isLimited = leftMs <= TIMER_MS_MAX
   const request = create(AppendRequestSchema, {
     topic: topic.name,

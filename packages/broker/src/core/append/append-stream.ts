@@ -31,14 +31,14 @@ import { appendCounted, checkBatch, checkSupported, scheduleCounted } from './pa
 
 /** Counted for each batch in addition to its payload, so that many tiny batches are bounded, too. */
 const BATCH_OVERHEAD_BYTES = 512
-/** What a decoded condition takes. */
+/** Estimated memory of one decoded key condition. */
 const CONDITION_BYTES = 64
-/** Of its caller's share, what one stream may have unanswered. */
+/** Fraction of the caller's memory budget that one stream's unanswered batches may use. */
 const STREAM_SHARE = 1 / 4
 
 export interface IncomingAppend {
   readonly request: AppendStreamRequest
-  /** Nothing else has a view on the memory of its record set. */
+  /** Whether the record set's buffer is exclusively owned, so that it may be reused. */
   readonly owned: boolean
 }
 
@@ -50,7 +50,7 @@ class Slot implements AppendDone {
   readonly #partition: number
   readonly #answered: () => void
 
-  /** @param answered called when it has its result */
+  /** @param answered called when the request's result is available */
   constructor({ id, topic, partition, recordSet, keyConditions }: AppendStreamRequest, answered: () => void) {
     this.cost = recordSet.length + topic.length + BATCH_OVERHEAD_BYTES + keyConditions.length * CONDITION_BYTES
     this.#id = id
@@ -82,14 +82,14 @@ export class AppendStream {
   #readyCost = 0
   #unansweredBytes = 0
   readonly #unansweredBytesMax: number
-  /** The unanswered bytes, in the caller's share. They were admitted when they arrived. */
+  /** Charges the unanswered bytes to the caller's memory budget. Admission was already checked on arrival. */
   readonly #hold: Hold
   #pumpEnded = false
   #pumpError: unknown
-  /** The generator waits for results, and the pump for room. */
+  /** Wakes the response generator when results are ready, and the request pump when capacity frees up. */
   readonly #changed = new Condition()
 
-  /** @param signal fires when the call is over or the node stops */
+  /** @param signal fires when the call ends or the node stops */
   constructor(context: BrokerContext, signal: AbortSignal, access: CallAccess) {
     this.#context = context
     this.#signal = signal
@@ -100,11 +100,11 @@ export class AppendStream {
   }
 
   async *run(requests: AsyncIterable<IncomingAppend>): AsyncGenerator<AppendStreamResponse> {
-    // One listener for the whole stream: one for each wait would cost more than the wait.
+    // Register one abort listener for the whole stream: one per wait would cost more than the wait itself.
     this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     this.#context.counters.appendStreams++
     try {
-      // At once: the response headers are sent with the first message, and the client waits for its limit.
+      // Send the hello immediately: it flushes the response headers, and the client is waiting for its in-flight limit.
       const hello = { ...serverHello(this.#context), inflightBytesMax: BigInt(this.#unansweredBytesMax) }
       yield create(AppendStreamResponseSchema, { hello })
       const pump = this.#pump(requests)
@@ -127,12 +127,12 @@ export class AppendStream {
     }
   }
 
-  /** Whether no request will come any more, and all results are sent. */
+  /** Whether the request stream has ended and all results have been sent. */
   get #isAnswered(): boolean {
     return this.#pumpEnded && this.#unansweredBytes === 0
   }
 
-  /** Takes all results that are ready, and frees their share of the limit. */
+  /** Dequeues all ready results and releases their bytes from the in-flight limit. */
   #take(): AppendResult[] {
     const results = this.#ready
     this.#ready = []
@@ -185,7 +185,7 @@ export class AppendStream {
       })
       checkSupported(this.#context, batch)
       if (batch.hasFlows === true) checkFlowTopics(this.#access, batch.payload)
-      // The pump waits meanwhile, so later batches cannot overtake this one.
+      // No further request is read during this wait, so later batches cannot overtake this one.
       if (batch.conditions !== undefined) await this.#requireKeys(request)
       const partition = this.#partition(request) ?? (await this.#lookUp(request))
       if (batch.isCommand === true) await scheduleCounted(this.#context, partition, batch, slot)
@@ -199,7 +199,7 @@ export class AppendStream {
     await requireKeys(this.#context, await findTopic(this.#context, topic, topicId, partition))
   }
 
-  /** The fast path for a replica that is open, without a promise. */
+  /** Synchronous fast path that looks up a replica that is already open. */
   #partition({ topic, partition, topicId }: AppendStreamRequest): Partition | undefined {
     const { topics } = this.#context
     try {
@@ -222,7 +222,7 @@ export class AppendStream {
     throw notLeader(directory, { what: `${request.topic}/${request.partition}`, leaderNode, term: 0 })
   }
 
-  /** Passes on what is next in the order of the partition. */
+  /** Moves a lane's leading completed results to the send queue, preserving per-partition order. */
   #settle(key: string): void {
     const lane = this.#lanes.get(key)
     while (lane?.[0]?.result !== undefined) {
@@ -235,7 +235,10 @@ export class AppendStream {
   }
 }
 
-/** The token counted when the request was read a moment ago. Its client may have a new one for the next stream. */
+/**
+ * Marks UNAUTHENTICATED as retryable: the token expired mid-stream, and the client may have a new one for its next
+ * stream.
+ */
 function retryableIfTokenEnded(error: unknown): unknown {
   if (!(error instanceof MillraceError && error.code === 'UNAUTHENTICATED')) return error
   return new MillraceError(error.code, error.message, { details: error.details, retryable: true })

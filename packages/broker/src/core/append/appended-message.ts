@@ -1,4 +1,4 @@
-/** The answer to an append, as nodes and clients send it to each other. */
+/** Converts append results to and from protobuf messages. */
 import { create } from '@bufbuild/protobuf'
 import {
   type Appended as AppendedMessage,

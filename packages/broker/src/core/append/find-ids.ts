@@ -1,4 +1,4 @@
-/** Asks the leader of a partition which records it has stored lately under some ids. */
+/** Asks a partition's leader which of some record ids it has stored recently, for deduplication. */
 import { LogService } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { IdAnswer, IdQuestion } from '@millrace/topics'
@@ -11,7 +11,6 @@ import { knownMessage, knownOf } from './appended-message.ts'
 const ANSWER_TIMEOUT_MS = 2_000
 const IDS_AT_ONCE = 4_096
 
-/** @throws MillraceError */
 export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
   const request = { topic, ...question, hashes: [...question.hashes] }
@@ -27,7 +26,7 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
     return { topic, requests: new Map([[request.partition, request]]) }
   },
   handle: async (context, local, question) => {
-    // From now on this node, too, has to know that keys have moved to the partition that asks.
+    // Catch up with the catalogue, so that this node also knows that keys have moved to the requesting partition.
     await findTopic(context, question.topic, 0n, question.from)
     const known = []
     const flows: Record<number, string> = {}

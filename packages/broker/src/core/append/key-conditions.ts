@@ -1,4 +1,4 @@
-/** Conditions on keys, to and from messages. The partition checks them against the record set. */
+/** Converts key conditions to and from protobuf. The partition checks them against the record set. */
 import { create } from '@bufbuild/protobuf'
 import {
   KeyConditionSchema,
@@ -8,13 +8,13 @@ import {
 import { MillraceError } from '@millrace/record'
 import type { KeyCondition } from '@millrace/topics'
 
-/** `after` of a key that must have no record. */
+/** Value of a condition's `after` that requires the key to have no record. */
 export const NO_RECORD = -1
 
 /**
- * The conditions of a request; undefined if it has none. An expectation about a key is a condition on the first record.
+ * Extracts a request's key conditions, if any. A key expectation becomes a condition on the first record.
  *
- * @throws MillraceError INVALID_ARGUMENT for a request with both
+ * @throws MillraceError INVALID_ARGUMENT if the request has both
  */
 export function conditionsOf(
   wire: readonly WireCondition[] | undefined,
@@ -52,18 +52,21 @@ export function conditionMessage({ record, count, after, timeline, timestamp }: 
   })
 }
 
-/** Details of a refusal that list numbers, an item for each condition that does not hold. */
+/** Details of EXPECTATION_FAILED that are comma-separated lists, with one item per failed condition. */
 const LISTS = ['records', 'offsets', 'partitions', 'partlyKnown'] as const
-/** Of these lists together. Longer details would be cut on their way to the client, in the middle of a number. */
+/** Maximum total length of the lists in an error's details. Longer details would be truncated mid-number when sent. */
 const LIST_CHARS_MAX = 3_840
 
-/** A refusal that names only as many conditions as fit into an error. The client learns of others when it sends the rest again. */
+/**
+ * Limits EXPECTATION_FAILED to as many failed conditions as fit in an error. The client learns of the others when it
+ * resends the remaining records.
+ */
 export function withShortLists(error: unknown): unknown {
   if (!(error instanceof MillraceError) || error.code !== 'EXPECTATION_FAILED') return error
   const { code, message, details } = error
   const lists = LISTS.filter(name => name in details).map(name => ({ name, text: String(details[name]) }))
   if (lists.reduce((sum, { text }) => sum + text.length, 0) <= LIST_CHARS_MAX) return error
-  // No more items than characters can fit.
+  // Each item takes at least one character, so the character limit also bounds the split.
   const items = lists.map(({ text }) => text.split(',', LIST_CHARS_MAX))
   const charsAt = (at: number): number => items.reduce((sum, list) => sum + (list[at]?.length ?? 0) + 1, 0)
   let count = 0

@@ -42,13 +42,15 @@ export interface BatchParts {
   readonly payloadOwned?: boolean
   /** Checksum from the client, if the request has one. */
   readonly payloadCrc?: number
-  /** From the request; must match the record set. */
+  /** Record count declared by the request; must match the record set. */
   readonly count?: number
   readonly codec?: number
   readonly producer?: WireProducer | undefined
   readonly expect?: WireExpectation | undefined
   readonly keyConditions?: readonly WireCondition[] | undefined
-  /** Another node passes the batch on. Only then may its records have waited in another partition. */
+  /**
+   * Whether another node forwarded the batch. Only such a batch may carry the due times of released scheduled records.
+   */
   readonly forwarded?: boolean
 }
 
@@ -94,7 +96,7 @@ export function checkBatch(parts: BatchParts): AppendBatch {
   }
 }
 
-/** Fields of a command, which is decoded in one turn. A full batch of the SDK has fewer. */
+/** Maximum protobuf fields in a schedule command, which is decoded synchronously. A full SDK batch has fewer. */
 const COMMAND_VALUES_MAX = 131_072
 
 function commandParts(payload: Uint8Array): Pick<AppendBatch, 'isCommand' | 'codec' | 'count'> {
@@ -146,7 +148,8 @@ function checkIndex(index: RecordSetIndex, { count, codec }: BatchParts): void {
   if (codec !== undefined && codec !== index.codec) {
     throw new MillraceError('CORRUPT_BATCH', `codec: the request says ${codec}, its record set ${index.codec}`)
   }
-  // A compressed block shows only the total size of its records, so this finds single records only.
+  // A compressed block reveals only its total size, so the record size limit can be checked only for single-record
+  // batches.
   if (index.count === 1 && index.keys.length + index.blockLength > LIMITS.recordBytesMax + VALUE_BLOCK_OVERHEAD_BYTES) {
     throw new MillraceError(
       'RECORD_TOO_LARGE',
@@ -175,7 +178,7 @@ function producerPosition(wire: WireProducer | undefined): ProducerPosition | un
   }
 }
 
-/** Those about keys become conditions. */
+/** Extracts a partition offset expectation. Key expectations are handled as key conditions instead. */
 function expectation(wire: WireExpectation | undefined): Expectation | undefined {
   const condition = wire?.condition
   return condition?.case === 'partitionOffset'
@@ -184,9 +187,10 @@ function expectation(wire: WireExpectation | undefined): Expectation | undefined
 }
 
 /**
- * Also before a batch is passed on: an older leader would store it without what it does not know.
+ * Checks a batch against the feature level. Call it before forwarding too: an older leader would ignore fields that it
+ * does not know.
  *
- * @throws MillraceError UNSUPPORTED where nodes that cannot read the batch may get it
+ * @throws MillraceError UNSUPPORTED if some node may be unable to read the batch
  */
 export function checkSupported({ topics }: Pick<BrokerContext, 'topics'>, batch: AppendBatch): void {
   const refusal = batchRefusal(batch, topics.level)
@@ -205,7 +209,10 @@ export function appendCounted(
   partition.append(batch, new CountedAppend(context, partition, batch.payload.length, done))
 }
 
-/** As {@link appendCounted}, for a command that schedules records. Batches that must follow it wait for the promise. */
+/**
+ * Appends a schedule command and updates the node's counters. To preserve order, await it before appending later
+ * batches.
+ */
 export function scheduleCounted(
   context: CountingContext,
   partition: Partition,
@@ -255,7 +262,7 @@ class CountedAppend implements AppendDone {
   }
 }
 
-/** Partitions do not know addresses; the directory does. */
+/** Adds the leader's URL to a NOT_LEADER error, since partitions do not know node addresses. */
 function withLeaderUrl(directory: NodeDirectory, partition: Partition, error: unknown): unknown {
   if (!(error instanceof MillraceError) || error.code !== 'NOT_LEADER' || error.details.leaderUrl !== undefined)
     return error

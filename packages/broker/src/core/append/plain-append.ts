@@ -27,19 +27,19 @@ import { checkBatch } from './partition-append.ts'
 
 export interface PlainAppend {
   readonly records: readonly RecordInput[]
-  /** Default: by key, by id where there is none, or in turn. */
+  /** Target partition. Default: chosen by key, else by record id, else round-robin. */
   readonly partition?: number | undefined
   readonly producer?: WireProducer | undefined
   readonly expect?: WireExpectation | undefined
   readonly keyConditions?: readonly WireCondition[] | undefined
 }
 
-/** The records of one partition. */
+/** The append result of one partition. */
 export interface PartitionAppended extends Appended {
   readonly partition: number
 }
 
-/** Chooses partitions in turn, for calls without a key. One per node. */
+/** Round-robin partition choice for records without a key. One instance per node. */
 export class RoundRobin {
   #next = 0
 
@@ -80,7 +80,10 @@ export async function appendPlain(
   return appendBatches(context, topic, batches, call)
 }
 
-/** As `encodeRecordSet`, in steps. @throws MillraceError RECORD_TOO_LARGE */
+/**
+ * Encodes a record set, yielding periodically.
+ * @throws MillraceError RECORD_TOO_LARGE
+ */
 export function* encodeRecords(
   records: readonly RecordInput[],
   options: RecordSetBuilderOptions = {},
@@ -93,7 +96,7 @@ export function* encodeRecords(
   return builder.build().bytes
 }
 
-/** Appends a batch to each partition. Returns and throws as {@link appendPlain}. */
+/** Appends one batch to each partition concurrently. A partial failure throws with outcome `unknown`. */
 export async function appendBatches(
   context: BrokerContext,
   topic: TopicInfo,

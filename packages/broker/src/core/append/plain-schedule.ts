@@ -1,4 +1,7 @@
-/** Schedules plain records, for callers without an encoder. Each waits in the partition of its key, or of its id. */
+/**
+ * Schedules plain records for callers without an encoder. Each is stored in the partition of its key, or else of its
+ * id.
+ */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { PartitionCommandSchema, ScheduleSchema, scheduleCommand } from '@millrace/proto'
 import { MillraceError, NEVER_DUE_MS, type RecordInput, schedulePartitionOf } from '@millrace/record'
@@ -16,7 +19,7 @@ export interface PlainSchedule {
   readonly schedule: MessageInitShape<typeof ScheduleSchema> & { readonly id: string }
 }
 
-/** A leader takes in a batch in one turn, so more records go to it in several rounds. */
+/** Maximum records per schedule request, because a leader processes a batch synchronously. Larger calls are split. */
 const RECORDS_AT_ONCE = 2_048
 
 interface Round {
@@ -26,13 +29,13 @@ interface Round {
 
 export interface Scheduled {
   readonly id: string
-  /** Milliseconds since 1970; null: the record repeats, and has ended. */
+  /** Due time in Unix milliseconds, or null for a recurring schedule that has ended. */
   readonly due: number | null
 }
 
 /**
- * @returns one result for each record, in their order
- * @throws MillraceError as `appendPlain`
+ * @returns one result per record, in input order
+ * @throws MillraceError with outcome `unknown` if only some records were scheduled
  */
 export async function schedulePlain(
   context: BrokerContext,
@@ -46,7 +49,7 @@ export async function schedulePlain(
   const places = await inPieces(
     mapped(scheduled, ({ record, schedule }) => schedulePartitionOf(schedule.id, record.key ?? null, partitions)),
   )
-  // All are encoded first: a record that is too large refuses the whole call.
+  // Encode everything before sending, so that one oversized record rejects the whole call.
   const rounds: Round[] = []
   for (let start = 0; start < scheduled.length; start += RECORDS_AT_ONCE) {
     const some = scheduled.slice(start, start + RECORDS_AT_ONCE)

@@ -1,15 +1,20 @@
 /** The limits of lists and texts in the core's requests. Features declare theirs in the same form. */
 import { LIMITS } from '@millrace/record'
 
-/** Both tables are keyed by `Message.field`. */
+/** Size limits for request fields. Both tables are keyed by `Message.field`. */
 export interface RequestLimits {
-  /** The maximum number of items in a list or map. A name stands for a limit of records, which is refused with RECORD_TOO_LARGE. */
+  /**
+   * Maximum items in a list or map field. A string names an entry of `LIMITS`; exceeding that gives RECORD_TOO_LARGE.
+   */
   readonly lists: Readonly<Record<string, number | keyof typeof LIMITS>>
-  /** The treatment of a text that is too long: `cut`, refused as a `name`, or left to the limits of a `record`. */
+  /**
+   * How an overlong string is handled: truncated (`cut`), rejected as an invalid `name`, or left to the `record`
+   * limits.
+   */
   readonly longTexts: Readonly<Record<string, 'cut' | 'name' | 'record'>>
 }
 
-/** Allows each partition of a topic, also where a caller names some of them twice. */
+/** Maximum length of a request's partition list: every partition of a topic, with slack for duplicates. */
 export const PARTITION_ITEMS_MAX: number = 4 * LIMITS.partitionsPerTopicMax
 
 export const CORE_LIMITS: RequestLimits = {

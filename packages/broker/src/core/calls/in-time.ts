@@ -1,4 +1,4 @@
-/** Waits for work until a cutoff. The work itself goes on, so the errors of cutoffs have the outcome `unknown`. */
+/** Awaits work until a deadline or abort. The work is not cancelled, so the resulting errors have outcome `unknown`. */
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
 import type { HandledCall } from '../cluster/node-call.ts'
@@ -32,10 +32,10 @@ function arm(cutoff: Cutoff, fire: () => void): () => void {
   return () => signal.removeEventListener('abort', fire)
 }
 
-/** The answer has to reach a node that has passed the call on before its own time is over. */
+/** Margin before the deadline, so that the response reaches a forwarding node before that node times out. */
 const ANSWER_MS = 100
 
-/** The cutoffs of a call that changes something: APPEND_TIMEOUT when its time is over, CANCELLED when its caller has gone. */
+/** Cutoffs for a mutating call: APPEND_TIMEOUT at its deadline, CANCELLED when its caller disconnects. */
 export function cutoffsOf({ deadline, signal }: Pick<HandledCall, 'deadline' | 'signal'>): readonly Cutoff[] {
   return [
     {

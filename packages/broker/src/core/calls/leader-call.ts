@@ -11,7 +11,7 @@ import { servesReads } from '../cluster/serves-reads.ts'
 
 type Context = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId' | 'stopping' | 'isConnected'>
 
-/** The node that was asked last for each partition, unless it could not answer. */
+/** The node that was last called for each partition. The entry is dropped if that node could not serve the call. */
 export type LastAsked = WeakMap<PartitionInfo, number>
 
 export interface LeaderCall<T> {
@@ -19,9 +19,12 @@ export interface LeaderCall<T> {
   readonly partition: number
   /** Another node forwarded the call, so it must not be forwarded again. */
   readonly forwarded: boolean
-  /** Whether a replica that has halted answers, too. Default: false. */
+  /** Whether the call is a read, which a halted replica may also serve. Default: false. */
   readonly isRead?: boolean
-  /** Whether a replica that is moving away counts as absent, because it soon learns of no leader. Default: false. */
+  /**
+   * Whether to ignore a local replica that is being moved away, since it will stop hearing from leaders. Default:
+   * false.
+   */
   readonly skipsLeavingReplica?: boolean
   /** Lets a node without a replica go straight to the node that answered last. Default: it asks the replicas in turn. */
   readonly lastAsked?: LastAsked
@@ -31,7 +34,7 @@ export interface LeaderCall<T> {
   readonly there: (node: number) => Promise<T>
 }
 
-/** @throws MillraceError as `localPartition` and {@link callLeader}; what `here` and `there` throw */
+/** Runs `here` if the local replica can serve the call, and otherwise forwards it with `there`. */
 export async function atLeader<T>(context: Context, call: LeaderCall<T>): Promise<T> {
   const { topic, partition, forwarded, isRead, skipsLeavingReplica, lastAsked, here, there } = call
   const replica = await localPartition(context, topic, partition)
@@ -82,12 +85,12 @@ export async function callLeader<T>(
   const what = `${topic.name}/${partition}`
   const refusal = notLeader(context.directory, { what, leaderNode, term: local?.term ?? 0 })
   if (forwarded) throw refusal
-  // A replica of the partition learns of a new leader as soon as there is one.
+  // With a local replica there is no need to probe other nodes: it learns of a new leader as soon as one is elected.
   if (local !== undefined && !context.stopping.aborted) throw refusal
   return callReplicas(context, remote, refusal, call)
 }
 
-/** Each replica either leads or names the leader. */
+/** Tries the partition's other replicas in turn. Each either leads or redirects to the leader. */
 async function callReplicas<T>(
   context: Context,
   { topic, partition }: RemotePartition,
@@ -95,7 +98,7 @@ async function callReplicas<T>(
   call: (node: number) => Promise<T>,
 ): Promise<T> {
   const others = topic.partitions[partition]?.replicas.filter(({ node }) => node !== context.nodeId) ?? []
-  // A node that is frozen or cut off does not refuse the call, so it would keep it from the others.
+  // Try connected nodes first: a call to a frozen or partitioned node hangs and would use up the deadline.
   others.sort((a, b) => Number(context.isConnected(b.node)) - Number(context.isConnected(a.node)))
   let last: unknown = refusal
   for (const { node } of others) {
@@ -110,7 +113,9 @@ async function callReplicas<T>(
   throw last
 }
 
-/** A node that does not lead names the leader. This node may not know it, for example after it was removed. */
+/**
+ * Calls a node and follows one NOT_LEADER redirect. This node's own view may be stale, for example after its removal.
+ */
 async function followLeader<T>({ nodeId }: Context, node: number, call: (node: number) => Promise<T>): Promise<T> {
   try {
     return await call(node)

@@ -1,4 +1,4 @@
-/** Where methods run: on the leader of the catalogue, on the leaders of partitions, on all nodes, or on a named one. */
+/** Routing strategies for unary methods: catalogue leader, partition leaders, all nodes, or a named node. */
 import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -23,12 +23,12 @@ import { servesReads } from '../cluster/serves-reads.ts'
 import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
-/** The last refusal has to reach the caller before its deadline. */
+/** Retries stop this long before the deadline, so that the last error still reaches the caller. */
 export const ANSWER_MS = 100
-/** How long a node waits for its replica of the catalogue after a change on another node. */
+/** How long a node waits for its catalogue replica to apply a change that it forwarded. */
 const CATCH_UP_MS = 1_000
 
-/** Checks a call on each node that it reaches. @throws MillraceError */
+/** Validates a call on every node that it passes through, throwing a MillraceError to reject it. */
 type Check<M extends DescMethodUnary> = (
   context: BrokerContext,
   request: RequestOf<M>,
@@ -36,9 +36,9 @@ type Check<M extends DescMethodUnary> = (
 ) => Promise<void> | void
 
 /**
- * A change of the catalogue. The next call on this node sees it.
+ * Routes a catalogue change to the catalogue leader, then waits so that the next call on this node sees it.
  *
- * @param check what the leader cannot decide, since a node calls it: who the caller is
+ * @param check runs before forwarding, for checks that need the original caller's identity
  */
 export function onCatalogueLeader<M extends DescMethodUnary>(method: M, handle: Handler<M>, check?: Check<M>): Row<M> {
   return onThisNode(method, async (context, request, call) => {
@@ -58,10 +58,10 @@ export function onCatalogueLeader<M extends DescMethodUnary>(method: M, handle: 
   })
 }
 
-/** Partitions that one call asks for at the same time, so that it does not use up the calls between nodes. */
+/** Partitions that one call queries concurrently, so that it cannot exhaust the forwarding limit. */
 const PARTITIONS_AT_ONCE = 16
 
-/** Something in partitions, each on the node that leads it. Fails with the first partition that fails. */
+/** Splits a call by partition and runs each part on that partition's leader. The first failure fails the call. */
 export function onPartitionLeaders<M extends DescMethodUnary>(
   method: M,
   { split, handle, join, isRead = false, isBackground = false }: PartitionMethod<M>,
@@ -101,8 +101,8 @@ async function withConfirmedRange<T>(partition: Partition, handle: () => Promise
 }
 
 /**
- * A read of partitions, with one call for each node that leads some. Where that fails because a leader is elsewhere or
- * unknown, the partitions are asked one by one.
+ * Routes a multi-partition read with one request per leader node. If a leader has moved or is unknown, falls back to
+ * one request per partition.
  */
 export function onLeadingNodes<M extends DescMethodUnary>(
   method: M,
@@ -144,17 +144,19 @@ function isServed(partition: Partition | undefined): partition is Partition {
   return partition !== undefined && servesReads(partition)
 }
 
-/** A node without a replica does not know the leader, and takes the one that is preferred. 0: unknown. */
+/**
+ * Guesses a partition's leader: without a local replica, the first connected node in preference order. 0 if unknown.
+ */
 function likelyLeader({ topics, nodeId, isConnected }: BrokerContext, topic: TopicInfo, partition: number): number {
   const { replicas } = topic.partitions[partition]!
   if (replicas.some(({ node }) => node === nodeId)) return topics.leaderOf(topic.name, partition)
   return replicas.find(({ node }) => isConnected(node))?.node ?? 0
 }
 
-/** Time limit for other nodes. What none of them answers in time is missing in the answer. */
+/** Timeout for the other nodes in a scatter-gather call. Late responses are left out of the result. */
 const OTHERS_MS = 1_000
 
-/** Something that each node knows a part of. */
+/** Scatter-gather routing: merges this node's partial response with those of other nodes. */
 export function onAllNodes<M extends DescMethodUnary>(method: M, { handle, others, join }: SharedMethod<M>): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const own = await handle(context, request, call)
@@ -166,13 +168,13 @@ export function onAllNodes<M extends DescMethodUnary>(method: M, { handle, other
   })
 }
 
-/** Shorter than the time for which the command waits, so that it gets the reason. */
+/** Timeout for a call to a named node. It is shorter than the CLI's timeout, so that the CLI receives the cause. */
 const NAMED_NODE_MS = 3_000
 
 /**
- * Something about the node that the request names, for callers that may reach only one node.
+ * Routes a call to the node that the request names, for callers that can reach only one node.
  *
- * @param nodeOf 0: the one that is called
+ * @param nodeOf extracts the target node; 0 means the receiving node
  */
 export function onNamedNode<M extends DescMethodUnary>(
   method: M,
@@ -190,7 +192,7 @@ export function onNamedNode<M extends DescMethodUnary>(
   })
 }
 
-/** Repeats what was refused because the leader moved and nothing was stored. The last refusal is the answer. */
+/** Retries a call that stored nothing because the leader changed. Throws the last error at the deadline. */
 export function whileLeaderMoves<T>(
   { stopping }: BrokerContext,
   { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,

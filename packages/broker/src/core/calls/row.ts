@@ -7,16 +7,16 @@ export interface Row<M extends DescMethodUnary = DescMethodUnary> {
   readonly run: Run<M>
   /** Time limit of the calls to other nodes, with all attempts. */
   readonly limitMs: (request: RequestOf<M>) => number
-  /** Whether it waits on purpose, and counts towards `limits.takesMax` instead of `limits.forwardsMax`. */
+  /** Whether the call is a long poll, which counts towards `limits.takesMax` instead of `limits.forwardsMax`. */
   readonly waits: boolean
   /**
-   * What becomes of a call whose caller has used more than its limits allow. One that settles what it was given must not wait,
-   * since others would get that meanwhile.
+   * How the call is treated when its caller exceeds its rate limits. Calls that settle records must not be delayed, or
+   * the records would be redelivered to other members.
    */
   readonly aboveLimits: 'refused' | 'waits' | 'allowed'
 }
 
-/** A row of any method. The functions that build rows have checked that method and handler match. */
+/** A call table row with its method type erased. The row builders have checked that method and handler match. */
 export interface AnyRow extends Omit<Row, 'run' | 'limitMs'> {
   readonly run: (...call: never) => unknown
   readonly limitMs: (request: never) => number
@@ -24,7 +24,7 @@ export interface AnyRow extends Omit<Row, 'run' | 'limitMs'> {
 
 const LIMIT_MS = 10_000
 
-/** A method with rules of its own, or one that any node answers. */
+/** Builds the row of a method that any node can serve, or that does its own routing. */
 export function onThisNode<M extends DescMethodUnary>(
   method: M,
   run: Run<M>,

@@ -1,6 +1,6 @@
 /**
- * Repeats a write whose leader has changed before it answered. Callers over HTTP cannot ask the new leader themselves, and
- * leaders change at each orderly stop.
+ * Retries a write whose outcome is unknown after a leader change. HTTP callers cannot query the new leader themselves,
+ * and every graceful shutdown changes leaders.
  */
 import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -10,8 +10,9 @@ import { LEADER_WAITS } from '../cluster/not-leader.ts'
 import { ANSWER_MS } from './places.ts'
 
 /**
- * @param attempt must have no effect if an earlier one has counted. It gets the time since the first, which is 0 only for that one
- * @throws the first error whose outcome is unknown, unless a later attempt succeeds
+ * @param attempt must be idempotent. It receives the milliseconds since the first attempt, which are 0 only for the
+ * first
+ * @throws the first error with an unknown outcome, unless a later attempt succeeds
  */
 export async function untilCertain<T>(
   { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,

@@ -1,4 +1,4 @@
-/** Lets the other nodes know of a change to a topic or its groups before the caller hears that it is done. */
+/** Propagates a change of a topic or its consumer groups to the other nodes before it is acknowledged. */
 import { TopicService } from '@millrace/proto'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -9,16 +9,16 @@ import { otherNodes } from '../cluster/other-nodes.ts'
 const ANNOUNCE_TIMEOUT_MS = 1_000
 
 /**
- * To be called on the catalogue's leader. Resolves when every connected node has caught up with the catalogue: none appends
- * to a topic that is deleted, or hands out records of a group that is paused.
+ * Call on the catalogue leader. Resolves when every connected node has caught up with the catalogue, so that none
+ * appends to a deleted topic or hands out records of a paused consumer group.
  */
 export async function announceChange(context: BrokerContext, topic: string): Promise<void> {
   const { forwarder } = context
-  // The change is committed: a node that does not answer catches up later.
+  // Ignore failures: the change is committed, and an unresponsive node catches up later.
   await Promise.allSettled(otherNodes(context).map(node => forwarder.run(node, clients => catchUp(clients, topic))))
 }
 
-/** A node catches up with the catalogue before it describes a topic. */
+/** Makes another node catch up with the catalogue, as a side effect of DescribeTopic. */
 async function catchUp({ call }: PeerClients, name: string): Promise<void> {
   try {
     await call(TopicService.method.describeTopic, { name }, { timeoutMs: ANNOUNCE_TIMEOUT_MS })

@@ -6,10 +6,11 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { catchUp, findTopic } from './topic-lookup.ts'
 
 /**
- * Resolves if the topic has `keys`, also if it got them on another node just before the call. Then every node of the cluster
- * understands keys in requests, so they may be forwarded.
+ * Resolves if the topic has `keys` enabled, catching up with the catalogue if needed. That implies that all nodes
+ * understand key requests, so they may be forwarded.
  *
- * @throws MillraceError UNSUPPORTED, naming the nodes to upgrade or the command that sets `keys`; as `findTopic`
+ * @throws MillraceError UNSUPPORTED, naming the nodes to upgrade or the command that enables `keys`; the errors of
+ * `findTopic`
  */
 export async function requireKeys(
   context: Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>,
@@ -24,7 +25,10 @@ export async function requireKeys(
   throw new MillraceError('UNSUPPORTED', message, { details: { topic: name } })
 }
 
-/** Checks a key that is looked for. @throws MillraceError INVALID_ARGUMENT if no record can have it */
+/**
+ * Validates a lookup key.
+ * @throws MillraceError INVALID_ARGUMENT if it exceeds the key size limit
+ */
 export function checkKey({ length }: Uint8Array): void {
   const max = LIMITS.keyBytesMax
   if (length <= max) return

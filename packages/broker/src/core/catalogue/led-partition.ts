@@ -15,7 +15,7 @@ export async function ledPartition(context: BrokerContext, name: string, index: 
   return partition
 }
 
-/** The same for readers, who also get a partition that has halted. */
+/** Returns a partition that this node can serve reads from: one that it leads, or one that has halted. */
 export async function servedPartition(context: BrokerContext, name: string, index: number): Promise<Partition> {
   const topic = await findTopic(context, name, 0n, index)
   checkPartition(topic, index)

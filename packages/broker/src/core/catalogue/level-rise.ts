@@ -1,8 +1,8 @@
-/** New clusters reach their feature level within the first moments. */
+/** Waits for a new cluster to raise its feature level, which it does just after startup. */
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 
-/** How long a new cluster may take to reach its feature level. Without it, much would be refused in the first moments. */
+/** How long calls wait for a new cluster to reach its feature level, instead of being rejected just after startup. */
 const LEVEL_WAIT_MS = 5_000
 const LEVEL_CHECK_MS = 5
 

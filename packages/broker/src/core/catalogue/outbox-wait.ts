@@ -1,8 +1,9 @@
 /**
- * Lets the deletion of a topic wait for results that its partitions have accepted and not delivered: their jobs are
- * acknowledged, so nobody would make them again.
+ * Delays a topic's deletion until its outboxes are delivered. The jobs behind those results are acknowledged, so
+ * nothing would produce the results again.
  *
- * Invariant: results that are known to wait are given up only after the whole time, never because the caller is in a hurry.
+ * Invariant: results known to be pending are abandoned only after the full wait, never because of a short caller
+ * deadline.
  */
 import { type OutboxTarget, ResultService, type TopicService } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
@@ -15,23 +16,26 @@ import { findTopic, knownTopic } from './topic-lookup.ts'
 
 type DeleteTopic = typeof TopicService.method.deleteTopic
 
-/** Time limit of the deletion itself, as of other changes of the catalogue. */
+/** Timeout of the topic deletion itself, the same as for other catalogue changes. */
 export const DELETION_MS = 10_000
-/** What a caller with a short time limit keeps for the deletion itself. */
+/** Part of the caller's deadline that is reserved for the topic deletion itself. */
 const RESERVE_MS = 1_000
-/** For partitions that do not answer: an election. A topic whose partitions are lost must not be hard to delete. */
+/**
+ * How long to wait for unresponsive partitions: about one election. A topic with lost partitions must stay easy to
+ * delete.
+ */
 const SILENT_MS = 4_000
-/** Time limits of a question. A look at the outboxes asks at most twice. */
+/** Bounds on the timeout of a DescribeOutbox request. One poll takes at most two such timeouts. */
 const ASK_MIN_MS = 250
 const ASK_MAX_MS = 2_000
 const PAUSE_MS = 100
-/** Partitions that are asked at the same time where some do not answer. */
+/** Concurrency when outboxes are queried per partition because some partitions do not respond. */
 const PARTITIONS_AT_ONCE = 64
 
 /**
- * Makes the node that is asked wait for the outboxes before it runs `remove`.
+ * Wraps topic deletion so that the receiving node first waits for the topic's outboxes to drain.
  *
- * @throws MillraceError CHANGE_IN_PROGRESS where results still wait when the caller's time is over; UNKNOWN_TOPIC
+ * @throws MillraceError CHANGE_IN_PROGRESS if results are still pending at the caller's deadline; UNKNOWN_TOPIC
  */
 export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.outboxWaitMs): Run<DeleteTopic> {
   return async (context, request, call) => {
@@ -44,7 +48,7 @@ export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.
   }
 }
 
-/** The time that was meant for outboxes is not spent on a catalogue without a leader. */
+/** Shortens the deadline, so that the time allowed for draining outboxes is not spent on a leaderless catalogue. */
 function forDeletion(call: PlacedCall<DeleteTopic>): PlacedCall<DeleteTopic> {
   const deadline = Math.min(call.deadline, performance.now() + DELETION_MS)
   const timeoutMs = (): number => Math.max(1, Math.floor(deadline - performance.now()))
@@ -58,9 +62,9 @@ function forDeletion(call: PlacedCall<DeleteTopic>): PlacedCall<DeleteTopic> {
 class Outboxes {
   readonly #context: BrokerContext
   readonly #topic: TopicInfo
-  /** What each partition has for other topics, as it has said last. */
+  /** Undelivered results for other topics, as last reported by each partition. */
   #waiting: readonly OutboxTarget[] = []
-  /** Partitions that have not answered the last question. */
+  /** Partitions that did not respond to the last poll. */
   #silent: readonly number[] = []
 
   constructor(context: BrokerContext, topic: TopicInfo) {
@@ -77,7 +81,7 @@ class Outboxes {
       await this.#look(signal, Math.max(ASK_MIN_MS, Math.min(ASK_MAX_MS, leftMs / 2)))
       if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
       if (signal.aborted) throw new MillraceError('CANCELLED', `topic ${name} was not deleted: the caller has left`)
-      // Another topic may have its name by now.
+      // Compare ids: the topic may have been deleted and recreated under the same name.
       if (knownTopic(topics, name)?.id !== id) throw new MillraceError('UNKNOWN_TOPIC', `topic ${name} was deleted`)
       const now = performance.now()
       const isCallOver = now + PAUSE_MS + 2 * ASK_MIN_MS + RESERVE_MS > deadline
@@ -107,7 +111,7 @@ class Outboxes {
       return
     }
     const end = performance.now() + askMs
-    // One partition without a leader must not hide what the others have.
+    // Query each partition separately, so that a leaderless one does not hide the outboxes of the others.
     const partitions = this.#topic.partitions.map(({ partition }) => partition)
     const answers = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition => this.#ask(partition, signal, end))
     const before = Map.groupBy(this.#waiting, ({ fromPartition }) => fromPartition)
@@ -115,7 +119,10 @@ class Outboxes {
     this.#silent = partitions.filter((_, i) => answers[i] === undefined)
   }
 
-  /** @returns undefined: no answer */
+  /**
+   * Fetches the undelivered results for other topics.
+   * @returns undefined if the request failed
+   */
   async #ask(partition: number | undefined, signal: AbortSignal, deadline: number) {
     const topic = this.#topic.name
     const request = { topic, ...(partition !== undefined && { partition }) }

@@ -10,15 +10,18 @@ import { levelHasRisen } from './level-rise.ts'
 
 type Calls = typeof TopicService.method
 
-/** A wrong name is refused at once, also where no node leads the catalogue. @throws MillraceError INVALID_NAME */
+/**
+ * Rejects an invalid topic name immediately, even if the catalogue has no leader.
+ * @throws MillraceError INVALID_NAME
+ */
 export function checkName(_context: BrokerContext, { name }: { readonly name: string }): void {
   validateTopicName(name)
 }
 
 /**
- * An older leader of the catalogue would leave out the settings that it does not know.
+ * Checks topic settings against the feature level, because an older catalogue leader would drop unknown ones.
  *
- * @throws MillraceError INVALID_NAME; UNSUPPORTED, CHANGE_IN_PROGRESS while the feature level is too low for them
+ * @throws MillraceError INVALID_NAME; UNSUPPORTED or CHANGE_IN_PROGRESS while the feature level is too low
  */
 export async function checkTopicSettings(
   context: BrokerContext,
@@ -45,14 +48,14 @@ export const createTopic: Handler<Calls['createTopic']> = async (context, { name
 }
 
 /**
- * Changes what `config` names. Resolves when new partitions have leaders.
+ * Changes the topic settings present in `config`. Resolves when new partitions have leaders.
  *
  * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, NO_LEADER, UNSUPPORTED
  */
 export const alterTopic: Handler<Calls['alterTopic']> = async (context, { name, config }) => {
   const topic = await context.topics.alter(name, namedSettings(config))
   await waitForLeaders(context, topic, LEADERS_WAIT_MS)
-  // Callers compare the settings with what they asked for, so a later change must not show.
+  // Return the settings as of this change, not a later one: callers compare them with their request.
   return { topic: { ...(await described(context, name)), config: configMessage(topic.config) } }
 }
 
@@ -63,7 +66,7 @@ export const deleteTopic: Handler<Calls['deleteTopic']> = async (context, { name
   return {}
 }
 
-/** With the leaders of its partitions, some of which only other nodes know. */
+/** Describes a topic including its partition leaders, some of which only other nodes know. */
 async function described({ call }: BrokerContext, name: string): Promise<Topic> {
   const { topic } = await call(TopicService.method.describeTopic, { name, mayLag: true })
   return topic!

@@ -9,16 +9,16 @@ type LookupContext = Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>
 
 /** How long this node tries to catch up with the catalogue. */
 const CATCH_UP_MS = 5_000
-/** Time limit of one attempt: a new leader needs a new request. */
+/** Timeout of one catch-up attempt. It is short because a leader change requires a new request. */
 const ATTEMPT_MS = 1_000
 const LINEAGE_MS = 1_500
 
 /**
- * The topic as the catalogue has it. Finds every topic whose creation was acknowledged before this call, on any node.
+ * Looks up a topic in the catalogue. Finds every topic whose creation any node acknowledged before this call.
  *
- * @param id the expected id of the topic; 0 accepts any topic of this name
- * @param partition one that the caller knows of, and that may have been added since this node heard of the topic. `all` always
- * catches up: a call about all partitions would otherwise omit those that this node has not heard of
+ * @param id the expected topic id; 0 accepts any topic of this name
+ * @param partition a partition that the caller expects; the node catches up if it does not know it. `all` always
+ * catches up, so that no newly added partition is omitted
  * @throws MillraceError INVALID_NAME; UNKNOWN_TOPIC; TOPIC_REPLACED; NO_LEADER if this node cannot catch up
  */
 export async function findTopic(
@@ -32,7 +32,7 @@ export async function findTopic(
   if (!topics.knowsLineage && !(await awaitLineage(context))) await catchUp(context)
   if (partition !== 'all') {
     const known = knownTopic(topics, name)
-    // Ids and numbers of partitions only grow: if either is lower than expected, this replica of the catalogue is behind.
+    // Topic ids and partition counts only grow: if either is lower than expected, the local catalogue is stale.
     if (known !== undefined && known.id >= id && partition < known.partitions.length) return withId(known, id)
   }
   await catchUp(context)
@@ -54,10 +54,9 @@ export function topicReplaced(name: string, ids: { readonly id: number; readonly
 }
 
 /**
- * A node that is behind takes a name for the deleted topic, and then learns that it was replaced. That says nothing about the
- * request, so the error becomes one that may be retried.
+ * Makes TOPIC_REPLACED retryable if this node's stale catalogue caused it, by resolving the name to the deleted topic.
  *
- * @param nextTopicId of this node when the request arrived
+ * @param nextTopicId the local catalogue's next topic id when the request arrived
  */
 export function retryableIfBehind(error: unknown, nextTopicId: number): unknown {
   if (!(error instanceof MillraceError && error.code === 'TOPIC_REPLACED')) return error
@@ -83,7 +82,7 @@ export async function catchUp({ topics, stopping, nodeId }: LookupContext): Prom
   }
 }
 
-/** Waits for `Topics.knowsLineage`, for less than the time after which the SDK asks another node. @returns its value */
+/** Waits for `Topics.knowsLineage` and returns it. Gives up before the SDK would fail over to another node. */
 export async function awaitLineage({ topics, stopping }: LookupContext): Promise<boolean> {
   const deadline = performance.now() + LINEAGE_MS
   while (!topics.knowsLineage && !stopping.aborted && performance.now() < deadline) await sleep(10, stopping)
@@ -95,7 +94,7 @@ export function knownTopic(topics: Topics, name: string): TopicInfo | undefined 
   try {
     return topics.describe(name)
   } catch (error) {
-    // This replica of the catalogue may be behind.
+    // An unknown topic is not an error here, because the local catalogue may be stale.
     if (error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC') return undefined
     throw error
   }
@@ -111,13 +110,16 @@ export function checkPartition(topic: TopicInfo, partition: number): void {
   )
 }
 
-/** Whether the catalogue places this replica here. One that moves away soon gets no more records. */
+/**
+ * Whether the catalogue still places this replica on this node. A replica being moved away soon stops receiving
+ * records.
+ */
 export function isPlacedHere(
   { topics, nodeId }: Pick<LookupContext, 'topics' | 'nodeId'>,
   partition: Partition,
 ): boolean {
   const topic = knownTopic(topics, partition.topic)
-  // The partition of a deleted topic fails with an error of its own.
+  // Treat a deleted topic's replica as still placed, so that it reports its own, more precise error.
   if (topic === undefined) return true
   return topic.partitions[partition.partition]?.replicas.some(({ node }) => node === nodeId) ?? false
 }

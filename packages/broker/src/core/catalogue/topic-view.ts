@@ -20,7 +20,7 @@ import { topicMessage } from './topic-message.ts'
 
 type Calls = typeof TopicService.method
 
-/** How long a description waits for recent changes. Without a majority it shows what this node knows. */
+/** How long DescribeTopic waits for the catalogue to catch up. Without a quorum it returns this node's local view. */
 const CATCH_UP_MS = 1_000
 
 /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
@@ -41,7 +41,10 @@ export const describeTopic: SharedMethod<Calls['describeTopic']> = {
   },
 }
 
-/** All topics that were created before the call and that the caller may know, sorted by name. @throws MillraceError NO_LEADER */
+/**
+ * Lists, sorted by name, all topics created before the call that the caller may see.
+ * @throws MillraceError NO_LEADER
+ */
 export const listTopics: SharedMethod<Calls['listTopics']> = {
   handle: async (context, _, { access }) => {
     await catchUp(context)
@@ -50,7 +53,7 @@ export const listTopics: SharedMethod<Calls['listTopics']> = {
     const answer = create(ListTopicsResponseSchema)
     for (const { id, name } of sorted) {
       await giveWay()
-      // It may have been deleted meanwhile.
+      // The topic may have been deleted while this loop yielded.
       const info = knownTopic(context.topics, name)
       if (info?.id === id) answer.topics.push(topicMessage(context.topics, info))
     }
@@ -67,13 +70,13 @@ export const listTopics: SharedMethod<Calls['listTopics']> = {
   },
 }
 
-/** Nodes that together have all partitions that are not here. */
+/** Selects connected nodes that together cover all partitions without a local replica. */
 function holdersOfOthers({ nodeId, isConnected }: BrokerContext, topics: readonly Topic[]): readonly number[] {
   const elsewhere = topics.flatMap(({ partitions }) => partitions.filter(({ nodes }) => !nodes.includes(nodeId)))
   return [...new Set(elsewhere.flatMap(({ nodes }) => nodes.find(isConnected) ?? []))]
 }
 
-/** Partitions that no node describes stay without leader and offsets. */
+/** Fills in leaders and offsets of non-local partitions from other nodes' responses, where available. */
 function addPartitions({ nodeId }: BrokerContext, topics: readonly Topic[], described: readonly Topic[]): void {
   const known = new Map<bigint, Partition>()
   for (const { partitions } of described)

@@ -19,7 +19,7 @@ export const trimPartition: PartitionMethod<typeof TopicService.method.trimParti
     return { topic, requests: new Map([[request.partition, { ...request, topicId: BigInt(topic.id) }]]) }
   },
   handle: async (context, partition, { topic: name, topicId, beforeOffset, force }) => {
-    // This node may not have heard of a new consumer group. With force, too, the group has to count what it loses.
+    // This node may not know a new consumer group yet. Even a forced trim needs it, so that it counts its lost records.
     await catchUp(context)
     const topic = await findTopic(context, name, topicId)
     const offset = Number(beforeOffset)

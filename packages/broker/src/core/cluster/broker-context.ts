@@ -1,4 +1,4 @@
-/** What the handlers of a running node share. Built once at the start and never changed. */
+/** State shared by the handlers of a running node. Built once at startup and never changed. */
 import type { LogStore } from '@millrace/log-store'
 import type { ClusterMembers, Topics } from '@millrace/topics'
 import type { Logger } from 'pino'
@@ -19,7 +19,7 @@ export const PROTOCOL_MAX = 1
 interface BrokerSettings {
   readonly console: ConsoleConfig
   readonly limits: LimitsConfig
-  /** Limit of a unary or HTTP append. */
+  /** Timeout of a unary or HTTP append. */
   readonly appendTimeoutMs: number
   /** Interval of keep-alive messages on a live read without records. */
   readonly readIdleMs: number
@@ -38,11 +38,11 @@ export interface BrokerContext {
   readonly nodeId: number
   readonly clusterId: string
   readonly version: string
-  /** Milliseconds since 1970. */
+  /** Start time of the node in Unix milliseconds. */
   readonly startedAt: number
   readonly topics: Topics
   readonly members: ClusterMembers
-  /** Absent where the node keeps nothing on disk. */
+  /** Undefined for an in-memory node. */
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends' | 'refused'>
   readonly readiness: Readiness
   readonly stopNotice: StopNotice
@@ -54,18 +54,18 @@ export interface BrokerContext {
   readonly isConnected: (node: number) => boolean
   /** Peer address of a node that is not connected, and the reason; undefined if unknown. */
   readonly connectionProblem: (node: number) => string | undefined
-  /** Whether the node accepts identities for `monitor` only, since it does not hear from the leader of the catalogue. */
+  /** Whether the node has lost contact with the catalogue leader, and therefore grants identities only `monitor`. */
   readonly isOutOfTouch?: () => boolean
-  /** Where Kafka clients find this node, `host:port`; '': nowhere. */
+  /** Advertised Kafka address of this node as `host:port`, or '' if the Kafka listener is disabled. */
   readonly kafkaAddress: string
   readonly directory: NodeDirectory
   readonly forwarder: Forwarder
-  /** Calls a method as clients do, wherever it runs. */
+  /** Calls a unary method with the same routing as a client's call. */
   readonly call: NodeCall
   readonly features: FeatureStates
-  /** Undefined without `tls.cert`. */
+  /** Expiry status of the node's certificate. Undefined if `tls.cert` is unset. */
   readonly tls: { readonly problem: string | undefined; readonly certificateEndMs: number } | undefined
-  /** Those of `auth.openid`; undefined where there is none. */
+  /** The OpenID providers of `auth.openid`. Undefined if none is configured. */
   readonly providers?: ProvidersView | undefined
   readonly settings: BrokerSettings
   readonly counters: BrokerCounters

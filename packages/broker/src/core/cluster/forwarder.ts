@@ -1,7 +1,6 @@
 /**
- * Forwards calls to the node that leads, and counts them. Only so many may run at a time. Those that wait for records have
- * a limit of their own, so that they never keep others from appending. Callers must not forward a call that another node
- * has forwarded already.
+ * Forwards calls to leaders, with bounded concurrency. Long polls have a separate limit, so that they never block
+ * appends. Callers must not forward a call that was already forwarded.
  */
 import { MillraceError, Semaphore } from '@millrace/record'
 import { toMillraceError } from '../../base/support/connect-error.ts'
@@ -13,7 +12,7 @@ export interface ForwardLimits {
   readonly takesMax: number
 }
 
-/** Background calls in flight to one node. They leave room on its connection for those of clients. */
+/** Maximum background calls in flight to one node, leaving streams on the connection for client calls. */
 const BACKGROUND_MAX = 128
 
 export class Forwarder {
@@ -21,7 +20,7 @@ export class Forwarder {
   readonly #limits: ForwardLimits
   readonly #counters: Pick<BrokerCounters, 'forwards' | 'forwardsFailed'>
   readonly #running: Record<keyof ForwardLimits, number> = { forwardsMax: 0, takesMax: 0 }
-  /** By node, so that one that is frozen does not hold up the calls to others. */
+  /** One semaphore per node, so that a frozen node does not block background calls to the others. */
   readonly #background = new Map<number, Semaphore>()
 
   constructor(
@@ -35,8 +34,8 @@ export class Forwarder {
   }
 
   /**
-   * @param limit that counts for this call. Default: the one for calls that are answered at once
-   * @throws MillraceError THROTTLED when too many calls are in flight, UNREACHABLE, and errors of the other node
+   * @param limit the concurrency limit that applies; default `forwardsMax`
+   * @throws MillraceError THROTTLED when too many calls are in flight, UNREACHABLE, and the other node's errors
    */
   async run<T>(
     node: number,
@@ -65,10 +64,10 @@ export class Forwarder {
   }
 
   /**
-   * A call of this node's own, for which forwarded calls may be waiting. So it does not count towards their limits, and waits for
-   * its turn. The caller must bound the number of such calls.
+   * Sends an internal call to another node. Forwarded calls may depend on it, so it is exempt from their limits and
+   * queues instead of failing. The caller must bound the number of such calls.
    *
-   * @throws MillraceError UNREACHABLE, and errors of the other node
+   * @throws MillraceError UNREACHABLE, and the other node's errors
    */
   async runInBackground<T>(node: number, call: (clients: PeerClients) => Promise<T>): Promise<T> {
     const turns = this.#background.get(node) ?? new Semaphore(BACKGROUND_MAX)

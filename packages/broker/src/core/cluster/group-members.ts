@@ -1,10 +1,12 @@
-/** Which replicas groups have, according to the nodes that lead them. */
+/** Fetches the membership of Raft groups from their leaders. */
 import type { FinalMembers } from '@millrace/topics'
 import type { NodeDirectory } from './node-directory.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** Only groups whose leader answers, and whose members are final. */
+/**
+ * Returns the members by Raft group, omitting groups whose leader does not respond or whose membership is not final.
+ */
 export async function groupMembers(
   directory: Pick<NodeDirectory, 'self' | 'nodes' | 'clients'>,
 ): Promise<ReadonlyMap<number, FinalMembers>> {

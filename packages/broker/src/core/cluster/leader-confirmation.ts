@@ -9,16 +9,16 @@ import { within } from '../../base/support/timing.ts'
 const CONFIRM_MS = 1_000
 
 /**
- * Resolves when a majority has confirmed the partition's leader, and everything that was committed before the call
- * is applied here; at once in a partition that has halted.
+ * Resolves when a quorum has confirmed the partition's leader and everything committed before the call is applied
+ * locally. Resolves immediately for a halted partition.
  *
- * @throws MillraceError NO_LEADER if no majority confirms it within `limitMs`, by default a second
+ * @throws MillraceError NO_LEADER without confirmation within `limitMs` (default 1 s)
  */
 export function confirmLeadership(partition: Partition, limitMs?: number): Promise<void> {
   return confirmLeaderships([partition], limitMs)
 }
 
-/** The same for several partitions, whose confirmations travel together. */
+/** Runs the read barriers of several partitions concurrently, so that their messages are batched. */
 export async function confirmLeaderships(
   partitions: readonly Partition[],
   limitMs: number = CONFIRM_MS,

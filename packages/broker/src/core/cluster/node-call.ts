@@ -1,4 +1,4 @@
-/** How unary methods are called, by clients and by handlers that need another method. `calls/` has what happens then. */
+/** Types for calling and handling unary methods. Routing is implemented in `calls/`. */
 import type { DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
@@ -8,33 +8,33 @@ export type RequestOf<M extends DescMethodUnary> = MessageShape<M['input']>
 export type AnswerOf<M extends DescMethodUnary> = MessageShape<M['output']>
 
 export interface CallOptions {
-  /** Who calls. Default: this node itself, which may do everything. */
+  /** The caller's permissions. Default: the node itself, which has all permissions. */
   readonly access?: CallRights
-  /** Default: fires when the node stops. */
+  /** Aborts the call. Default: the node's shutdown signal. */
   readonly signal?: AbortSignal
-  /** In terms of `performance.now()`. The limit of the method is never exceeded. */
+  /** Deadline on the `performance.now()` clock, capped by the method's own time limit. */
   readonly deadline?: number
-  /** Another node passes the call on: it is answered here or refused. */
+  /** Whether another node forwarded the call. If so, it is served here or rejected, never forwarded again. */
   readonly forwarded?: boolean
   readonly whenLost?: WhenLost
 }
 
 /**
- * Calls `lost` when it is known that the caller does not get the answer. For answers that have an effect, such as records
- * that nobody else gets.
+ * Registers a callback for when the response is known not to reach the caller. Used to undo effects such as leasing
+ * records.
  */
 export type WhenLost = (lost: () => void) => void
 
-/** Runs a method on the node where it belongs. @throws MillraceError */
+/** Routes a unary method to the responsible node and runs it there. */
 export type NodeCall = <M extends DescMethodUnary>(
   method: M,
   request: MessageInitShape<M['input']>,
   options?: CallOptions,
 ) => Promise<AnswerOf<M>>
 
-/** What the handler of a method knows of its call. */
+/** Per-call context passed to a method's handler. */
 export interface HandledCall {
-  /** Undefined: a node itself calls. */
+  /** The caller's permissions. Undefined for a node's internal call. */
   readonly access: CallRights | undefined
   readonly signal: AbortSignal
   readonly deadline: number
@@ -42,7 +42,7 @@ export interface HandledCall {
   readonly whenLost: WhenLost
 }
 
-/** Answers a call on this node. @throws MillraceError */
+/** Handles a unary call on this node. */
 export type Handler<M extends DescMethodUnary> = (
   context: BrokerContext,
   request: RequestOf<M>,
@@ -51,32 +51,32 @@ export type Handler<M extends DescMethodUnary> = (
 
 /** A call that may run on another node. */
 export interface PlacedCall<M extends DescMethodUnary> extends HandledCall {
-  /** Calls the same method on another node, which answers it or refuses. @throws MillraceError */
+  /** Forwards the call to another node, which serves or rejects it without forwarding again. */
   pass(node: number, request: MessageInitShape<M['input']>, options?: PassOptions): Promise<AnswerOf<M>>
 }
 
 interface PassOptions {
   readonly signal?: AbortSignal
-  /** Default: until the deadline of the call. */
+  /** Default: the time left until the call's deadline. */
   readonly timeoutMs?: number
-  /** @see Forwarder.runInBackground */
+  /** Whether to send the call with `Forwarder.runInBackground`, exempt from the forwarding limits. */
   readonly isBackground?: boolean
 }
 
-/** Answers a call, wherever that is done. @throws MillraceError */
+/** Handles a unary call, forwarding it to other nodes if needed. */
 export type Run<M extends DescMethodUnary> = (
   context: BrokerContext,
   request: RequestOf<M>,
   call: PlacedCall<M>,
 ) => Promise<MessageInitShape<M['output']>> | MessageInitShape<M['output']>
 
-/** A method that does something in partitions, each on the node that leads it. */
+/** A method that is split by partition, with each part running on that partition's leader. */
 export interface PartitionMethod<M extends DescMethodUnary> {
-  /** It is also answered for a partition that has halted. Default: false. */
+  /** Whether the method is a read, which a halted partition also serves. Default: false. */
   readonly isRead?: boolean
   /**
-   * Partitions call it, one call at a time for each other one: see `Forwarder.runInBackground`. They repeat it after waits of
-   * their own, so a call makes one attempt. Default: false.
+   * Whether this is an internal call between partitions, at most one in flight per pair (see
+   * `Forwarder.runInBackground`). The sender has its own backoff, so routing makes one attempt. Default: false.
    */
   readonly isBackground?: boolean
   /** Checks the request, and divides it into one for each partition. */
@@ -97,9 +97,9 @@ interface PartitionRequests<M extends DescMethodUnary> {
   readonly requests: ReadonlyMap<number, RequestOf<M>>
 }
 
-/** A read of partitions for which each node is asked once, about all that it leads. */
+/** A multi-partition read that sends each node one request for all the partitions it leads. */
 export interface LeaderWiseRead<M extends DescMethodUnary> {
-  /** Checks the request, and says which partitions it means: at least one. */
+  /** Validates the request and resolves the partitions it refers to: at least one. */
   readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<ReadPartitions<M>>
   /** Answers the request for partitions that this node leads, or that have halted. */
   readonly handle: (
@@ -107,7 +107,7 @@ export interface LeaderWiseRead<M extends DescMethodUnary> {
     partitions: readonly Partition[],
     request: RequestOf<M>,
   ) => Promise<MessageInitShape<M['output']>>
-  /** Combines answers, which are in no order. */
+  /** Merges the responses, whose order is unspecified. */
   readonly join: (answers: readonly MessageInitShape<M['output']>[]) => MessageInitShape<M['output']>
 }
 
@@ -117,13 +117,13 @@ interface ReadPartitions<M extends DescMethodUnary> {
   readonly requestFor: (partitions: readonly number[]) => RequestOf<M>
 }
 
-/** A method whose answer each node knows a part of. */
+/** A scatter-gather method: each node knows part of the response. */
 export interface SharedMethod<M extends DescMethodUnary> {
-  /** What this node knows. */
+  /** Builds this node's part of the response. */
   readonly handle: (context: BrokerContext, request: RequestOf<M>, call: HandledCall) => Promise<AnswerOf<M>>
-  /** Nodes that know what is missing in the answer. */
+  /** Selects the nodes to query for the parts that the local response lacks. */
   readonly others: (context: BrokerContext, own: AnswerOf<M>, request: RequestOf<M>) => readonly number[]
-  /** Combines the answers. Some may be missing. */
+  /** Merges the responses. Nodes that failed or timed out are omitted. */
   readonly join: (
     context: BrokerContext,
     request: RequestOf<M>,

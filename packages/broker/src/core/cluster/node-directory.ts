@@ -1,8 +1,7 @@
 /**
- * The nodes of the cluster: their addresses, from the configuration and the catalogue, and HTTP/2 connections for calls
- * that are forwarded to them. With TLS their URLs begin with https, whatever the configuration and the catalogue have.
- * Live reads have connections of their own, since they take up streams that appends need. Connections are opened when
- * first used and closed with the directory.
+ * Addresses of the cluster's nodes, from the configuration and the catalogue, and HTTP/2 connections for forwarding
+ * calls to them. With TLS, URLs are rewritten to https. Live reads use separate connections so that they cannot exhaust
+ * the streams that appends need. Connections open lazily and close with the directory.
  */
 import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
@@ -24,23 +23,25 @@ import { PeerSessions } from './peer-sessions.ts'
 /** Marks calls that another node forwarded: they are answered here or refused, never forwarded again. */
 export const FORWARDED_HEADER = 'millrace-forwarded'
 
-/** Larger than any answer: a read sends at most `readBufferBytesMax` or one frame per message. */
+/**
+ * Response size limit, larger than any real message: a read sends at most `readBufferBytesMax` or one frame at a time.
+ */
 const READ_BYTES_MAX = 64 * 1_048_576
 
 /**
- * Connections for reads, members and calls that wait, used in turn. Each has room for `limits.streamsPerConnectionMax`
- * streams; one more would wait without an error.
+ * Connections per peer for reads, consumer group members and long polls. Each allows `limits.streamsPerConnectionMax`
+ * streams; further streams would queue silently.
  */
 const READ_CONNECTIONS = 8
-/** With so many reads on each connection, another one is opened. Leaves room for the other streams. */
+/** Another connection is opened once each has this many reads, which leaves capacity for other streams. */
 const READS_PER_CONNECTION = 400
 
 /** The services of another node. */
 export interface PeerClients {
   readonly log: Client<typeof LogService>
-  /** Begins a read. It takes a stream until its responses end or the signal fires. */
+  /** Starts a read, which occupies an HTTP/2 stream until it ends or the signal fires. */
   read(request: ReadRequest, signal: AbortSignal): AsyncIterator<ReadResponse>
-  /** For members of consumer groups. Each call returns the client of the next connection. */
+  /** Returns a client for a consumer group member's stream, rotating over the connections. */
   nextForMember(): Client<typeof GroupService>
   readonly cluster: Client<typeof ClusterService>
   readonly streams: Client<typeof StreamLeaderService>
@@ -57,7 +58,7 @@ export type PeerCall = <M extends DescMethodUnary>(
 interface PeerCallOptions {
   readonly signal?: AbortSignal
   readonly timeoutMs: number
-  /** The call waits on purpose, so it uses the connections for reads. */
+  /** Whether the call is a long poll, which uses the read connections. */
   readonly waits?: boolean
 }
 
@@ -66,16 +67,19 @@ interface Connection {
   readonly sessions: readonly PeerSessions[]
 }
 
-/** What the directory needs of `NodeTls`. The published types have to work without those of Node, which that names. */
+/**
+ * The subset of `NodeTls` that the directory uses. `NodeTls` refers to Node's types, which the published types must not
+ * need.
+ */
 export interface DirectoryTls {
   advertisedUrl(url: string): string
   dialledUrl(url: string): string
-  /** `Credentials` for calls to this node. */
+  /** Returns the `Credentials` for calling the given node. */
   credentialsFor(node: number): object
 }
 
 export class NodeDirectory {
-  /** This node. */
+  /** Id of the local node. */
   readonly self: number
   readonly #tls: DirectoryTls | undefined
   #nodes: readonly ClusterNodeConfig[]
@@ -88,7 +92,7 @@ export class NodeDirectory {
     this.#nodes = this.#advertised(nodes)
   }
 
-  /** Sorted by number; includes this node. */
+  /** All known nodes including this one, sorted by id. */
   get nodes(): readonly ClusterNodeConfig[] {
     return this.#nodes
   }
@@ -175,7 +179,7 @@ function connect(url: string, credentials: Credentials, self: number): Connectio
 
 interface Reader {
   readonly client: Client<typeof LogService>
-  /** Those that are open. */
+  /** Number of open reads on this connection. */
   reads: number
 }
 

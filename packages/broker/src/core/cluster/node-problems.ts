@@ -6,7 +6,7 @@ import type { BrokerContext } from './broker-context.ts'
 import { damagedRecords } from './damaged-records.ts'
 
 interface NodeProblem {
-  /** Does not change between versions. */
+  /** Machine-readable problem code, stable across versions. */
   readonly code: string
   /** The problem, and what to do about it. */
   readonly message: string
@@ -14,7 +14,7 @@ interface NodeProblem {
 
 type ProblemSource = (context: BrokerContext) => readonly NodeProblem[]
 
-/** The most severe problems first. */
+/** Problem detectors, most severe first. */
 const SOURCES: readonly ProblemSource[] = [
   haltedReplicas,
   refusedReplicas,
@@ -56,10 +56,10 @@ function unreadableRecords({ topics }: BrokerContext): readonly NodeProblem[] {
   return damagedRecords(topics).map(message => ({ code: 'RECORDS_DAMAGED', message }))
 }
 
-/** Shorter waits happen on a busy machine. */
+/** Duration after which an unfinished disk write is reported. Shorter stalls are normal on a busy machine. */
 const STUCK_MS = 10_000
 
-/** Nothing else shows it while few records come: the node answers, and its replicas are only a few entries behind. */
+/** Detects a hung disk. Under low traffic nothing else reveals it: the node responds and its replicas barely lag. */
 function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
   const stuckMs = logStore?.stats().stuckMs ?? 0
   if (stuckMs < STUCK_MS) return []
@@ -67,7 +67,7 @@ function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
   return [{ code: 'DISK_STUCK', message }]
 }
 
-/** The leaders of this node's replicas read these codes; see `peerMemoryLevel`. */
+/** Reports a full state memory budget. Leaders on other nodes depend on these codes; see `peerMemoryLevel`. */
 function fullMemory({ topics: { memory } }: BrokerContext): readonly NodeProblem[] {
   const { level } = memory
   if (level === 'free') return []
@@ -126,7 +126,10 @@ export function unreachableNodes({
 
 type UnreachableContext = Pick<BrokerContext, 'nodeId' | 'members' | 'isConnected' | 'connectionProblem'>
 
-/** Records come a few milliseconds after they are due; after a failure up to some seconds. */
+/**
+ * Release delay at which scheduled records are reported as late. It is normally milliseconds, or seconds after a
+ * failover.
+ */
 const LATE_MS = 10_000
 
 function lateRecords({ topics, logStore }: BrokerContext): readonly NodeProblem[] {

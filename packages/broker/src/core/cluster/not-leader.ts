@@ -3,8 +3,8 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import type { NodeDirectory } from './node-directory.ts'
 
 /**
- * The waits of a call that looks for its leader. They grow, since each attempt at a node that is down opens a connection, and the
- * caller repeats the whole call for as long as that lasts.
+ * Backoff while a call searches for the leader. It grows because every attempt to reach a down node opens a connection,
+ * and callers keep retrying throughout the outage.
  */
 export const LEADER_WAITS = { firstMs: 20, maxMs: 250 } as const
 
@@ -13,11 +13,11 @@ export function isLeaderMoved(error: unknown): boolean {
   return error instanceof MillraceError && error.outcome === 'not_stored' && ERRORS[error.code].otherNodeMayHelp
 }
 
-/** What is known about the leadership of a partition or of the catalogue. */
+/** This node's view of the leadership of a partition or of the catalogue. */
 export interface Leadership {
-  /** For messages: `orders/2` or `the catalogue`. */
+  /** Name of the Raft group in error messages: `orders/2` or `the catalogue`. */
   readonly what: string
-  /** 0: unknown. */
+  /** The leader's node id, or 0 if unknown. */
   readonly leaderNode: number
   readonly term: number
 }

@@ -1,16 +1,16 @@
 /**
- * The writes that this node has begun for its callers. A node that stops waits for them, because a caller that hears nothing
- * certain about a stored write repeats it.
+ * Tracks the client writes in flight on this node. Shutdown waits for them, because a caller without a definite outcome
+ * would retry a write that is already stored.
  */
 import { Condition, MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import { within } from '../../base/support/timing.ts'
 
 export class OpenWrites {
-  /** Set before Raft stops. From then on, what this node knows of leaders and connections says nothing about other nodes. */
+  /** Set just before Raft stops. From then on, this node's view of leaders and connections is no longer meaningful. */
   isNodeStopping = false
   readonly #nodeId: number
-  /** Rejects the promise of each open write. */
+  /** The reject function of each write in flight. */
   readonly #open = new Set<(error: unknown) => void>()
   readonly #ended = new Condition()
   #begun = 0
@@ -20,7 +20,10 @@ export class OpenWrites {
     this.#nodeId = nodeId
   }
 
-  /** @throws what `write` throws; MillraceError SHUTTING_DOWN if the stop cannot wait any longer */
+  /**
+   * Runs and tracks a write.
+   * @throws MillraceError SHUTTING_DOWN if shutdown can no longer wait for it
+   */
   run<T>(write: () => Promise<T>): Promise<T> {
     if (this.#isCutOff)
       return Promise.reject(
@@ -40,8 +43,9 @@ export class OpenWrites {
   }
 
   /**
-   * Resolves when the last write has had `answerMs` for its answer, or earlier when the ports have closed. Requests that had
-   * arrived before may still begin writes. Writes that are open after `limitMs` fail with the outcome `unknown`.
+   * Drains writes at shutdown, including those that already received requests still start. Resolves `answerMs` after
+   * the last write ends, or earlier if the ports have closed. Writes still in flight after `limitMs` fail with outcome
+   * `unknown`.
    */
   async finish(portsClosed: Promise<void>, { limitMs, answerMs }: FinishLimits): Promise<void> {
     const timer = setTimeout(() => this.#cutOff(), limitMs)

@@ -1,7 +1,7 @@
 /** Compares the clocks of the other nodes with that of this node. */
 import type { NodeDirectory } from './node-directory.ts'
 
-/** Time limit of an answer. The largest error of a comparison is half of it. */
+/** Timeout of a clock query. The measured skew can be off by at most half of it. */
 const ANSWER_TIMEOUT_MS = 2_000
 
 export interface OwnClocks {
@@ -30,11 +30,11 @@ async function skewOf(
   const askedMs = clocks.monotonicMs()
   try {
     const answer = await directory.clients(node).cluster.describeCluster({}, { timeoutMs: ANSWER_TIMEOUT_MS })
-    // 0: a node of an earlier version, which does not send its time.
+    // Nodes of earlier versions do not report their time.
     if (answer.now === 0n) return undefined
     return Number(answer.now) - (clocks.wallMs() - (clocks.monotonicMs() - askedMs) / 2)
   } catch {
-    // Unreachable nodes are reported elsewhere.
+    // Ignore the failure: unreachable nodes are reported as a separate node problem.
     return undefined
   }
 }

@@ -1,4 +1,4 @@
-/** HTTP/2 connections to other nodes that may fail more than once. */
+/** HTTP/2 sessions to other nodes, with a connect timeout and tolerance of repeated error events. */
 import type { ClientHttp2Stream, SecureClientSessionOptions } from 'node:http2'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -7,8 +7,8 @@ import { Http2SessionManager } from '@connectrpc/connect-node'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /**
- * All calls wait for a connection that is being opened. The system dials for two minutes, with pauses of up to one, and
- * waits for the handshake of TLS indefinitely. Long enough for a name whose first server does not answer.
+ * Connect timeout. Without it, calls would block while the OS dials for two minutes, or indefinitely on a TLS
+ * handshake. It is long enough for a DNS lookup whose first server does not respond.
  */
 const OPENING_MS = 10_000
 
@@ -20,7 +20,9 @@ type Timing = NonNullable<ConstructorParameters<typeof Http2SessionManager>[1]> 
  */
 export class PeerSessions extends Http2SessionManager {
   readonly #guarded = new WeakSet<object>()
-  /** Node would let the socket of a destroyed session go on dialling, and the process with it. */
+  /**
+   * The socket that is still connecting. Node lets it outlive a destroyed session, which would keep the process alive.
+   */
   #dialling: Duplex | undefined
 
   constructor(
@@ -45,7 +47,7 @@ export class PeerSessions extends Http2SessionManager {
     const { session } = stream
     if (session !== undefined && !this.#guarded.has(session)) {
       this.#guarded.add(session)
-      // The first error has failed all calls of the connection.
+      // Ignore further errors: the first one has already failed all calls on the connection.
       session.on('error', () => {})
     }
     return stream
@@ -53,7 +55,7 @@ export class PeerSessions extends Http2SessionManager {
 
   #watch(socket: Duplex, openingMs: number): Duplex {
     const limit = setTimeout(() => {
-      // With this code, calls count as not sent.
+      // EHOSTUNREACH marks the pending calls as never sent, so they are safe to retry.
       socket.destroy(Object.assign(new Error(`no connection within ${openingMs} ms`), { code: 'EHOSTUNREACH' }))
     }, openingMs)
     const end = (): void => {
@@ -66,6 +68,6 @@ export class PeerSessions extends Http2SessionManager {
 }
 
 function plainSocket({ hostname, port }: URL): Duplex {
-  // A URL has an IPv6 address in brackets.
+  // Strip the brackets that URLs put around IPv6 addresses.
   return connect({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) })
 }

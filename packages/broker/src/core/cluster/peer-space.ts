@@ -14,7 +14,10 @@ export async function peerHasRoom(directory: Pick<NodeDirectory, 'clients'>, nod
   return disk.acceptsAppends && Number(disk.freeBytes) >= FREE_PER_RESERVE * Number(disk.reserveBytes)
 }
 
-/** A node of an earlier version reports neither problem. @throws as {@link peerHasRoom} */
+/**
+ * Derives a peer's memory pressure from its reported problems. Older versions report none and count as `free`.
+ * @throws if the peer does not respond within 2 s
+ */
 export async function peerMemoryLevel(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<MemoryLevel> {
   const { problems } = await directory
     .clients(node)

@@ -1,7 +1,7 @@
 /**
- * Whether a node is ready for clients. Strict until it was ready once: its catalogue must have caught up with the
- * leader, and so must every replica, unless it makes no progress. After that only problems of the whole node count: one
- * partition without a leader must not disconnect the readers of all others.
+ * Decides whether a node is ready for clients. To become ready the first time, its catalogue and every replica that is
+ * making progress must catch up. After that only node-wide problems count: one leaderless partition must not disconnect
+ * the readers of all others.
  */
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { Topics } from '@millrace/topics'
@@ -10,7 +10,7 @@ import { NO_LEADER, type PartitionTrouble, StartingReplicas } from './starting-r
 
 const CATCH_UP_TIMEOUT_MS = 1_000
 const RETRY_MS = 50
-/** How often replicas are looked at that are given up. */
+/** Polling interval for stalled replicas that readiness no longer waits for. */
 const GIVEN_UP_RETRY_MS = 1_000
 
 export interface ReadinessOptions {
@@ -19,9 +19,9 @@ export interface ReadinessOptions {
   readonly stopping: AbortSignal
   /** Other nodes that this one cannot reach, with the reason: often the cause of a missing leader. Default: none. */
   readonly unreachable?: () => readonly string[]
-  /** Groups whose replica here cannot run. Default: none. */
+  /** Raft groups whose local replica cannot run. Default: none. */
   readonly failedGroups?: () => readonly number[]
-  /** Called when the node becomes ready although partitions here do not work. Default: nobody is told. */
+  /** Called if the node becomes ready while some of its partitions are unavailable. */
   readonly warn?: (message: string) => void
 }
 
@@ -32,7 +32,7 @@ export class Readiness {
   #caughtUp = false
   #starting: StartingReplicas | undefined
   #wasReady = false
-  /** Reasons that end with a promise. */
+  /** Reasons for not being ready, each removed when its promise settles. */
   readonly #waiting = new Set<string>()
 
   constructor(options: ReadinessOptions) {
@@ -97,7 +97,7 @@ export class Readiness {
     if (warnings.length > 0) this.#options.warn?.(`the node is ready for all other partitions: ${warnings.join(', ')}`)
   }
 
-  /** Partitions here that do not work, though the node may be ready for all others. */
+  /** Describes the local partitions that are leaderless or stalled. They do not prevent readiness. */
   warnings(mayKnow: (topic: string) => boolean = () => true): readonly string[] {
     const leaderless = this.#options.topics.replicas().flatMap(({ topic, partition, handle }) => {
       return topic === '' || handle.leaderNode !== 0 ? [] : [{ topic, partition, what: NO_LEADER }]

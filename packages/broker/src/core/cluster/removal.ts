@@ -1,9 +1,9 @@
 /**
- * Detects that this node was removed from its cluster and started again by mistake. The others no longer send it the
- * catalogue, so it asks them while it knows no leader.
+ * Detects that this node was removed from its cluster and restarted by mistake. A removed node no longer receives the
+ * catalogue, so it polls the other nodes while it knows no leader.
  *
- * A node that is being removed still votes and stores until each of its groups has replaced it. It does not count as
- * removed before that.
+ * A node counts as removed only once all its Raft groups have replaced it. Until then it still votes and stores
+ * entries.
  */
 
 import type { DescribeMembersResponse, NodeStatusResponse } from '@millrace/proto'
@@ -28,7 +28,7 @@ export async function wasRemoved(
   }
 }
 
-/** Whether the other nodes agree that this node was removed and is a member of no group. */
+/** Whether the other nodes agree that this node was removed and belongs to no Raft group. */
 async function isOutOfAllGroups(directory: Clients): Promise<boolean> {
   const others = directory.nodes.flatMap(({ node }) => (node === directory.self ? [] : [node]))
   const answers = await Promise.all(others.map(node => ask(directory, node, describeMembers)))
@@ -40,7 +40,7 @@ async function isOutOfAllGroups(directory: Clients): Promise<boolean> {
   const groups = new Set(led.map(({ group }) => group))
   return (
     members.groups.every(({ group }) => groups.has(group)) &&
-    // Otherwise a member that restarts may still count on the vote of this node.
+    // Until the membership is final, a restarting replica may still need this node's vote.
     led.every(({ membersFinalUpTo }) => membersFinalUpTo !== 0) &&
     !led.some(({ followers }) => followers.some(({ node }) => node === directory.self))
   )
@@ -59,7 +59,7 @@ async function ask<T>(
   }
 }
 
-/** Also learns the addresses of nodes that joined after this one was removed. */
+/** Fetches the cluster's members, and learns the addresses of nodes that joined after this one was removed. */
 async function describeMembers(cluster: PeerClients['cluster'], directory: Clients): Promise<DescribeMembersResponse> {
   const members = await cluster.describeMembers({}, { timeoutMs: ANSWER_TIMEOUT_MS })
   const { nodes } = await cluster.describeCluster({}, { timeoutMs: ANSWER_TIMEOUT_MS })

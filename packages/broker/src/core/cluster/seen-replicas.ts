@@ -1,24 +1,24 @@
-/** The replicas on this node, and what they say about the partitions of the cluster. */
+/** Samples the status of local replicas, and counts under-replicated and leaderless partitions from it. */
 import type { GroupHandle, GroupStatus } from '@millrace/raft-node'
 import type { ClusterMembers, TopicInfo, Topics } from '@millrace/topics'
 
 export interface SeenReplica {
   readonly topic: string
   readonly leading: boolean
-  /** 0: it knows of none. */
+  /** The leader's node id, or 0 if the replica knows no leader. */
   readonly leaderNode: number
   readonly status: GroupStatus
-  /** Of its log. */
+  /** Size of the replica's log. */
   readonly bytes: number
 }
 
-/** Entries that a replica may be behind because they are on their way. `cluster status` says so of more, too. */
+/** Lag in entries that counts as in flight, not as behind. `cluster status` uses the same threshold. */
 const LAG_IN_FLIGHT = 64
 
 export interface PartitionSources {
   readonly nodeId: number
   readonly topics: Pick<Topics, 'list'>
-  /** The replicas here, as the present page sees them. */
+  /** Status of the local replicas, as sampled for the current scrape. */
   readonly seen: () => readonly SeenReplica[]
   readonly members: Pick<ClusterMembers, 'nodes'>
   readonly isConnected: (node: number) => boolean
@@ -54,8 +54,8 @@ function replicasUpToDate({ followers, lastIndex }: GroupStatus): number {
 }
 
 /**
- * Partitions without a leader that this node knows of: nobody else would count them. Where it has no replica, a partition has
- * no leader if none of its nodes can be reached.
+ * Counts partitions for which this node knows no leader, since no leader could report them. A partition without a local
+ * replica counts if none of its nodes is reachable.
  */
 export function countLeaderless({ nodeId, topics, seen, isConnected }: PartitionSources): number {
   const isElsewhere = ({ replicas }: TopicInfo['partitions'][number]): boolean =>

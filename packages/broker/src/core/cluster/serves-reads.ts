@@ -1,12 +1,12 @@
-/** Which replica answers the reads that must see everything that was acknowledged. */
+/** Decides which replica serves linearizable reads. */
 import type { Partition } from '@millrace/topics'
 
-/** The leader, or any replica of a partition that has halted. */
+/** Whether a replica serves reads: it leads, or its partition has halted. */
 export function servesReads(partition: Partition): boolean {
   return partition.leading || partition.halt !== undefined
 }
 
-/** Offset at which a read has had everything. In a partition that has halted it may get the error before that. */
+/** The offset at which a read is complete. In a halted partition, the read may fail before reaching it. */
 export function endOffset(partition: Partition): number {
   return Math.max(partition.highWatermark, partition.halt?.endOffset ?? 0)
 }

@@ -1,14 +1,14 @@
-/** Calls to a node over HTTP/1.1, for those that need no lasting connection: joining a cluster, and backups. */
+/** HTTP/1.1 clients for callers that need no persistent connection: cluster joins and backups. */
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
 import { ClusterService, ResultService } from '@millrace/proto'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 
-/** Larger than any piece of a backup, which may be one frame with the largest payload. */
+/** Message size limit, larger than any backup chunk, which may be one maximum-size frame. */
 const MESSAGE_BYTES_MAX = 64 * 1_048_576
 
-/** @param credentials read for each call */
+/** @param credentials their headers are re-read for each call */
 export function clusterClient(url: string, credentials: Credentials): Client<typeof ClusterService> {
   return createClient(ClusterService, transportTo(url, credentials))
 }
@@ -34,9 +34,9 @@ function transportTo(url: string, credentials: Credentials): Transport {
 }
 
 /**
- * For calls of this node to another one.
+ * Creates a client for calling another node.
  *
- * @param node undefined if its number is not known: it is recognised by its host name then
+ * @param node the peer's id; if undefined, its certificate is verified by host name instead
  */
 export function peerClient(
   url: string,

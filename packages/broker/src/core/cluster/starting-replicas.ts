@@ -1,16 +1,16 @@
 /**
- * The replicas with which a node starts, and which of them have not been level with their leader since. A rolling
- * restart must not go on before that. But a replica that makes no progress is given up after a while: its
- * partition may have lost its majority, and the node serves all others. One whose partition has halted is given up at once.
+ * Tracks which replicas have not yet caught up with their leaders since the node started. A rolling restart must wait
+ * for them. A replica without progress is eventually abandoned, because its partition may have lost its quorum while
+ * the node can serve all others. A replica of a halted partition is abandoned immediately.
  */
 import type { Topics } from '@millrace/topics'
 
-/** A replica is given up that has made no progress for so long. */
+/** Time without progress after which readiness stops waiting for a replica. */
 const GIVEN_UP_MS = 45_000
-/** Leaders that are asked at a time. */
+/** Maximum concurrent ReadIndex requests. */
 const QUESTIONS_MAX = 64
 
-/** A partition that this node cannot serve as it should. */
+/** A partition that this node cannot fully serve, with the reason. */
 export interface PartitionTrouble {
   readonly topic: string
   readonly partition: number
@@ -19,10 +19,10 @@ export interface PartitionTrouble {
 
 interface StartingReplica {
   trouble: PartitionTrouble
-  /** Grows while the replica comes closer to its leader. */
+  /** Progress counter that grows as the replica catches up with its leader. */
   progress: number
   progressAtMs: number
-  /** What the leader had committed when it was asked; undefined: it has not answered yet. */
+  /** The commit index to catch up to, from ReadIndex. Undefined until the leader has responded. */
   target: number | undefined
   isAsked: boolean
 }
@@ -35,7 +35,7 @@ export class StartingReplicas {
   readonly #left = new Map<number, StartingReplica>()
   #questions = 0
 
-  /** @param failedGroups those whose replica cannot run here, so that nobody should wait for it */
+  /** @param failedGroups Raft groups whose local replica cannot run and is therefore not waited for */
   constructor(
     topics: Pick<Topics, 'list' | 'replicas'>,
     { nodeId, nowMs }: { readonly nodeId: number; readonly nowMs: number },
@@ -55,7 +55,7 @@ export class StartingReplicas {
     return this.#left.size === 0
   }
 
-  /** Those that have made progress lately. */
+  /** Replicas that are still catching up and have made progress recently. */
   waiting(nowMs: number): readonly PartitionTrouble[] {
     return this.#troubles(({ progressAtMs }) => nowMs - progressAtMs < GIVEN_UP_MS)
   }
@@ -64,14 +64,14 @@ export class StartingReplicas {
     return this.#troubles(({ progressAtMs }) => nowMs - progressAtMs >= GIVEN_UP_MS)
   }
 
-  /** Must be called from time to time. */
+  /** Updates the progress of all replicas that are catching up. Must be called periodically. */
   look(nowMs: number): void {
     const open = new Map(this.#topics.replicas().map(({ handle }) => [handle.group, handle]))
     const placed = new Set(this.#topics.list().flatMap(({ partitions }) => partitions.map(({ group }) => group)))
     for (const group of this.#failedGroups()) placed.delete(group)
     for (const [group, replica] of this.#left) {
       const handle = open.get(group)
-      // A leader that serves is level with itself.
+      // A serving leader is caught up by definition.
       if (!placed.has(group) || handle?.leading === true) this.#left.delete(group)
       else if (handle === undefined) note(replica, 'is not open yet', open.size, nowMs)
       else if (handle.status().applyFailure?.isEverywhere) giveUp(replica, 'has halted')
@@ -95,7 +95,7 @@ export class StartingReplicas {
         index => {
           replica.target = index
         },
-        // The leader has changed, or has not begun: it is asked again.
+        // The leader changed or is not serving yet: retry at the next poll.
         () => {
           replica.isAsked = false
         },

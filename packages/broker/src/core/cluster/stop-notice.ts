@@ -1,14 +1,14 @@
 /**
- * Whether somebody has announced that this node is going to stop (`millrace cluster may-stop --wait`). A notice ends unless
- * it is renewed, so that a command that was killed, or a stop that never came, does not hold up other nodes.
+ * Records that this node is about to stop (`millrace cluster may-stop --wait`). The notice expires unless renewed, so
+ * that a killed command or a stop that never happens does not block other nodes.
  */
 import { StopStage } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 
-/** The command renews it each time that it has asked all nodes. */
+/** Lifetime of a WAITING stop notice. The CLI renews it after each poll of all nodes. */
 const WAITING_MS = 20_000
-/** From the end of the command until the node has stopped. */
+/** Lifetime of a LEAVING stop notice, which covers the time from the CLI's exit until the node has stopped. */
 const LEAVING_MS = 60_000
 const LOG_AGAIN_MS = 10_000
 
@@ -28,7 +28,7 @@ export class StopNotice {
     return this.#nowMs() < this.#untilMs ? this.#stage : StopStage.UNSPECIFIED
   }
 
-  /** @param reason what the node waits for */
+  /** @param reason why the node may not stop yet, for the log */
   announce(stage: StopStage, reason: string): void {
     const nowMs = this.#nowMs()
     this.#stage = stage

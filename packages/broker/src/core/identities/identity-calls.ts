@@ -21,7 +21,7 @@ export const createIdentity: Handler<Calls['createIdentity']> = async ({ topics 
   return { identity: identityMessage(created) }
 }
 
-/** An older leader would not see what it does not know, and grant too much. */
+/** Checks a new identity before forwarding: an older leader would ignore unknown restrictions and grant too much. */
 export function checkNewIdentity(context: BrokerContext, request: CreateIdentityRequest, call: HandledCall): void {
   checkOrigin(context, call)
   context.topics.identities.assertSupported(wantedIdentity(request))
@@ -57,17 +57,20 @@ export const revokeIdentity: Handler<Calls['revokeIdentity']> = async ({ topics 
   return {}
 }
 
-/** An older leader would take the name of an account for a wrong name of an identity, and say so. */
+/**
+ * Checks a revocation before forwarding: an older leader would misreport an account name as an invalid identity name.
+ */
 export function checkRevocation(context: BrokerContext, { name }: RevokeIdentityRequest, call: HandledCall): void {
   checkOrigin(context, call)
   if (!isAccountName(name)) return
   const { issuer } = parseAccountName(name)
-  // The node that was asked decides: while nodes get a new provider one by one, the leader may not have it yet.
+  // Only the receiving node checks the issuer: during a rolling configuration change, the leader may not know the
+  // provider yet.
   if (!call.forwarded) checkIssuer(context, issuer)
   context.topics.identities.assertAccountsSupported()
 }
 
-/** A revocation with a mistyped issuer would succeed, and lock nobody out. */
+/** Rejects an unknown issuer. A revocation with a mistyped issuer would otherwise succeed and lock nobody out. */
 function checkIssuer(context: BrokerContext, issuer: string): void {
   const { nodeId } = context
   const issuers = issuersOf(context)
@@ -84,21 +87,24 @@ export const readmitAccount: Handler<Calls['readmitAccount']> = async ({ topics 
   return {}
 }
 
-/** Any issuer is allowed, so that the accounts of a former provider can be taken off the list. */
+/**
+ * Checks a readmission. Any issuer is allowed, so that a former provider's accounts can be removed from the revocation
+ * list.
+ */
 export function checkReadmission(context: BrokerContext, _request: ReadmitAccountRequest, call: HandledCall): void {
   checkOrigin(context, call)
   context.topics.identities.assertAccountsSupported()
 }
 
-/** Tells the catalogue on which day identities were used. */
+/** Records in the catalogue the day on which identities were used. */
 export const noteUses: Handler<Calls['noteUses']> = async ({ topics }, { day, identities }) => {
   await topics.identities.noteUses(day, identities.map(Number))
   return {}
 }
 
 /**
- * While authentication is off, anybody who reaches the node could make an identity that counts later. So only callers on
- * the same machine may, and nodes, which pass their calls on.
+ * While authentication is off, only loopback callers and forwarding nodes may change identities. Otherwise anybody
+ * could create an identity that becomes valid once authentication is enabled.
  */
 function checkOrigin({ nodeId }: BrokerContext, { access }: HandledCall): void {
   if (access === undefined) return

@@ -1,6 +1,6 @@
 /**
- * The cluster has no list of accounts, so it cannot refuse to revoke a wrong name. The tokens that this node has verified give a
- * hint. It decides nothing, since people can choose their user names.
+ * Hints that a revoked account name may be wrong, based on the tokens that this node has verified. The cluster has no
+ * list of accounts to validate against. Hints are advisory, because users can choose their user names.
  */
 import { accountName } from '@millrace/topics'
 import type { Account } from '../../access/openid/account.ts'
@@ -8,7 +8,7 @@ import type { Account } from '../../access/openid/account.ts'
 export interface AccountHint {
   /** This node has seen a token of the account. */
   readonly isSeen: boolean
-  /** Otherwise an account whose user name stands in the place of SUB; '': none. */
+  /** The account whose user name was probably given instead of its `sub` claim; '' if there is none. */
   readonly likelyMeant: string
 }
 

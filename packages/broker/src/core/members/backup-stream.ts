@@ -1,7 +1,7 @@
 /**
- * One BackUpGroup call: sends the head, the state, the kept files, then the frames as they were stored. Each piece is read when the
- * previous one has been sent, so a slow receiver costs the memory of one piece. If the log is trimmed meanwhile, the
- * call fails.
+ * Serves one BackUpGroup call: sends the head, the state, the kept files, then the frames as stored. Each chunk is read
+ * after the previous one was sent, so a slow receiver holds one chunk in memory. The call fails if the log is trimmed
+ * meanwhile.
  */
 import { create } from '@bufbuild/protobuf'
 import type { LogPosition } from '@millrace/log-store'
@@ -21,7 +21,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 const BACKUP_STREAMS_MAX = 4
 const PIECE_BYTES = 1_048_576
 
-/** @param signal fires when the call is over or the node stops */
+/** @param signal fires when the call ends or the node stops */
 export async function* backUpGroup(
   context: BrokerContext,
   { group, withKept }: BackUpGroupRequest,

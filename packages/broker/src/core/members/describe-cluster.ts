@@ -5,7 +5,10 @@ import { wallMs } from '@millrace/record/real-timers'
 import { awaitLineage } from '../catalogue/topic-lookup.ts'
 import { type BrokerContext, PROTOCOL_MAX, PROTOCOL_MIN } from '../cluster/broker-context.ts'
 
-/** Clients keep the origin of their first answer, so a node that has just started finds it out first. */
+/**
+ * Waits until this node knows the cluster's origin id before responding, because clients keep the first one they
+ * receive.
+ */
 export async function describeClusterForClient(context: BrokerContext): Promise<DescribeClusterResponse> {
   await awaitLineage(context)
   return describeCluster(context)

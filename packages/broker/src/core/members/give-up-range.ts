@@ -1,10 +1,9 @@
-/** Gives up damaged records of a partition, or the entry at which it has halted, on its leader. */
+/** Abandons a partition's damaged records, or the entry at which it halted. Runs on the partition's leader. */
 import type { ClusterService } from '@millrace/proto'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { Run } from '../cluster/node-call.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 
-/** @throws MillraceError as `GroupHandle.giveUpDamage`, and as `findTopic` */
 export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async (context, request, call) => {
   const { topic, partition, without, acceptDataLoss } = request
   const info = await findTopic(context, topic, 0n, partition)
@@ -13,7 +12,7 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   const replica = topics.replicas().find(entry => entry.topic === topic && entry.partition === partition)
   // `leading` is false for a leader that waits for damaged entries, since it accepts no proposals.
   if (replica?.handle.status().role === 'leader') {
-    // The index by key is built from entries that were applied long ago.
+    // With `keys`, damage to entries applied long ago also matters, because the key index is built from them.
     const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')

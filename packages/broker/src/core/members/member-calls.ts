@@ -10,7 +10,7 @@ import { describeCluster } from './describe-cluster.ts'
 
 type Calls = typeof ClusterService.method
 
-/** @throws MillraceError INVALID_ARGUMENT, also if the node to be replaced is running */
+/** @throws MillraceError INVALID_ARGUMENT, for example if the node to be replaced is still running */
 export const admitNode: Handler<Calls['admitNode']> = async (context, { node, replace }) => {
   if (replace && (node === context.nodeId || context.isConnected(node))) throw isRunning(node)
   await context.members.admit(node, replace)
@@ -93,7 +93,10 @@ export const upgradeCluster: Handler<Calls['upgradeCluster']> = async ({ topics,
   return { featureLevel: topics.featureLevel, target: FEATURE_LEVEL, nodes }
 }
 
-/** Includes every change that was committed before the call. @throws MillraceError NO_LEADER */
+/**
+ * Lists nodes and Raft groups, including every change committed before the call.
+ * @throws MillraceError NO_LEADER
+ */
 export const describeMembers: Handler<Calls['describeMembers']> = async context => {
   const { members } = context
   await catchUp(context)

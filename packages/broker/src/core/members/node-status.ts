@@ -1,4 +1,4 @@
-/** The state of this node: its replicas, its disk, and what an operator has to know. */
+/** Reports this node's status: replicas, disk, and problems that need an operator. */
 import { create } from '@bufbuild/protobuf'
 import {
   DiskStatusSchema,
@@ -62,14 +62,14 @@ export async function nodeStatus(context: BrokerContext, request?: NodeStatusReq
   return response
 }
 
-/** Groups whose log was refused by the log store, and replicas that could not be opened. */
+/** Raft groups whose log the log store refused, or whose replica could not be opened. */
 function refusedGroups({ logStore, failedReplicas }: BrokerContext): RefusedGroup[] {
   const reasons = new Map(failedReplicas().map(({ group, reason }) => [group, reason]))
   for (const { group, reason } of logStore?.refused() ?? []) reasons.set(group, reason.message)
   return [...reasons].map(([group, reason]) => create(RefusedGroupSchema, { group: BigInt(group), reason }))
 }
 
-/** A log store in memory reports infinite space. */
+/** Clamps a byte count to a safe integer: the in-memory log store reports infinite space. */
 function wholeBytes(bytes: number): bigint {
   return BigInt(Number.isSafeInteger(bytes) ? bytes : Number.MAX_SAFE_INTEGER)
 }

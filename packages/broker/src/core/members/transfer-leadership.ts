@@ -11,7 +11,7 @@ import { notLeader } from '../cluster/not-leader.ts'
 type TransferLeadership = typeof ClusterService.method.transferLeadership
 
 /**
- * Any node that holds a replica of the group can be chosen; by default the one with the longest log.
+ * Transfers leadership to any node with a replica of the Raft group; by default the one with the longest log.
  *
  * @throws MillraceError INVALID_ARGUMENT, NOT_LEADER, NO_LEADER
  */
@@ -37,7 +37,7 @@ export const transferLeadership: Run<TransferLeadership> = async (context, reque
   return call.pass(leaderNode, request)
 }
 
-/** Whether this node leads the group, after waiting for a running election that the old leader already knows about. */
+/** Whether this node leads the Raft group. If it has just been elected, waits briefly until it serves. */
 async function startsLeading(
   { nodeId }: BrokerContext,
   { handle }: StartedGroup,
@@ -50,7 +50,7 @@ async function startsLeading(
   return handle.leading
 }
 
-/** Hands over, and tells the new leader that an operator chose it, so that it is not balanced back. */
+/** Transfers leadership and pins it on the new leader, so that leader balancing does not undo the operator's choice. */
 async function handOverForGood(
   { log }: BrokerContext,
   { topic, partition }: TransferLeadershipRequest,
@@ -69,11 +69,11 @@ async function handOverForGood(
   }
 }
 
-/** Time limit of one attempt to hand over. */
+/** Timeout of one leadership transfer attempt. */
 const HAND_OVER_MS = 1_000
 const HAND_OVER_ATTEMPTS_MAX = 3
 
-/** Resolves when the node leads. An attempt fails if the target is behind, or if there is an election. */
+/** Resolves when the target node leads. A transfer attempt fails if the target is behind or an election intervenes. */
 async function handOver({ handle }: StartedGroup, toNode: number, signal: AbortSignal): Promise<void> {
   for (let attempt = 0; attempt < HAND_OVER_ATTEMPTS_MAX && !signal.aborted; attempt++) {
     if (handle.leading) handle.transferLeadership(toNode)

@@ -1,4 +1,4 @@
-/** Lets a live read of a whole topic go on with the partitions that are added to it. */
+/** Extends a live read of a whole topic to partitions that are added later. */
 
 import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
@@ -9,9 +9,9 @@ import type { OpenRead } from './read-event.ts'
 const INTERVAL_MS = 2_000
 
 /**
- * The records of partitions that the topic does not have yet, from their start. Ends with the signal, or with the topic.
+ * Polls for new partitions and yields their records from the start. Ends when the signal fires or the topic is deleted.
  *
- * @param open opens a read of an added partition at its start
+ * @param open opens a read at the start of an added partition
  */
 export async function* addedRecords(
   topics: Pick<Topics, 'describe'>,
@@ -39,7 +39,7 @@ export async function* mergeEvents(sources: readonly AsyncIterator<MergedEvent>[
   }
 }
 
-/** Undefined: it was deleted, which the reads of its partitions report. */
+/** The topic's current state, or undefined if it was deleted. The partition reads report the deletion. */
 function currentTopic(topics: Pick<Topics, 'describe'>, { name, id }: TopicInfo): TopicInfo | undefined {
   try {
     const found = topics.describe(name)

@@ -1,14 +1,17 @@
-/** Decodes compacted records for readers, because only nodes know sparse frames. */
+/** Decodes compacted records for readers, because clients cannot parse sparse frames. */
 
 import { FrameRecords } from '@millrace/record'
 import type { KeyRecord, ReadResult } from '@millrace/topics'
 import type { RecordsEvent } from './read-event.ts'
 import { decodedBytes } from './record-bytes.ts'
 
-/** An event ends at this size, since its frames may unpack to far more. */
+/** Maximum decoded size of one read event, since compressed frames may expand enormously. */
 const DECODED_BYTES_MAX = 524_288
 
-/** The event ends before a record that cannot be decoded. @throws MillraceError CORRUPT_BATCH if that is the first one */
+/**
+ * Decodes compacted frames into a read event, stopping before an undecodable record.
+ * @throws MillraceError CORRUPT_BATCH if that is the first record
+ */
 export function compactedRecords(read: ReadResult, from: number, compactedBelow: number): RecordsEvent {
   const records: KeyRecord[] = []
   const upTo = (nextOffset: number): RecordsEvent => ({

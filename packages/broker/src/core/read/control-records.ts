@@ -1,19 +1,21 @@
-/** Finds the control records of streams and the gaps in a partition of this node, for counts that come from offsets. */
+/**
+ * Finds stream control records and compaction gaps in a local partition, to correct record counts derived from offsets.
+ */
 import { type ControlPage, type Frame, FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 
-/** Bytes of frames that one call searches. */
+/** Bytes of frames that one search for control records scans. */
 const SEARCH_BYTES = 1_048_576
 
-/** Also true for an offset in a gap. */
+/** Whether the offset holds a control record or lies in a compaction gap. */
 export function isControlAt(frame: Frame, offset: number): boolean {
   const records = new FrameRecords(frame)
   const i = records.indexOf(offset)
   return i < 0 || records.set.isControl(i)
 }
 
-/** Records that are not in the log, any more or yet, count as none. */
+/** Scans one page of an offset range for control records and gaps. Offsets outside the log are ignored. */
 export async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
   await giveWay()
   const start = Math.max(from, partition.logStartOffset)
@@ -35,7 +37,9 @@ export async function controlIn(partition: Partition, from: number, end: number)
   return { offsets, gapBounds, nextOffset: Math.min(nextOffset, end) }
 }
 
-/** False also if one search does not reach `end`, or the records cannot be read now. */
+/**
+ * Whether an offset range holds only control records and gaps. False if one scan does not cover it or the read fails.
+ */
 export async function hasOnlyControl(partition: Partition, from: number, end: number): Promise<boolean> {
   try {
     const { offsets, gapBounds = [] } = await controlIn(partition, from, end)

@@ -1,11 +1,11 @@
 /**
- * Decides which `idle` messages of its partitions a ReadPartitions call sends. One is enough to show that the stream is alive.
- * In a read by key they also move the reader's positions, which is needed less often: with thousands of readers, a message
- * for each partition and each idle time would keep a node busy.
+ * Decides which per-partition `idle` messages a ReadPartitions call sends. One is enough as a heartbeat. In a read by
+ * key they also advance the reader's positions, which is needed less often: with thousands of readers, one message per
+ * partition and idle interval would keep a node busy.
  */
 import type { Idle } from '@millrace/proto'
 
-/** For how many idle times a reader may be left with an old position, while that is far from the log start. */
+/** Idle intervals for which a reader's position may stay stale, as long as it is far from the log start. */
 const STALE_PERIODS_MAX = 12
 
 interface SentPosition {
@@ -26,7 +26,10 @@ export class IdleFilter {
     this.#logStartOf = logStartOf
   }
 
-  /** Notes that the reader has taken a message. @param offset the position that it told, if any */
+  /**
+   * Records that a message was sent to the reader.
+   * @param offset the position that the message reported, if any
+   */
   sent(partition: number, offset: number | undefined, nowMs: number): void {
     this.#quietSinceMs = nowMs
     if (offset !== undefined) this.#sent.set(partition, { offset, atMs: nowMs })
@@ -35,14 +38,14 @@ export class IdleFilter {
   isNeeded(partition: number, idle: Pick<Idle, 'nextOffset'>, nowMs: number): boolean {
     const quietMs = nowMs - this.#quietSinceMs
     if (this.#logStartOf === undefined) return quietMs >= this.#idleMs
-    // Partitions that are read by key become idle at the ticks of one timer, which may be a little early.
+    // Allow half the interval: reads by key become idle on a shared timer, which may tick a little early.
     if (quietMs >= this.#idleMs / 2) return true
     const offset = Number(idle.nextOffset)
     const sent = this.#sent.get(partition)
     if (sent === undefined || offset <= sent.offset) return false
     if (nowMs - sent.atMs >= Math.min(STALE_PERIODS_MAX, this.#sent.size) * this.#idleMs) return true
     const logStart = this.#logStartOf(partition)
-    // In the older half of the log, a position may soon be trimmed.
+    // Refresh a position in the older half of the log, because it may soon be trimmed.
     return logStart === undefined || sent.offset - logStart <= offset - sent.offset
   }
 }

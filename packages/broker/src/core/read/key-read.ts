@@ -1,6 +1,6 @@
 /**
- * Reads the records of one key in a partition of this node. While there are none, a live read costs only its place in the
- * index. Its position still follows the high watermark, so that the log start does not overtake it.
+ * Reads the records of one key from a local partition. An idle live read costs only a waiter in the key index. Its
+ * position still follows the high watermark, so that the log start does not overtake it.
  */
 import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
@@ -10,7 +10,7 @@ import { KeyWatch } from './key-watch.ts'
 import { cutAt, endAfter, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
 import { copyOf } from './record-copy.ts'
 
-/** Of the records of one event. They are opened and encoded in one turn. */
+/** Maximum record bytes per read event, which is decoded and encoded synchronously. */
 const BATCH_BYTES_MAX = 131_072
 
 export interface KeyRead {
@@ -19,12 +19,12 @@ export interface KeyRead {
   readonly options: ReadOptions
   /** The high watermark when the read was opened. */
   readonly end: number
-  /** @throws MillraceError if this node may not answer any more */
+  /** @throws MillraceError if this node may no longer serve the read */
   readonly mayServe: () => void
 }
 
 /**
- * Lets a read fail before its first message, while an HTTP answer can still have the status of the error.
+ * Probes the key index before the first message, while an HTTP response can still carry an error status.
  *
  * @throws MillraceError REPLICA_BEHIND while the index is being built
  */
@@ -41,7 +41,7 @@ export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<R
   let offset = start
   let isAtEnd = start >= end
   while (live || offset < end) {
-    // One batch may wake thousands of readers.
+    // Yield to the event loop, because one batch may wake thousands of readers.
     await giveWay()
     if (signal.aborted) return
     mayServe()
@@ -57,10 +57,10 @@ export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<R
 }
 
 /**
- * Waits for news, and yields signs of life meanwhile.
+ * Waits for a new record of the key, yielding heartbeats meanwhile.
  *
- * @param offset the reader has everything that was there when the watch began
- * @returns the offset at which to go on
+ * @param offset the reader's position, which covers everything that existed when the watch began
+ * @returns the offset at which to continue
  */
 async function* whileQuiet(
   { partition, options, mayServe }: KeyRead,
@@ -81,8 +81,10 @@ async function* whileQuiet(
 }
 
 /**
- * @param isAtEnd few records are expected, and those are in memory anyway, so no room is reserved before they are read
- * @returns undefined if the batch has to be read again, for lack of room
+ * Reads and yields one batch of a key's records.
+ * @param isAtEnd whether the reader is at the tail, where records are few and cached, so no memory is reserved in
+ * advance
+ * @returns undefined if the memory budget was exhausted and the batch must be read again
  */
 async function* batch(
   { partition, key, options, end }: KeyRead,
@@ -102,7 +104,7 @@ async function* batch(
     const found = await readRecords(partition, key, offset, Math.min(batchBytesMax, BATCH_BYTES_MAX))
     const event = live ? found : cutAt(found, endAfter(found, end))
     const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark, end: endAfter(found, end) }
-    // Without records an event is still needed until the reader knows that it has caught up.
+    // Skip empty events only once the reader knows that it has caught up.
     if (event.records.length === 0 && offset >= end) return progress
     if (room !== undefined) {
       hold?.resize(room.bytesOf(event))
@@ -129,7 +131,7 @@ async function readRecords(
     const message = `read of a key in ${partition.topic}/${partition.partition} at ${offset} made no progress`
     throw new MillraceError('INTERNAL', message)
   }
-  // A reader that stalls must not keep the batches of its records in memory.
+  // Copy the records, so that a stalled reader does not pin their whole batches in memory.
   const copies = records.map(({ offset, timestamp, data }) => ({ offset, timestamp, data: copyOf(data, key) }))
   return {
     type: 'records',

@@ -1,6 +1,6 @@
 /**
- * What a live read of one key waits with. Thousands of such reads are quiet most of the time, so they have no timers of their
- * own: one timer ticks for all that have the same idle time.
+ * Waits for new records on behalf of a live read by key. Thousands of such reads are mostly idle, so all with the same
+ * idle interval share one timer.
  */
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import type { KeyWait, Partition } from '@millrace/topics'
@@ -12,13 +12,13 @@ interface Ticker {
   readonly timer: NodeJS.Timeout
 }
 
-/** By idle time in ms. Only those that have watches. */
+/** Shared timers by idle interval in ms. A timer is removed with its last watch. */
 const tickers = new Map<number, Ticker>()
 
 export class KeyWatch {
-  /** Whether a record of the key may have come since `begin`, or something else has changed for the reader. */
+  /** Whether, since `begin`, a record of the key may have arrived or the partition's state has changed. */
   hasNews = false
-  /** No record of the key that came since `begin` lies below this offset. */
+  /** Offset that the reader may skip to: no record of the key has arrived below it since `begin`. */
   clearBelow = 0
   readonly #partition: Partition
   readonly #key: Uint8Array
@@ -38,16 +38,19 @@ export class KeyWatch {
     this.#idleMs = idleMs
     this.#signal = signal
     tickerOf(idleMs).watches.add(this)
-    // The generator that owns it is never ended if its reader leaves while it offers an event.
+    // Clean up on abort: if the reader disconnects during a `yield`, the owning generator never finishes.
     signal.addEventListener('abort', this.#end, { once: true })
   }
 
-  /** Whether the reader has got nothing for the idle time. */
+  /** Whether the reader has received nothing for the idle interval. */
   get isIdle(): boolean {
     return this.#quietTicks >= TICKS_PER_IDLE
   }
 
-  /** Must be called before each read: a record that is applied during the read is news. @throws MillraceError UNSUPPORTED */
+  /**
+   * Arms the watch. Call it before each read, so that records applied during the read are not missed.
+   * @throws MillraceError UNSUPPORTED
+   */
   begin(): void {
     const partition = this.#partition
     const { leading, term } = partition
@@ -63,7 +66,7 @@ export class KeyWatch {
     this.clearBelow = 0
   }
 
-  /** Resolves when there are news, the reader is idle, or the signal has fired. */
+  /** Resolves when the key may have a new record, a heartbeat is due, or the signal fires. */
   next(): Promise<void> | undefined {
     if (this.hasNews || this.isIdle || this.#signal.aborted) return undefined
     return new Promise(resolve => {
@@ -71,7 +74,7 @@ export class KeyWatch {
     })
   }
 
-  /** The reader has taken an event. */
+  /** Resets the idle time after the reader has consumed an event. */
   taken(): void {
     this.#quietTicks = 0
   }

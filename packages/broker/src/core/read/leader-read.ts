@@ -32,7 +32,7 @@ export async function openRead(
     try {
       return await openPartitionRead(context, local, options)
     } catch (error) {
-      // A node that is cut off refuses at once, so that the client tries another one.
+      // A node that cannot reach the leader fails immediately, so that the client tries another node.
       const reachesLeader = otherNodes(context).includes(local.leaderNode)
       if (!options.linearizable || !reachesLeader || !isTransient(error)) throw error
     }
@@ -70,7 +70,7 @@ async function* follow(
       for await (const event of current.events) {
         offset = event.nextOffset ?? offset
         end = endAfter(event, end)
-        // A read that was opened again has a later end.
+        // Cut at the original end offset: a reopened read has a later one.
         if (live || event.type === 'idle' || offset <= end) yield event
         else {
           const last = cutAt(event, end)
@@ -88,7 +88,7 @@ async function* follow(
   }
 }
 
-/** @throws MillraceError transient errors after 15 s, others at once */
+/** Opens a read on the leader, retrying transient errors for up to 15 s. */
 function openWithRetries(
   context: BrokerContext,
   topic: TopicInfo,

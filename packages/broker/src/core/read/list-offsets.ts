@@ -1,4 +1,7 @@
-/** The offsets of partitions: where their logs begin and end, and the first record from a time on, and control records. */
+/**
+ * Serves ListOffsets: log start, high watermark, the first offset at or after a time, and the offsets of control
+ * records.
+ */
 import { create } from '@bufbuild/protobuf'
 import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -9,7 +12,7 @@ import type { PartitionMethod } from '../cluster/node-call.ts'
 import { endOffset } from '../cluster/serves-reads.ts'
 import { controlIn } from './control-records.ts'
 
-/** Without partitions in the request: all. */
+/** Lists the offsets of the requested partitions, or of all partitions if none is named. */
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {
   isRead: true,
   split: async (context, request) => {

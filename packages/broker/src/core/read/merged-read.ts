@@ -1,7 +1,6 @@
 /**
- * Merges reads of several partitions. Items of one partition stay in order; items of different partitions come as they
- * arrive, so that no partition waits for a busy one. Holds at most one item per partition, and requests the next one
- * only when that was taken.
+ * Merges the reads of several partitions. Each partition stays in order, and partitions interleave by arrival so that a
+ * busy one cannot starve the others. Buffers at most one item per partition.
  */
 import { Condition } from '@millrace/record'
 import type { OpenRead, ReadEvent } from './read-event.ts'

@@ -1,27 +1,27 @@
-/** The one way in which readers on this node wait for records that are not there yet. */
+/** Lets readers on this node wait for records beyond the high watermark. */
 import { Condition, type WaitLimits } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 
-/** Where a reader goes on. */
+/** A partition and the next offset to read from it. */
 export interface ReadPlace {
   readonly partition: Partition
   readonly offset: number
 }
 
-/** Whether a read there has an answer now: records, or an error. */
+/** Whether a read at this position would return records or an error without waiting. */
 function hasAnswer({ partition, offset }: ReadPlace): boolean {
   return partition.highWatermark > offset || partition.readRefusal !== undefined
 }
 
 /**
- * Resolves when a read has an answer at one of the places, or a limit is reached.
+ * Resolves when one of the positions has records or an error, the timeout expires, or the signal fires.
  *
- * @throws MillraceError THROTTLED when too many readers wait for a partition
+ * @throws MillraceError THROTTLED if too many readers wait on a partition
  */
 export async function newRecords(places: readonly ReadPlace[], { ms, signal }: Required<WaitLimits>): Promise<void> {
   const endMs = performance.now() + ms
-  // A partition wakes each wait once, also for a halt after which it is not yet known whether another replica goes on.
+  // Loop on spurious wake-ups: a halt wakes waiters even before it is known whether another replica takes over.
   let leftMs = ms
   while (await isWoken(places, { ms: leftMs, signal })) {
     leftMs = endMs - performance.now()

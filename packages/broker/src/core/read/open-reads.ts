@@ -3,18 +3,18 @@ import { MillraceError } from '@millrace/record'
 import { readStreamsMax } from '../../base/config/read-streams-max.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 
-/** A partition that is read by key has no timer, and seldom a batch. So many of them take about as much as one stream. */
+/** Partitions read by key that count as one read. They are cheap: no timer of their own, and rarely a batch. */
 const KEY_PARTITIONS_PER_READ = 16
 
 /** The memory of one open read, without the records that it holds. `test/end-to-end/memory-sizes.test.ts` measures it. */
 const READ_BYTES = 23_000
 
-/** The memory of all open reads, live reads of streams and streams of members included. */
+/** Estimated memory of all open reads, including live stream reads and the streams of consumer group members. */
 export function readerBytes({ counters }: Pick<BrokerContext, 'counters'>): number {
   return counters.readStreams * READ_BYTES
 }
 
-/** As how many reads a call for some partitions counts. */
+/** Number of reads that a multi-partition call counts as towards `limits.readStreamsMax`. */
 export function readsFor({
   partitions,
   key,

@@ -29,13 +29,16 @@ import { startOffset } from './start-position.ts'
 type ReadContext = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId'>
 
 /**
- * After this time without a leader, a replica refuses even reads that accept old records, since their age is unknown.
- * Longer than any election.
+ * After this time without a leader, a replica rejects even stale reads, since its lag is unknown. Longer than any
+ * election.
  */
 const LEADERLESS_MS = 30_000
 /** How often a waiting read checks whether this node may still serve it. */
 const LEADING_CHECK_MS = 500
-/** A follower must forward a read well within the second after which the SDK reopens a stream with a failed partition. */
+/**
+ * How long a follower waits for its read barrier before forwarding the read. Well below the 1 s after which the SDK
+ * reopens a stream with a failed partition.
+ */
 const FOLLOWER_WAIT_MS = 250
 
 /**
@@ -116,13 +119,18 @@ async function* events(
 
 interface BatchPlace {
   readonly offset: number
-  /** Of a read that is not live. */
+  /** End offset of a read that is not live. */
   readonly end: number
-  /** The frames have just been appended. They are in memory anyway, so no room is reserved before they are read. */
+  /**
+   * Whether the reader is at the tail. Those frames are already cached, so no memory is reserved before reading them.
+   */
   readonly isAtEnd: boolean
 }
 
-/** @returns where the read goes on; undefined if the batch has to be read again, for lack of room */
+/**
+ * Reads and yields one batch.
+ * @returns the next position; undefined if the memory budget was exhausted and the batch must be read again
+ */
 async function* batch(
   partition: Partition,
   { live, batchBytesMax, turns, room }: ReadOptions,

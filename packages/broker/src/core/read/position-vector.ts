@@ -1,7 +1,7 @@
 /**
- * A position in several partitions as text, `0:13,1:5,2:9`: the next offset of each partition. Used for the parameter
- * `from` and for event ids, which also contain the id of their topic, like positions of the SDK. Where the stream has a
- * limit, `,left:3` says how many records it may still send.
+ * Text form of a multi-partition position, `0:13,1:5,2:9`: the next offset of each partition. Used for the `from`
+ * parameter and for SSE event ids, which also embed the topic id, like SDK positions. With a record limit, `,left:3`
+ * gives the number of records remaining.
  */
 import { splitTopicId, timelineAt, timelinesIn, timelinesOf, withTimelines, withTopicId } from '@millrace/record'
 import { JOBS_LEVEL, type TopicInfo } from '@millrace/topics'
@@ -10,23 +10,24 @@ export type PositionVector = ReadonlyMap<number, number>
 
 export interface ParsedPositions {
   readonly offsets: PositionVector
-  /** Id of the topic that they belong to; 0 if the text has none. */
+  /** Id of the topic that the offsets belong to; 0 if the text has none. */
   readonly topicId: number
-  /** By partition. Empty if the text has no topic id. */
+  /** Timeline id by partition. Empty if the text has no topic id. */
   readonly timelines: ReadonlyMap<number, number>
-  /** Of an event stream with a limit: how many records may follow. */
+  /** Records remaining in an event stream with a record limit. */
   readonly left: number | undefined
 }
 
 /**
- * From this feature level on, all nodes accept topic ids in any form. Nodes of the first release accept digits only.
+ * Feature level from which all nodes parse every encoding of a topic id in a position. The first release parses only
+ * the numeric one.
  */
 const ANY_FORM_LEVEL = 2
 
 /**
- * @param topic undefined for a position that counts in any topic of the name
- * @param featureLevel of the cluster; below 2, a topic id that does not fit into the digits is left out
- * @param left `Infinity` for a stream without a limit. Left out while there may be nodes that do not know it
+ * @param topic undefined for a position that is valid in any topic of this name
+ * @param featureLevel the cluster's level; below 2, a topic id that does not fit the numeric encoding is omitted
+ * @param left records remaining, or `Infinity`; omitted while some nodes may not understand it
  */
 export function formatPositions(
   positions: PositionVector,
@@ -43,7 +44,7 @@ export function formatPositions(
   return featureLevel < JOBS_LEVEL || left === Number.POSITIVE_INFINITY ? position : `${position},left:${left}`
 }
 
-/** Undefined where the text has another form. */
+/** Parses a position vector. Returns undefined if it is malformed. */
 export function parsePositions(text: string): ParsedPositions | undefined {
   const { position, topicId } = splitTopicId(text)
   const offsets = new Map<number, number>()

@@ -2,23 +2,23 @@
 import { Semaphore } from '@millrace/record'
 import type { LimitsConfig } from '../../base/config/node-config.ts'
 
-/** Half of the buffer: one batch is being sent while the next one is read from the log. */
+/** Batch size limit: half the read buffer, because one batch is sent while the next is read from the log. */
 export function batchBytesMax({ readBufferBytesMax }: LimitsConfig): number {
   return Math.ceil(readBufferBytesMax / 2)
 }
 
-/** For calls that connect-es serves. It holds three more copies of a batch while it sends them. */
+/** Batch size limit for calls served by connect-es, which holds three more copies of a batch while sending it. */
 export function copiedBatchBytesMax({ readBufferBytesMax }: LimitsConfig): number {
   return Math.ceil(readBufferBytesMax / 4)
 }
 
-/** The smallest batch: many partitions take turns instead of sharing the buffer in tiny pieces. */
+/** Lower bound of the batch size. Beyond it, partitions take turns instead of splitting the read buffer further. */
 const BATCH_BYTES_MIN = 65_536
 
-/** Part of `ReadOptions`, shared by all partitions of the read. */
+/** The read options that all partitions of a multi-partition read share. */
 export interface SharedBuffer {
   readonly batchBytesMax: number
-  /** Bounds how many partitions hold records at a time. Those that wait for new records hold nothing. */
+  /** Bounds how many partitions hold a batch at a time. A partition waiting for new records holds no permit. */
   readonly turns: Semaphore
 }
 

@@ -1,4 +1,4 @@
-/** What a read of one partition is asked for and what it yields, on whichever node the partition is. */
+/** Options and events of a single-partition read, local or remote. */
 import type { Frame, Semaphore } from '@millrace/record'
 import type { KeyReadResult } from '@millrace/topics'
 import type { ReadRoom } from './read-room.ts'
@@ -6,7 +6,7 @@ import type { StartPosition } from './start-position.ts'
 
 export interface ReadOptions {
   readonly from: StartPosition
-  /** Only the records of this key. The caller has checked that the topic has `keys`. */
+  /** Restricts the read to this key. The caller has checked that the topic has `keys`. */
   readonly key?: Uint8Array | undefined
   /** Wait for new records. Otherwise the read ends at the high watermark that it started with. */
   readonly live: boolean
@@ -20,7 +20,7 @@ export interface ReadOptions {
   readonly signal: AbortSignal
   /** Limits how many partitions of a merged read hold a batch at the same time. */
   readonly turns?: Semaphore
-  /** Where its batches are counted. Default: nowhere. */
+  /** Memory budget that the read's batches are charged to. Default: they are not counted. */
   readonly room?: ReadRoom
 }
 
@@ -32,18 +32,18 @@ export interface FramesEvent {
   readonly highWatermark: number
 }
 
-/** Records of the key that is read, or compacted records. There may be none, and the read has still moved on. */
+/** Decoded records from a read by key or a compacted range. The list may be empty while the position still advances. */
 export interface RecordsEvent extends KeyReadResult {
   readonly type: 'records'
-  /** Only for compacted records: the records that replace the missing ones lie below this offset. */
+  /** Set for compacted ranges: the records that supersede the removed ones lie below this offset. */
   readonly compactedBelow?: number
 }
 
-/** Keeps a quiet read alive. */
+/** Heartbeat of a live read without new records. */
 export interface IdleEvent {
   readonly type: 'idle'
   readonly highWatermark: number
-  /** Only in a read by key, which moves on past the records of other keys. */
+  /** The reader's new position. Set only in a read by key, which skips the records of other keys. */
   readonly nextOffset?: number
 }
 
@@ -56,11 +56,14 @@ export interface OpenRead {
   readonly startOffset: number
   readonly logStartOffset: number
   readonly highWatermark: number
-  /** Ends without an error when the signal fires. */
+  /** The read's events. They end without an error when the signal fires. */
   readonly events: AsyncGenerator<ReadEvent>
 }
 
-/** @param end was a high watermark, so it is also the end of a frame */
+/**
+ * Truncates a read event at an offset.
+ * @param end a former high watermark, and therefore a frame boundary
+ */
 export function cutAt<E extends BatchEvent>(event: E, end: number): E {
   const nextOffset = Math.min(event.nextOffset, end)
   return event.type === 'frames'
@@ -68,7 +71,10 @@ export function cutAt<E extends BatchEvent>(event: E, end: number): E {
     : { ...event, records: event.records.filter(({ offset }) => offset < end), nextOffset }
 }
 
-/** A read that is not live must reach the records that have replaced those it would have got. Otherwise it would miss their keys. */
+/**
+ * Extends the end of a non-live read over the records that supersede compacted ones. Otherwise the read would miss
+ * those keys.
+ */
 export function endAfter(event: ReadEvent, end: number): number {
   return event.type === 'records' ? Math.max(end, event.compactedBelow ?? 0) : end
 }

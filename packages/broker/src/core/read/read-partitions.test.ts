@@ -125,7 +125,7 @@ test('partitions take turns, and share one buffer for a slow reader', { tags: ['
     for (let later = 0; later < 20; later++) await append(4, 'a')
     sentAtStart = nodes[0]!.context.counters.bytesRead
   }
-  // Of 24 MB, the sockets and the buffer hold some: the kernel buffers up to 10 MB per socket.
+  // The sockets and the read buffer hold part of the 24 MB: the kernel buffers up to 10 MB per socket.
   expect(sentAtStart).toBeLessThan(16_000_000)
   expect(order.indexOf(3)).toBeLessThan(8)
   expect(order).toHaveLength(61)

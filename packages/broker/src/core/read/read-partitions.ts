@@ -31,8 +31,8 @@ import { readBatches, readResponse, subscribed } from './read-stream.ts'
 import { checkTimeline, fromWirePosition } from './start-position.ts'
 
 /**
- * @param signal fires when the call is over or the node stops
- * @throws MillraceError for errors that concern all partitions; others are sent as `failed`
+ * @param signal fires when the call ends or the node stops
+ * @throws MillraceError for errors that affect all partitions; others are sent as `failed` messages
  */
 export async function* readPartitions(
   context: BrokerContext,
@@ -50,7 +50,7 @@ export async function* readPartitions(
   const partitions = checkedPartitions(topic, request)
   if (key !== undefined) await requireKeys(context, topic)
   using _counted = countReads(context, readsFor({ partitions, key }))
-  // Ends the reads of all partitions with the call.
+  // Aborts the reads of all partitions when the call ends.
   const over = new AbortController()
   try {
     const options = sharedOptions(context, request, AbortSignal.any([signal, over.signal]), held)
@@ -82,7 +82,7 @@ function idleFilter({ topics, settings }: BrokerContext, topic: TopicInfo, { key
   return new IdleFilter(settings.readIdleMs, performance.now(), key === undefined ? undefined : logStartOf)
 }
 
-/** Where a reader of a key continues after a message. */
+/** The offset at which a read by key continues after this message. */
 function positionIn({ event }: ReadResponse): number | undefined {
   if (event.case === 'subscribed') return Number(event.value.startOffset)
   return event.case === 'records' || event.case === 'idle' ? Number(event.value.nextOffset) : undefined

@@ -1,6 +1,6 @@
 /**
- * The room of one read in its caller's share. The size of a batch is known only once it is read, so a read reserves room
- * for the largest one and then gives back what it does not need. A read that waits for records holds nothing.
+ * Charges one read to its caller's memory budget. A batch's size is known only after reading, so the read reserves the
+ * maximum and then releases the excess. A read that is waiting for records holds nothing.
  */
 import {
   type Frame,
@@ -17,14 +17,19 @@ import { messageBytes } from '../../base/support/message-bytes.ts'
 import { within } from '../../base/support/timing.ts'
 import { decodedBytes } from './record-bytes.ts'
 
-/** Whether frames are sent by reference, copied into messages, or opened. */
+/** Whether frames are sent by reference, copied into messages, or decoded. */
 export type SentAs = 'stored' | 'copied' | 'decoded'
 
 type Batch = { readonly frames: readonly Frame[] } | { readonly records: readonly KeyRecord[] }
 
-/** In units of `readIdleMs`. Longer than it takes until the stalled calls that have the room are ended. */
+/**
+ * How long a read waits for memory, in multiples of `readIdleMs`. Long enough for stalled calls that hold it to be
+ * aborted.
+ */
 const WAIT_PERIODS = 5
-/** An opened frame, its records as a message or as text, and those as bytes. */
+/**
+ * Copies that exist while records are sent decoded: the decompressed frame, the message or text, and its encoded bytes.
+ */
 const DECODED_COPIES = 3
 const KEPT_REQUEST_BYTES_MAX = 65_536
 
@@ -32,14 +37,14 @@ export interface ReadRoomOptions {
   readonly held: Allowance
   readonly sentAs: SentAs
   readonly idleMs: number
-  /** Ends the waits. */
+  /** Cancels waits for memory. */
   readonly signal: AbortSignal
-  /** Whether it waits for room indefinitely. Default: no. */
+  /** Whether to wait for memory without a timeout. Default: false. */
   readonly isPatient?: boolean
 }
 
 export class ReadRoom {
-  /** When the reader last took something that came from another node. */
+  /** When the reader last consumed an event from another node. */
   takenAtMs = 0
   readonly #options: ReadRoomOptions
   readonly #reservedBytes: number
@@ -50,7 +55,7 @@ export class ReadRoom {
     this.#reservedBytes = (options.sentAs === 'stored' ? 1 : 2) * LIMITS.recordSetBytesMax
   }
 
-  /** What a batch takes until it is sent. Frames are opened one at a time. */
+  /** Estimates the memory that a batch uses until it is sent. Frames are decoded one at a time. */
   bytesOf(batch: Batch): number {
     if ('records' in batch) return DECODED_COPIES * batch.records.reduce((sum, { data }) => sum + decodedBytes(data), 0)
     const { frames } = batch
@@ -60,12 +65,12 @@ export class ReadRoom {
     return stored + DECODED_COPIES * frames.reduce((largest, frame) => Math.max(largest, unpackedBytes(frame)), 0)
   }
 
-  /** Room for the next batch, if there is some now. */
+  /** Reserves memory for the next batch. Returns undefined if the budget is exhausted. */
   reserve(): Hold | undefined {
     return this.hasRoom() ? this.#options.held.count('answer', this.#reservedBytes) : undefined
   }
 
-  /** Room for a batch that is in memory already, if there is some now. */
+  /** Charges a batch that is already in memory. Returns undefined if the budget is exhausted. */
   hold(batch: Batch): Hold | undefined {
     const { held } = this.#options
     const bytes = this.bytesOf(batch)
@@ -74,7 +79,7 @@ export class ReadRoom {
   }
 
   /**
-   * Waits for room for the next batch. Yields signs of life meanwhile, since clients give up a silent node.
+   * Waits for memory for the next batch. Yields heartbeats meanwhile, because clients abandon a silent node.
    *
    * @returns undefined if the signal has fired
    * @throws MillraceError THROTTLED
@@ -91,14 +96,14 @@ export class ReadRoom {
     }
   }
 
-  /** Whether there is room for so many more bytes. Default: for another batch of any size. */
+  /** Whether the memory budget allows `bytes` more; by default, a maximum-size batch. */
   hasRoom(bytes: number = this.#reservedBytes): boolean {
     return this.#options.held.hasRoom('answer', bytes)
   }
 
   /**
-   * Room for a read from another node, which sends without being asked. Partitions wait one after the other, and for as long
-   * as the reader takes the records of others.
+   * Reserves memory before opening a remote read, because the other node pushes batches. Partitions queue for it, and
+   * do not time out while the reader is consuming other partitions.
    *
    * @throws MillraceError THROTTLED, CANCELLED
    */
@@ -122,7 +127,7 @@ export class ReadRoom {
   }
 }
 
-/** Counts the request that a stream keeps for as long as it runs, if it is large. */
+/** Charges a large request to the caller's memory budget for the lifetime of its stream. */
 export function keptRequest(held: Allowance, request: object): Disposable | undefined {
   const bytes = messageBytes(request)
   return bytes > KEPT_REQUEST_BYTES_MAX ? { [Symbol.dispose]: held.count('request', bytes).release } : undefined

@@ -1,4 +1,4 @@
-/** One Read call: opens the partition, sends `subscribed` at once, then frames or decoded records. */
+/** Serves one Read call: opens the partition, sends `subscribed` immediately, then frames or decoded records. */
 import { create, toBinary } from '@bufbuild/protobuf'
 import {
   encodeHeaders,
@@ -45,16 +45,16 @@ export type ReadMessage =
   | { readonly type: 'frames'; readonly frames: readonly Frame[]; readonly highWatermark: number }
 
 export interface ReadCall {
-  /** Fires when the call is over or the node stops. */
+  /** Fires when the call ends or the node stops. */
   readonly signal: AbortSignal
-  /** The largest batch; the request may ask for less. */
+  /** Maximum batch size; the request may lower it. */
   readonly batchBytesMax: number
   readonly held: Allowance
-  /** What becomes of frames, unless the request asks for records. */
+  /** How frames are sent, unless the request asks for decoded records. */
   readonly sentAs: SentAs
 }
 
-/** A message with decoded records ends at this size, since a small batch may unpack to hundreds of megabytes. */
+/** Maximum size of a message of decoded records, since a small batch may decompress to hundreds of megabytes. */
 const DECODED_BYTES_MAX = 524_288
 
 /** Reads a partition for a client. */
@@ -100,7 +100,7 @@ async function open(
     }),
   }
   checkTimeline(topic, request.partition, options.from)
-  // The caller did not choose this node for its replicas, so the read may be forwarded.
+  // With `anyReplica`, the caller may have picked a node without a replica, so the read may be forwarded.
   if (request.anyReplica) return openRead(context, topic, request.partition, options)
   const partition = await localPartition(context, topic, request.partition)
   if (partition !== undefined) return openPartitionRead(context, partition, options)
@@ -150,7 +150,7 @@ export function subscribed(
   return { type: 'response', response }
 }
 
-/** The messages after `subscribed`. */
+/** Yields the messages of a read that follow `subscribed`. */
 export async function* readBatches(
   context: BrokerContext,
   request: Pick<ReadRequest, 'topic' | 'key' | 'format' | 'recordsMax' | 'acceptsGaps'>,
@@ -193,7 +193,7 @@ function gapsRefused(topic: string, { partition }: OpenRead, compactedBelow: num
   return new MillraceError('UNSUPPORTED', message, { details: { topic, partition, compactedBelow } })
 }
 
-/** Cuts an event behind so many records. The reader continues at the first one that is left out. */
+/** Truncates an event to `count` records. The reader continues at the first omitted one. */
 function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
   const { records } = event
   if (records.length <= count) return event
@@ -236,7 +236,7 @@ async function* decodedMessages(
   yield recordsMessage(records, highWatermark)
 }
 
-/** @param nextOffset only where offsets have gaps */
+/** @param nextOffset set only if the records' offsets may have gaps */
 function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0, compactedBelow = 0): ReadMessage {
   const value = create(RecordBatchSchema, {
     records,

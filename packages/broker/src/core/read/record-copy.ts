@@ -1,4 +1,4 @@
-/** Copies of records. A view would keep the whole batch of its record in memory, which nothing counts. */
+/** Copies records out of their batch. A view would pin the whole batch in memory without being accounted for. */
 
 import type { RecordData } from '@millrace/record'
 import { retainable } from '@millrace/topics'

@@ -1,6 +1,6 @@
 /**
- * When records were appended. That stands in the log, so each look reads only what has changed since the last one: a group that
- * is stuck takes nothing.
+ * Looks up the append times of records in the log. Each poll reads only offsets that changed since the last one, so a
+ * stuck consumer group causes no reads.
  */
 import { MillraceError, timestampAt } from '@millrace/record'
 import type { Topics } from '@millrace/topics'
@@ -14,12 +14,12 @@ export interface LookedAtRecord {
 
 interface KnownTime {
   readonly offset: number
-  /** Undefined: it cannot be read here, which metrics say. */
+  /** Append time, or undefined if the record cannot be read on this node. */
   readonly timeMs: number | undefined
   readonly isControl: boolean
 }
 
-/** Records that are read at the same time: each may have a megabyte. */
+/** Maximum concurrent record reads; each may be a megabyte. */
 const READS_MAX = 16
 
 export class RecordTimes {
@@ -31,8 +31,8 @@ export class RecordTimes {
   }
 
   /**
-   * @param records by a name, which stays the same while the record moves on
-   * @returns milliseconds since 1970, for those that can be read
+   * @param records keyed by a name that stays the same across polls while the offset advances
+   * @returns append times in Unix milliseconds, omitting unreadable records
    */
   async timesOf(records: ReadonlyMap<string, LookedAtRecord>): Promise<ReadonlyMap<string, number>> {
     const before = this.#known
@@ -51,7 +51,7 @@ export class RecordTimes {
     return times
   }
 
-  /** Whether a record of the last look is a control record of a stream. */
+  /** Whether the named record of the last poll is a stream's control record. */
   isControl(name: string): boolean {
     return this.#known.get(name)?.isControl === true
   }

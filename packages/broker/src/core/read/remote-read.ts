@@ -19,7 +19,10 @@ import { whileThereIsRoom } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
 
 export interface RemoteReadOptions extends ReadOptions {
-  /** The reader already waits for its records. Otherwise it may first open other partitions, which need room as well. */
+  /**
+   * Whether the reader is already waiting for these records. If not, it may first open other partitions, which also
+   * need memory.
+   */
   readonly isAwaited: boolean
 }
 
@@ -86,7 +89,7 @@ async function subscribe(
 
 type NextResponse = () => Promise<ReadResponse | undefined>
 
-/** A read whose signal has fired ends without an error. */
+/** Wraps a response iterator so that it ends without an error once the signal has fired. */
 function whileOpen(responses: AsyncIterator<ReadResponse>, signal: AbortSignal): NextResponse {
   return () =>
     nextResponse(responses).catch((error: unknown) => {
@@ -132,7 +135,7 @@ function recordsEvent({ records, nextOffset, highWatermark, compactedBelow }: Re
   }
 }
 
-/** The reverse of `recordMessage`. */
+/** Converts a protobuf `ReadRecord` back to a record. */
 export function recordOf(message: ReadRecord): KeyRecord {
   const { offset, timestamp, key = null, value = null, contentType, createTime, scheduledFor } = message
   const data = {

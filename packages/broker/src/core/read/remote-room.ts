@@ -1,26 +1,30 @@
 /**
- * Keeps a read from another node within its caller's share. That node sends without being asked, and holds the next batch
- * for as long as this one does not take it. So the call to it is ended when there is no room or the reader has stalled, and
- * made again when the reader goes on.
+ * Keeps a remote read within its caller's memory budget. The other node pushes batches and buffers the next one until
+ * it is consumed. The call is therefore cancelled when the budget is exhausted or the reader stalls, and reopened when
+ * the reader resumes.
  */
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { Hold } from '../../access/allowance.ts'
 import type { ReadEvent } from './read-event.ts'
 import type { ReadRoom } from './read-room.ts'
 
-/** A reader that has taken nothing for so long has stalled. */
+/** A reader counts as stalled after consuming nothing for this long. */
 const STALLED_MS = 1_000
-/** How long a partition keeps its room while others need some. HTTP/2 ends a connection on which too many calls are reset. */
+/**
+ * How long a partition keeps its memory while others wait for some. Rotating faster would reset so many streams that
+ * HTTP/2 closes the connection.
+ */
 const TURN_MS = 5_000
 
-/** The read has to be opened again at its next offset. */
+/** Signals that a remote read was cancelled to free memory and must be reopened at its next offset. */
 export class NoRoomError extends Error {}
 
 /**
- * While a read is behind, its next batch is under way and counts as well.
+ * Charges a remote read's events to the memory budget. While the read is behind, the next batch is in flight and is
+ * charged too.
  *
- * @param reserved room for the first batch, where there are records already
- * @param over ends the call to the other node
+ * @param reserved memory for the first batch, if records already exist
+ * @param over cancels the call to the other node
  * @throws NoRoomError
  */
 export async function* whileThereIsRoom(
@@ -35,12 +39,12 @@ export async function* whileThereIsRoom(
   let expectedBytes = Number.POSITIVE_INFINITY
   let offeredAtMs = Number.POSITIVE_INFINITY
   let isEnded = false
-  /** Runs only while events come, so that a quiet read has no timer. */
+  /** Stall detection timer. It runs only while events arrive, so an idle read has none. */
   let watch: NodeJS.Timeout | undefined
   const checkStalled = (): void => {
     const isOffered = Number.isFinite(offeredAtMs)
     if (isOffered && performance.now() - Math.max(offeredAtMs, room.takenAtMs) < STALLED_MS) return
-    // Also for a reader that has left, and never ends this generator.
+    // Stop the timer here, because a disconnected reader never finishes this generator.
     clearInterval(watch)
     watch = undefined
     if (isOffered) over.abort()

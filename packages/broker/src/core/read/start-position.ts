@@ -1,13 +1,13 @@
-/** Where a read begins, and the offset that this means in a partition. */
+/** Start positions of reads, and their resolution to partition offsets. */
 import type { StartPosition as WirePosition } from '@millrace/proto'
 import { FIRST_TIMELINE, MillraceError, timelineEnd, timelinesOf } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 
 export type StartPosition =
   | { readonly type: 'earliest' }
-  /** Records appended after the subscription. */
+  /** Starts at the high watermark, so only new records are read. */
   | { readonly type: 'latest' }
-  /** Without `timeline`, the offset means the record that has it now. */
+  /** An explicit offset. Without `timeline`, it is not checked against records lost in a restore. */
   | { readonly type: 'offset'; readonly offset: number; readonly timeline?: number | undefined }
   /** The first record appended at or after `timeMs`. */
   | { readonly type: 'time'; readonly timeMs: number }
@@ -40,7 +40,7 @@ export function checkTimeline(topic: TopicInfo, partition: number, from: StartPo
   const starts = timelinesOf(topic, partition)
   const end = timelineEnd(starts, timeline)
   if (offset <= end) return
-  // An unknown timeline has most likely begun at the same backup as one of ours.
+  // An unknown timeline most likely branched off at the same backup as one of this partition's timelines.
   const restoredEnd = Math.max(end, Math.min(timelineEnd(starts, FIRST_TIMELINE), offset))
   const where = `${topic.name}/${partition}`
   throw new MillraceError(
@@ -50,7 +50,7 @@ export function checkTimeline(topic: TopicInfo, partition: number, from: StartPo
   )
 }
 
-/** @throws MillraceError OFFSET_OUT_OF_RANGE naming the valid range; PARTITION_HALTED for an offset that is not reached */
+/** @throws MillraceError OFFSET_OUT_OF_RANGE naming the valid range; PARTITION_HALTED for an offset beyond the halt */
 export async function startOffset(partition: Partition, from: StartPosition): Promise<number> {
   switch (from.type) {
     case 'earliest':
@@ -64,7 +64,8 @@ export async function startOffset(partition: Partition, from: StartPosition): Pr
     case 'offset': {
       const { logStartOffset, highWatermark } = partition
       if (from.offset >= logStartOffset && from.offset <= highWatermark) return from.offset
-      // The reader may have had these records, and must not start over.
+      // Report the halt instead of OFFSET_OUT_OF_RANGE: the offset may be valid, and the reader must not reset its
+      // position.
       if (from.offset > highWatermark && partition.halt !== undefined) throw partition.halt.error
       throw new MillraceError(
         'OFFSET_OUT_OF_RANGE',

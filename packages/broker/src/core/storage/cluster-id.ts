@@ -1,7 +1,7 @@
 /**
- * Cluster ids. A generated id ends with a checksum of the founding nodes, so that it cannot be used with another list
- * of nodes. Otherwise a node that lost its folder could be initialised again with the old id and fewer nodes. It would
- * found a second cluster that its former peers take for theirs, and vote without remembering its earlier votes.
+ * A generated cluster id ends with a checksum of the founding nodes, so that it cannot be used with another node list.
+ * Otherwise a node that lost its folder could be re-initialised with the old id and fewer nodes. It would bootstrap a
+ * second cluster that its former peers mistake for theirs, and vote without remembering its earlier votes.
  */
 import { randomUUID } from 'node:crypto'
 import { crc32 } from '@millrace/record'
@@ -34,7 +34,7 @@ export function checkClusterId(clusterId: string, nodes: readonly number[]): str
   )
 }
 
-/** False for an id that was generated for other founding nodes. */
+/** Returns false if the cluster id was generated for a different set of founding nodes. */
 export function mayBeFoundedBy(clusterId: string, nodes: readonly number[]): boolean {
   const checksum = /~([0-9a-f]{8})$/.exec(clusterId)?.[1]
   return checksum === undefined || checksum === checksumOf(nodes)

@@ -5,7 +5,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
-/** How long a result is reused, in multiples of the duration of its walk. */
+/** How long a measured disk usage is cached, in multiples of the time that measuring it took. */
 const REUSE_PER_WALK = 10
 
 export class DiskUsage {
@@ -17,7 +17,7 @@ export class DiskUsage {
     this.#folder = folder
   }
 
-  /** Never rejects: files that are removed during the walk are not counted. */
+  /** Disk space used by the data folder. Never rejects: files removed during the walk are skipped. */
   bytes(): Promise<number> {
     if (this.#walk === undefined || performance.now() > this.#validUntilMs) {
       this.#validUntilMs = Number.POSITIVE_INFINITY

@@ -1,12 +1,12 @@
 /**
- * The steps in which a data folder becomes part of a cluster. `init` writes the identity and the intent: the list of
- * founding nodes or, to join an existing cluster, the id of the folder. `serve` creates the replica of the catalogue,
- * together with all founding nodes or with permission of the cluster, and then writes the file `served`. A folder that
- * has both intents joins: its founding has met the cluster.
+ * The steps by which a data folder becomes part of a cluster. `init` writes the identity and an intent: the list of
+ * founding nodes or, for joining, the folder's id. `serve` creates the catalogue replica, together with all founding
+ * nodes or after admission, and then writes the file `served`. A folder with both intents joins: it discovered during
+ * bootstrap that the cluster exists.
  *
- * Invariant: `served` is durable before the node votes, acknowledges records or answers clients. A folder with this
- * file is never founded again, even if other files are missing, since other nodes may rely on them. A node whose folder
- * does not have it has made no promises.
+ * Invariant: `served` is durable before the node votes, acknowledges records or serves clients. A folder with this file
+ * is never bootstrapped again, even if other files are missing, since other nodes may rely on them. A node without it
+ * has never voted or acknowledged anything.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -27,11 +27,11 @@ export type Founding =
   | { readonly state: 'none' }
   /** `init` was interrupted: the folder has an identity and nothing else. */
   | { readonly state: 'begun'; readonly identity: NodeIdentity }
-  /** `init` is done. The node may have its replica of the catalogue, and has made no promises. */
+  /** `init` has finished. The node may have a catalogue replica, but has never voted or acknowledged anything. */
   | { readonly state: 'prepared'; readonly identity: NodeIdentity; readonly nodes: readonly number[] }
-  /** The same for a node that joins an existing cluster. */
+  /** `init` has prepared the node to join an existing cluster, and it has not served yet. */
   | { readonly state: 'joining'; readonly identity: NodeIdentity; readonly joining: Joining }
-  /** A node has served on the folder. `joined` is undefined if it took part in the founding. */
+  /** A node has served on the folder. `joined` is undefined for a founding node. */
   | { readonly state: 'founded'; readonly identity: NodeIdentity; readonly joined: Joining | undefined }
 
 /** The intent to join an existing cluster. */
@@ -87,7 +87,7 @@ export function foundingNodes({ node, cluster }: Pick<NodeConfig, 'node' | 'clus
 }
 
 /**
- * Checks that an unfinished founding has the same nodes as the configuration.
+ * Checks that an unfinished bootstrap lists the same founding nodes as the configuration.
  *
  * @throws StartError CONFIG_INVALID
  */

@@ -10,12 +10,12 @@ import { formatSize } from '../../base/text/quantity.ts'
 const START_FREE_BYTES_MIN: number = 4 * 1_048_576
 
 /**
- * Space that a node reserves in a file, for a start after its quota is exhausted, and for writes in flight at that
- * time.
+ * Size of the ballast file, which is freed when the disk quota is exhausted so that writes in flight and a restart
+ * succeed.
  */
 export const BALLAST_BYTES: number = 2 * START_FREE_BYTES_MIN
 
-/** Runs `open`. If that lacks space, removes the files with reserved space and runs it again. */
+/** Runs `open`. If the disk is full, deletes the ballast files and tries once more. */
 export async function withBallast<T>(dataDir: string, open: () => Promise<T>): Promise<T> {
   try {
     return await open()

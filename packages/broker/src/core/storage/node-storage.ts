@@ -45,11 +45,11 @@ export interface Storage {
   readonly logStore: LogStore
   readonly stateStore: StateStore
   readonly snapshots: SnapshotStores
-  /** Tables of the indexes by key. */
+  /** Storage of the key indexes. */
   readonly keys: KeyStore
-  /** The records that compaction has moved out of the logs. */
+  /** Store of the kept files, which hold the records that compaction has moved out of the logs. */
   readonly kept: KeptStore
-  /** Undefined for a node in memory. */
+  /** Measures the data folder's size. Undefined for an in-memory node. */
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
   readonly foundingNodes: readonly number[] | undefined
@@ -59,15 +59,15 @@ export interface Storage {
   readonly joining: Joining | undefined
   /** Id under which the folder joined the cluster; empty for founding nodes. */
   readonly folder: string
-  /** Notes about the age of records. Undefined for a node in memory. */
+  /** File in which retention tracks the age of records. Undefined for an in-memory node. */
   readonly ageNotes: NotesFile | undefined
-  /** Which groups the folder has noticed. Undefined for a node in memory. */
+  /** File that records which Raft groups this folder has seen in the catalogue. Undefined for an in-memory node. */
   readonly groupNotes: NotesFile | undefined
   /** Hash of the first administrator's token, until it is in the catalogue. */
   readonly firstIdentity: NotesFile
-  /** The last keys of OpenID providers. */
+  /** Cache of the most recently fetched signing keys of OpenID providers. */
   readonly providerKeys: NotesFile
-  /** Records durably that the folder was served. Must be called before the node votes, acknowledges or answers. */
+  /** Durably writes the `served` marker. Must be called before the node votes, acknowledges or serves clients. */
   beginServing(): Promise<void>
   /** Prevents older software from running in the folder. Durable when it resolves. */
   markFeatureLevel(level: number): Promise<void>
@@ -78,13 +78,16 @@ export interface Storage {
 export interface StorageOptions {
   readonly dataDir: string
   readonly storage: NodeConfig['storage']
-  /** Number of snapshots to keep of each group. */
+  /** Number of snapshots to keep per Raft group. */
   readonly snapshotsRetained: number
   /** Identity that the folder must have. */
   readonly expected: Partial<NodeIdentity>
   /** Identity to write if the folder is missing or empty. */
   readonly create?: NodeIdentity
-  /** Offline work that may continue in a folder where it was interrupted. Default: such a folder is refused. */
+  /**
+   * The offline operation, such as a restore, that may resume in this folder. By default an interrupted one blocks
+   * opening.
+   */
   readonly unfinished?: string
   readonly onFatal: (error: LogError) => void
   readonly log: Logger
@@ -100,8 +103,9 @@ export interface LockedFolder {
 }
 
 /**
- * @throws StartError FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL, IDENTITY_MISMATCH, FOLDER_EMPTY if offline work was
- *   interrupted. Nothing is changed then
+ * Locks the data folder, changing nothing on failure.
+ * @throws StartError FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL, IDENTITY_MISMATCH; FOLDER_EMPTY if an offline
+ * operation was interrupted
  */
 export async function lockStorage(options: StorageOptions): Promise<LockedFolder> {
   const { dataDir, create, expected, unfinished, log } = options
@@ -133,7 +137,7 @@ async function orRelease(folder: DataFolder, check: Promise<void>): Promise<void
   }
 }
 
-/** @throws StartError STORAGE_DAMAGED, and for errors of the operating system; the folder is released then */
+/** @throws StartError for damaged storage (STORAGE_DAMAGED) or OS errors, after releasing the folder */
 async function openStores(options: StorageOptions, folder: DataFolder): Promise<Storage> {
   const { storage, onFatal, log } = options
   const onProblem = (problem: Error) => log.warn({ reason: problem.message }, 'a problem with storage')
@@ -144,7 +148,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
     spaceLog.stop()
   }
   try {
-    // Before the stores create any files.
+    // Inspect the folder before the stores create any files in it.
     const founding = await foundingOf(folder.path)
     if (founding.state === 'none' || founding.state === 'begun') throw interrupted(folder.path)
     const logStore = await openSegmentedLogStore({
@@ -193,7 +197,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       beginServing: () => markServed(folder.path),
       markFeatureLevel: async level => {
         await marking.run(() => markFeatureLevel(folder.path, level))
-        // Versions that would ignore a journal refuse the folder now.
+        // The journal is safe to use now: versions that would ignore it refuse to open this folder.
         if (level >= JOURNAL_LEVEL) logStore.allowJournal?.()
       },
       close,
@@ -204,7 +208,10 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
   }
 }
 
-/** A node without the catalogue yet does not know the cluster, so it joins again and gets the same replica id. */
+/**
+ * Returns the pending join, if any. A joined node that has not received the catalogue yet joins again and gets the same
+ * replica id.
+ */
 function joiningOf(founding: Founding, logStore: LogStore): Joining | undefined {
   if (founding.state === 'joining') return founding.joining
   const catalogue = logStore.groups().find(({ group }) => group === 0)

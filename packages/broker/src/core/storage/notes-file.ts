@@ -1,16 +1,25 @@
-/** Small files of notes in the data folder, each replaced as a whole. */
+/** Small auxiliary files in the data folder, each replaced atomically. */
 import { join } from 'node:path'
 import type { NotesFile } from '@millrace/topics'
 import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 export const NOTES = {
-  /** If it is deleted, records are kept for longer. */
+  /** Record ages for retention. Deleting the file only makes records stay longer. */
   recordAges: 'record-ages.json',
-  /** If it is deleted, the node does not begin partitions that were moved away before it could. */
+  /**
+   * Raft groups that this node has seen. Without the file, it does not initialise partitions that were moved away
+   * before it could.
+   */
   noticedGroups: 'noticed-groups',
-  /** Hash of the first administrator's token, until it is in the catalogue. If it is deleted before, there is none. */
+  /**
+   * Hash of the first administrator's token, until it is in the catalogue. Deleting the file earlier leaves no
+   * administrator.
+   */
   firstIdentity: 'first-identity',
-  /** If it is deleted, a node that starts while an OpenID provider is away accepts none of its tokens until it is back. */
+  /**
+   * Cached OpenID signing keys. Without the file, a node that starts during a provider outage rejects that provider's
+   * tokens.
+   */
   providerKeys: 'openid-keys.json',
 } as const
 
@@ -21,7 +30,6 @@ export function notesIn(dataDir: string, name: string): NotesFile {
   }
 }
 
-/** For nodes in memory. */
 export function notesInMemory(text: string): NotesFile {
   let current = text
   return {

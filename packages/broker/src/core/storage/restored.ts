@@ -1,11 +1,10 @@
 /**
- * The first start of a restored cluster. All of its nodes must be restored from the same backup, with the same list of
- * nodes, and must run at the same time once before any of them serves. This protects against a folder that is lost
- * later and restored again under the same cluster id: it would lack its votes and acknowledged records, but the other
- * nodes know that they served.
+ * The first start of a restored cluster. All nodes must be restored from the same backup with the same node list, and
+ * must run simultaneously once before any serves. This guards against a folder that is lost later and restored again
+ * under the same cluster id: it would lack its votes and acknowledged records, but the other nodes know that they have
+ * served.
  *
- * Uses the founding of Raft groups: the nodes found a group without any other purpose, whose creation record names the
- * backup.
+ * The barrier is the bootstrap of an otherwise unused Raft group, whose creation record names the backup.
  */
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
@@ -15,7 +14,7 @@ import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 const RESTORED_FILE = 'restored'
 
-/** Larger than any group id that a catalogue assigns. */
+/** Id of the Raft group used as the restore barrier; larger than any id that a catalogue assigns. */
 export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
 /**

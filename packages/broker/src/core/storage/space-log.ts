@@ -1,6 +1,6 @@
 /**
- * Logs when appends are refused for lack of space, and when they are accepted again. The first change is logged at
- * once. If the state keeps changing, on a disk at its limit, at most one line is logged every 10 s.
+ * Logs when appends are refused for lack of disk space, and when they are accepted again. The first change is logged
+ * immediately. If the state flaps, at most one line is logged every 10 s.
  */
 
 import type { SpaceChange } from '@millrace/log-store'
@@ -9,7 +9,7 @@ import type { Logger } from 'pino'
 import { formatSize } from '../../base/text/quantity.ts'
 
 const MIB = 1_048_576
-/** Shortest time between two lines. */
+/** Minimum interval between two log lines. */
 const PAUSE_MS = 10_000
 
 export class SpaceLog {

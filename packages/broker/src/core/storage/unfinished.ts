@@ -1,8 +1,7 @@
 /**
- * A file that prevents software from running in a data folder. While a backup is restored or a lost majority is
- * recovered, the data is incomplete, and no node may start. Once the data has a higher feature level, older software
- * could misread it. The first release also reads this file and takes both cases for unfinished work, so it refuses such
- * a folder.
+ * A marker file that blocks a node from starting in a data folder: during a restore or quorum recovery, when the data
+ * is incomplete, or if the data's feature level is too high for the software. The first release treats both cases as
+ * unfinished work, so it also refuses such a folder.
  */
 import { unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,15 +12,15 @@ import { StartError } from '../../base/support/start-error.ts'
 
 const UNFINISHED_FILE = 'unfinished'
 
-/** Offline work that was begun, and what to do if it was interrupted. */
+/** An unfinished offline operation, such as a restore, and the remedy if it was interrupted. */
 export interface UnfinishedWork {
-  /** Such as `a restore`. */
+  /** Name of the operation for error messages, such as `a restore`. */
   readonly what: string
-  /** Such as `empty the folder, and restore again`. */
+  /** Remedy after an interruption, such as `empty the folder, and restore again`. */
   readonly advice: string
 }
 
-/** Durable when it resolves. */
+/** Durably marks the folder as having an unfinished offline operation. */
 export async function beginWork(dataDir: string, work: UnfinishedWork): Promise<void> {
   await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(work)}\n`)
 }
@@ -53,8 +52,8 @@ interface LevelMark extends UnfinishedWork {
 }
 
 /**
- * @param except `what` of the work that may continue in the folder
- * @throws StartError FOLDER_EMPTY if other work was begun in the folder and not finished, VERSION_TOO_OLD
+ * @param except the offline operation that may resume in the folder
+ * @throws StartError FOLDER_EMPTY if another operation is unfinished; VERSION_TOO_OLD
  */
 export async function checkFinished(dataDir: string, except?: string): Promise<void> {
   const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
@@ -68,13 +67,13 @@ export async function checkFinished(dataDir: string, except?: string): Promise<v
   throw new StartError('FOLDER_EMPTY', `data folder ${dataDir}: ${what} was interrupted there; ${advice}`)
 }
 
-/** A file that cannot be parsed also prevents a start. */
+/** Parses the marker file. An unparsable one counts as unfinished work, so it also blocks startup. */
 function workOf(text: string): UnfinishedWork & Partial<LevelMark> {
   try {
     const { what, advice, ...rest } = JSON.parse(text) as Partial<LevelMark>
     if (what !== undefined && advice !== undefined) return { what, advice, ...rest }
   } catch {
-    // Handled below, like a file with missing fields.
+    // Invalid JSON falls through to the generic description, like a file with missing fields.
   }
   return { what: 'a restore or a recovery', advice: 'run it again, or use another folder' }
 }

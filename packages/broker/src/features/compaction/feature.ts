@@ -19,6 +19,6 @@ export const COMPACTION: BrokerFeature<'compaction'> = {
   metrics: addCompactionMetrics,
   memoryBytes: 'only in its replicas',
   logBytes: 'holds nothing',
-  // Kept files refer only to their own partition.
+  // A restore needs no reconciliation, because kept files refer only to their own partition.
   restore: 'nothing to reconcile',
 }

@@ -12,7 +12,6 @@ export const readKept: Handler<typeof ClusterService.method.readKept> = async ({
   data: await topics.compaction.readKept({ ...request, group: Number(request.group) }),
 })
 
-/** @throws MillraceError */
 export async function askKept(
   { directory }: BrokerContext,
   ...[node, request]: Parameters<PartitionPeers['readKept']>

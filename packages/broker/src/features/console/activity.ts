@@ -1,4 +1,7 @@
-/** What somebody has done by this node, and what has happened to others. The last of it stays in memory. */
+/**
+ * In-memory list of recent events for the console: administrative calls through this node, and changes of peers and
+ * leaders.
+ */
 import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
@@ -17,17 +20,17 @@ export interface Happening {
 type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topics'>
 
 const HAPPENINGS_MAX = 1_000
-/** With its texts. */
+/** Estimated memory of one event, including its strings. */
 const HAPPENING_BYTES = 300
 
-/** What a request says about which of two things its method does. */
+/** Request fields that select between two actions of the same method. */
 interface Choices {
   readonly drop?: boolean
   readonly undo?: boolean
   readonly settings?: { readonly paused?: boolean }
 }
 
-/** A call in the words of the console's buttons, to stand in front of its subject: `pause group`. */
+/** Describes a call in the wording of the console's buttons, to precede its subject: `pause group`. */
 export function actOf(method: string, { drop, undo, settings }: Choices): string {
   if (method === 'ReleaseParked' || method === 'ReleaseMatching') return `${drop ? 'drop' : 'retry'} parked records of`
   if (method === 'CancelScheduledByPrefix') return 'cancel scheduled records of'
@@ -43,12 +46,12 @@ export class Activity {
   readonly #lost = new Set<number>()
   #leads = 0
 
-  /** The oldest first. */
+  /** Recorded events, oldest first. */
   get list(): readonly Happening[] {
     return this.#happenings
   }
 
-  /** In memory. */
+  /** Estimated memory of the recorded events. */
   get bytes(): number {
     return this.#happenings.length * HAPPENING_BYTES
   }
@@ -58,7 +61,7 @@ export class Activity {
     if (this.#happenings.length > HAPPENINGS_MAX) this.#happenings.shift()
   }
 
-  /** To be called every few seconds: compares nodes and leaderships with those of the last call. */
+  /** Records changes in peer reachability and leaderships since the previous call. Call it every few seconds. */
   watch(context: Watched): void {
     const reachable = new Set(otherNodes(context))
     const before = this.#reachable ?? reachable
@@ -67,11 +70,11 @@ export class Activity {
       this.#lost.add(node)
       this.add({ code: 'NODE_LOST', message: `node ${node} cannot be reached any more` })
     }
-    // Those that are reached for the first time are no news.
+    // Report only nodes that were lost before, not first connections.
     for (const node of reachable)
       if (this.#lost.delete(node)) this.add({ code: 'NODE_BACK', message: `node ${node} can be reached again` })
     const leads = context.topics.replicas().filter(({ topic, handle }) => topic !== '' && handle.leading).length
-    // Leaders of new topics have not moved.
+    // Gaining leaderships through new topics is not a leader move.
     const isMove = leads < this.#leads || before.size !== reachable.size
     if (this.#reachable !== undefined && leads !== this.#leads && isMove)
       this.add({ code: 'LEADERS_MOVED', message: `this node leads ${leads} partitions, and led ${this.#leads}` })

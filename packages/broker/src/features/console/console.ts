@@ -1,6 +1,6 @@
 /**
- * What a node remembers for the console. A durable node begins when it starts, others with the first look: then a broker in a
- * unit test pays nothing.
+ * Per-node state for the console. A durable node collects it from startup, an in-memory node from the first console
+ * visit, so that a broker in a unit test pays nothing.
  */
 import { clearInterval, performance, setInterval, wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -17,11 +17,11 @@ export class NodeConsole {
   readonly activity: Activity = new Activity()
   readonly history: History
   readonly groups: GroupTotalsReader
-  /** Of the newest records of partitions. */
+  /** Append times of each partition's newest record. */
   readonly newest: RecordTimes
   readonly #context: BrokerContext
   #sampler: Sampler | undefined
-  /** The step of the last sample. */
+  /** Index of the sampling interval in which the last sample was taken. */
   #step = 0
 
   constructor(context: BrokerContext) {
@@ -31,7 +31,7 @@ export class NodeConsole {
     this.newest = new RecordTimes(context.topics)
   }
 
-  /** Until the node stops. May be called again. */
+  /** Starts collecting history until the node stops. Idempotent. */
   watch(): void {
     const { settings, stopping } = this.#context
     if (this.#sampler !== undefined || !settings.console.enabled || stopping.aborted) return
@@ -44,7 +44,7 @@ export class NodeConsole {
 
   #look(): void {
     this.activity.watch(this.#context)
-    // In the same steps on all nodes, so that sums over nodes are right after a leader has moved.
+    // Align samples to wall-clock intervals, so that sums across nodes stay correct after a leader moves.
     const nowMs = wallMs()
     const step = Math.floor(nowMs / SHORT.stepMs)
     if (step === this.#step || this.#context.settings.console.historyBytesMax === 0) return

@@ -1,4 +1,4 @@
-/** Who calls, and what the page may offer. */
+/** Tells the console who the caller is and which actions it may offer. */
 import { type ConsoleService, Permission } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
 import { usernameOf } from '../../access/caller.ts'
@@ -11,7 +11,7 @@ export const describeCaller: Handler<typeof ConsoleService.method.describeCaller
   { topic, group },
   { access },
 ) => {
-  // Somebody looks: from now on there are charts.
+  // The console is in use, so start collecting history for its charts.
   context.features.console.watch()
   const { directory, nodeId, settings, version } = context
   const { label, traceUrl } = settings.console

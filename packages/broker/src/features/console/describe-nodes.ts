@@ -1,4 +1,4 @@
-/** The nodes of the cluster, each as it sees itself. One that does not answer is named. */
+/** Collects each node's own status for the console. Unresponsive nodes are listed as such. */
 import { create } from '@bufbuild/protobuf'
 import {
   type ConsoleService,
@@ -32,7 +32,7 @@ export const describeNodes: SharedMethod<typeof ConsoleService.method.describeNo
     return {
       nodes,
       partitions: topics.list().reduce((sum, { partitions }) => sum + partitions.length, 0),
-      // Each counts those that it knows of.
+      // Take the maximum, not the sum: each node counts all leaderless partitions that it knows of.
       partitionsWithoutLeader: Math.max(0, ...answered.map(row => row.partitionsWithoutLeader)),
       partitionsUnderReplicated: answered.reduce((sum, row) => sum + row.partitionsUnderReplicated, 0),
       lost: lostPartitions(context, answered),

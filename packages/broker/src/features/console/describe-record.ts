@@ -1,9 +1,9 @@
-/** What became of one record in every consumer group of its topic. */
+/** Reports the state of one record in every consumer group of its topic. */
 import { type ConsoleService, GroupService } from '@millrace/proto'
 import type { Run } from '../../core/cluster/node-call.ts'
 
 const GROUPS_MAX = 100
-/** Groups that are asked for at the same time. */
+/** Consumer groups queried concurrently. */
 const AT_ONCE = 16
 
 const { findRecord, listGroups } = GroupService.method

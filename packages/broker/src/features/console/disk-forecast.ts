@@ -1,13 +1,16 @@
-/** When a disk will be full if it goes on as in the last hour. Pure. */
+/** Forecasts when a disk will be full, by extrapolating the last hour. Pure. */
 import { type Series, SHORT } from './series.ts'
 
 const HOUR_MS = 3_600_000
-/** Shorter times say little. */
+/** Minimum span of history for a meaningful disk forecast. */
 const SPAN_MS_MIN = 600_000
-/** Nobody has to do anything about later times now. */
+/** Forecast horizon. A disk that fills later needs no action yet. */
 const AHEAD_MS_MAX = 24 * HOUR_MS
 
-/** @param free of the disk, in bytes. @returns undefined: not within a day, or too little is known */
+/**
+ * @param free history of the disk's free bytes
+ * @returns undefined if the disk lasts more than a day, or the history is too short
+ */
 export function diskFullInMs(free: Series | undefined, nowMs: number): number | undefined {
   const values = free?.read(SHORT, nowMs - HOUR_MS, nowMs) ?? []
   const first = values.findIndex(Number.isFinite)

@@ -41,7 +41,7 @@ export const CONSOLE: BrokerFeature<'console'> = {
     lists: {
       'ReadHistoryRequest.series': 200,
       'SearchRecordsRequest.terms': 100,
-      // A search may leave several ranges in a partition.
+      // A search may leave several unsearched ranges per partition.
       'SearchRecordsRequest.ranges': 2 * PARTITION_ITEMS_MAX,
       'GetRecordsRequest.records': 100,
     },

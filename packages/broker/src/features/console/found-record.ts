@@ -1,4 +1,6 @@
-/** Records as the console gets them: long values are cut. They are copies, since a view would keep its whole batch. */
+/**
+ * Converts records for the console, truncating long values. Records are copied, since a view would pin its whole batch.
+ */
 import { create } from '@bufbuild/protobuf'
 import { type FoundRecord, FoundRecordSchema } from '@millrace/proto'
 import type { RecordData } from '@millrace/record'
@@ -17,8 +19,8 @@ export interface PlacedData {
 }
 
 /**
- * @param bytesMax of the value
- * @param matchAt where the value matches first
+ * @param bytesMax maximum bytes of the value to include
+ * @param matchAt byte position of the first match in the value
  */
 export function foundRecord(
   { partition, offset, timestamp, data, isInStream = false }: PlacedData,
@@ -39,7 +41,7 @@ export function foundRecord(
   })
 }
 
-/** The same place, or that of the character in UTF-8 which it is in the middle of. */
+/** Moves a byte position back to the start of the UTF-8 character that contains it. */
 function characterStart(bytes: Uint8Array, at: number): number {
   let start = at
   while (start > at - 4 && start > 0 && start < bytes.length && (bytes[start]! & 0xc0) === 0x80) start--

@@ -1,4 +1,4 @@
-/** Single records of a topic, from the leaders of their partitions. The client port asks for one at a time. */
+/** Fetches individual records from their partitions' leaders. The client port requests them one at a time. */
 import type { ConsoleService } from '@millrace/proto'
 import { FrameRecords } from '@millrace/record'
 import type { Partition } from '@millrace/topics'

@@ -1,4 +1,6 @@
-/** The consumer groups of the cluster, a page at a time. Each node knows the numbers of the partitions that it leads. */
+/**
+ * Paginated list of consumer groups for the console. Each node contributes the counts of the partitions that it leads.
+ */
 import { create } from '@bufbuild/protobuf'
 import {
   type ConsoleService,
@@ -23,7 +25,7 @@ const COLUMNS: Columns<GroupRow> = {
   rate: row => row.rate,
 }
 
-/** A record that is open for longer says that something is wrong, or slow. */
+/** Age at which an unsettled record suggests that its consumer group is stuck or slow. */
 const OLD_MS = 45_000
 
 export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupRows> = {
@@ -63,7 +65,8 @@ function isInTrouble(row: GroupRow): boolean {
   const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
   const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
   if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true
-  // Where records are delayed, the oldest one probably is. Then the others count, by how long they take at this pace.
+  // If some records are delayed, the oldest one probably is too. Then judge by how long the other records take at the
+  // current rate.
   const ready = Number(open) + waiting - delayed
   return isOld(row.oldestTime) && ready > (delayed > 0 ? (rate * OLD_MS) / 1_000 : 0)
 }
@@ -99,7 +102,7 @@ function add(row: GroupRow, other: GroupRow, partitions: number): void {
   row.appended += other.appended
   row.done += other.done
   row.rate += other.rate
-  // A member is connected to every node that leads partitions.
+  // Take the maximum: each consumer group member is connected to every node that leads partitions.
   row.members = Math.max(row.members, other.members)
   const oldestTime = earliest(row.oldestTime, other.oldestTime)
   if (oldestTime !== undefined) row.oldestTime = oldestTime

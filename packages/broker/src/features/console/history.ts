@@ -1,13 +1,13 @@
-/** What this node remembers of the last hours, in memory. At its limit, the series go that have been quiet for longest. */
+/** In-memory time series of the last hours. At the memory limit, the longest-idle series is evicted. */
 import { SERIES_BYTES, Series, SHORT } from './series.ts'
 
 export interface Sample {
-  /** `topic/orders/appended`. */
+  /** Series name, such as `topic/orders/appended`. */
   readonly series: string
   readonly value: number
 }
 
-/** Series whose nodes and times are combined by their maximum: the others by sum and mean. */
+/** Whether a series aggregates by maximum. Others are summed across nodes and averaged over time. */
 export function isMaximum(series: string): boolean {
   return /\/(oldest|members|p99)$/.test(series)
 }
@@ -21,7 +21,7 @@ export class History {
     this.#seriesMax = Math.floor(bytesMax / SERIES_BYTES)
   }
 
-  /** Whether series are missing because there was no room. */
+  /** Whether any series was evicted for lack of memory. */
   get isCut(): boolean {
     return this.#isCut
   }
@@ -34,14 +34,14 @@ export class History {
     return this.#series.get(name)
   }
 
-  /** The mean of the last two steps; 0 where nothing is known. */
+  /** Mean of a series over its last two intervals; 0 without data. */
   recent(name: string, nowMs: number): number {
     const steps = this.#series.get(name)?.read(SHORT, nowMs - SHORT.stepMs, nowMs) ?? []
     const known = steps.filter(value => !Number.isNaN(value))
     return known.reduce((sum, value) => sum + value / known.length, 0)
   }
 
-  /** A series begins with its first value above 0. */
+  /** Appends samples. A series is created on its first non-zero value. */
   add(timeMs: number, samples: Iterable<Sample>): void {
     for (const { series: name, value } of samples) {
       let series = this.#series.get(name)

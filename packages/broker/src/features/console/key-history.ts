@@ -1,33 +1,34 @@
 /**
- * The records of one key, the newest first. The index reads forwards only, so this reads windows of offsets from the end on:
- * they grow while they hold few records of the key, and one that holds too many is given up for a later part of it.
+ * Iterates over a key's records, newest first. The index reads only forwards, so this reads offset windows backwards
+ * from the end. Windows grow while they hold few records of the key; an overfull one is narrowed to its later part.
  */
 import { recordBytes } from '@millrace/record'
 import type { KeyRecord, Partition } from '@millrace/topics'
 import { copyOf } from '../../core/read/record-copy.ts'
 
-/** Records of a window. It may have as many as were read before it, so a short search wastes little. */
+/**
+ * Bounds on the records per window. The limit grows with the number already yielded, so a short search wastes little.
+ */
 const WINDOW_RECORDS_MIN = 16
 const WINDOW_RECORDS_MAX = 1_024
 const WINDOW_BYTES_MAX = 1_048_576
-/** After a window without the key, the next one is so many times as long. */
+/** Factor by which the offset window grows after one that lacked the key. */
 const GROWTH = 8
-/** A read does not stop at the end of its window, so it asks for little. */
+/** Key reads are kept small, because they can overshoot the end of the window. */
 const READ_BYTES_MAX = 16_384
 
 type IndexedPartition = Pick<Partition, 'latest' | 'readKey' | 'logStartOffset'>
 
-/** Offsets from `first` up to the one before `end`. */
+/** The half-open offset range from `first` to `end`. */
 interface Offsets {
   readonly first: number
   readonly end: number
 }
 
 /**
- * Yields copies.
+ * Yields copies of a key's records, newest first.
  *
- * @param isLate whether the caller wants to answer: then the next record is found with as few reads as possible
- * @throws MillraceError as `Partition.readKey`
+ * @param isLate whether the caller's time is up; the next record is then found with as few reads as possible
  */
 export async function* newestFirst(
   partition: IndexedPartition,
@@ -40,7 +41,7 @@ export async function* newestFirst(
   let end = Math.min(range.end, newest.offset + 1)
   let length = 1
   let yielded = 0
-  /** A record of the key at which a window was given up. The next ones halve the distance to it. */
+  /** Offset at which an overfull window was abandoned. Later windows bisect the range above it. */
   let crowded = Number.POSITIVE_INFINITY
   for (;;) {
     const halfway = crowded < end ? Math.floor((crowded + end) / 2) : 0
@@ -60,7 +61,7 @@ export async function* newestFirst(
   }
 }
 
-/** @returns all records of the key in the window, or its first two or more where they are too many */
+/** @returns all of the key's records in the window or, if there are too many, a prefix of at least two */
 async function readWindow(
   partition: IndexedPartition,
   key: Uint8Array,

@@ -1,4 +1,4 @@
-/** What has happened in the cluster, as each node remembers it. */
+/** Merges the recent events of all nodes for the console. */
 import { create } from '@bufbuild/protobuf'
 import { ClusterEventSchema, type ConsoleService, ListEventsResponseSchema } from '@millrace/proto'
 import type { SharedMethod } from '../../core/cluster/node-call.ts'

@@ -1,4 +1,4 @@
-/** Which partitions have no leader, by what the nodes with their replicas say. */
+/** Determines which partitions have no leader, from the reports of their replicas' nodes. */
 import { create } from '@bufbuild/protobuf'
 import { type LostPartitions, LostPartitionsSchema, type NodeRow } from '@millrace/proto'
 import type { PartitionInfo } from '@millrace/topics'
@@ -6,7 +6,7 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 type Context = Pick<BrokerContext, 'topics' | 'nodeId' | 'isConnected'>
 
-/** The Raft groups of the partitions that this node should have a replica of, and knows no leader of. */
+/** Raft groups of the partitions placed on this node for which it knows no leader. */
 export function groupsWithoutLeader({ topics, nodeId }: Context): bigint[] {
   return topics.list().flatMap(({ name, partitions }) =>
     partitions
@@ -17,13 +17,13 @@ export function groupsWithoutLeader({ topics, nodeId }: Context): bigint[] {
 }
 
 /**
- * A partition is lost if none of its replicas knows a leader: one that has just started does not know any.
+ * A partition counts as lost only if none of its replicas knows a leader, since a replica that just started knows none.
  *
- * @param rows of the nodes that have answered
+ * @param rows the reports of the nodes that responded
  */
 export function lostPartitions({ topics, isConnected }: Context, rows: readonly NodeRow[]): LostPartitions[] {
   const answered = new Set(rows.map(({ node }) => node))
-  // An older node counts them without saying which ones they are.
+  // Ignore older nodes, which report only the number of leaderless partitions.
   const naming = rows.filter(row => row.groupsWithoutLeader.length > 0 || row.partitionsWithoutLeader === 0)
   const leaderless = new Map(naming.map(row => [row.node, new Set(row.groupsWithoutLeader.map(Number))]))
   const isLost = ({ group, replicas }: PartitionInfo): boolean => {

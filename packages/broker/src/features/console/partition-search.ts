@@ -1,6 +1,6 @@
 /**
- * Looks through the partitions that this node has a replica of, for a moment. A search for a key asks the index, and reads all
- * records only where there is none, or none yet.
+ * One time-limited step of a search over local replicas. A search by key uses the key index, and scans only if the
+ * index is missing or not ready.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -23,19 +23,22 @@ import { SearchPace } from './search-pace.ts'
 
 const RECORDS_DEFAULT = 100
 const VALUE_BYTES_DEFAULT = 2_048
-/** How long one call looks. */
+/** Time budget of one search call. */
 const SEARCH_MS = 400
 const READ_BYTES = 1_048_576
-/** Of a live search by the index, where each record may cost a read of its batch. */
+/** Read size of a live search by key index, where each record may require reading its batch. */
 const KEY_READ_BYTES = 16_384
-/** Backwards, records are read in pieces of about this size. */
+/** A backward search scans slices of about this size. */
 const PIECE_BYTES = 2 * READ_BYTES
 const PIECE_RECORDS_MAX = 65_536
-/** A search that has found so many bytes is full, however few records they are. */
+/** A search stops collecting results at this size, however few records it has found. */
 export const FOUND_BYTES_MAX = 2_097_152
-/** What a found record and each of its headers take beside their bytes. */
+/** Estimated overhead of each found record and each of its headers. */
 const OVERHEAD_BYTES = 256
-/** Ranges whose times are read at the same time, and for how long at most. The others count as not begun. */
+/**
+ * Concurrency and time budget for reading the timestamps of search ranges. Ranges beyond the budget are treated as not
+ * started.
+ */
 const RANGES_AT_ONCE = 8
 const RANGES_MS = 1_500
 
@@ -43,7 +46,7 @@ interface Piece {
   readonly partition: Partition
   readonly first: number
   readonly end: number
-  /** When the records before it were appended; infinite: nothing was looked at. */
+  /** Append time that the backward search has reached in this range; infinite if it has not started. */
   readonly reachedMs: number
 }
 
@@ -79,7 +82,7 @@ export class PartitionSearch {
     return this.#request.live ? this.#forwards(ranges) : this.#backwards(ranges)
   }
 
-  /** New records as they come. */
+  /** Live search: scans newly appended records in offset order. */
   async #forwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
     const left: OffsetRange[] = []
     for (const [partition, { first }] of ranges) {
@@ -90,7 +93,7 @@ export class PartitionSearch {
           offset = await this.#followKey(partition, offset, end)
           if (this.#asksIndex(partition)) continue
         }
-        // Nobody has to open what is only counted.
+        // Without a filter and with a full result, records are only counted and need no decoding.
         const isCounted = this.#terms.length === 0 && this.#keyHash === undefined && this.#isFull
         const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
         if (isCounted) {
@@ -104,7 +107,7 @@ export class PartitionSearch {
     return this.#answer(left, 0n, undefined)
   }
 
-  /** From the newest record on, in all partitions alike: the one goes on that has reached the latest time. */
+  /** Searches from newest to oldest, always advancing the partition whose position has the latest timestamp. */
   async #backwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
     const left: Piece[] = []
     const timesUntilMs = performance.now() + RANGES_MS
@@ -136,7 +139,7 @@ export class PartitionSearch {
     return this.#found.length >= this.#recordsMax || this.#foundBytes >= FOUND_BYTES_MAX
   }
 
-  /** Whether to stop in the middle of a piece. A live search that is full still counts what it leaves out. */
+  /** Whether to stop in the middle of a slice. A live search with a full result continues, to count omitted matches. */
   get #mustStop(): boolean {
     return this.#pace.isOver || (!this.#request.live && this.#foundBytes >= FOUND_BYTES_MAX)
   }
@@ -156,11 +159,14 @@ export class PartitionSearch {
     }
   }
 
-  /** Looks at the end of a range. @returns what is left of it: two pieces where it had to stop */
+  /**
+   * Scans a slice at the end of a range.
+   * @returns the unsearched remainder: two ranges if the scan stopped early
+   */
   async #lookBack(range: Piece, ranges: number): Promise<Piece[]> {
     const { partition, first, end } = range
     const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
-    // As many as probably hold what is still wanted; at first from all partitions alike.
+    // Size the slice from the match rate so far. The first slices split the wanted results evenly across partitions.
     const share = (this.#found.length + 1) / (this.#lookedAt + 1)
     const isFirst = range.reachedMs === Number.POSITIVE_INFINITY
     const wanted = (this.#recordsMax - this.#found.length) / (isFirst ? ranges : 1)
@@ -182,7 +188,10 @@ export class PartitionSearch {
     return this.#isByIndex && !this.#unindexed.has(partition)
   }
 
-  /** Looks at the records of the key from the end of a range on. @returns what is left of it */
+  /**
+   * Searches a range backwards through the key index.
+   * @returns the unsearched remainder
+   */
   async #lookUpKey(range: Piece, ranges: number): Promise<Piece[]> {
     const { partition } = range
     let rest = range
@@ -199,11 +208,14 @@ export class PartitionSearch {
     } finally {
       this.#lookedAt += range.end - rest.end
     }
-    // At once, since the wait for the index may have taken all the time of this call.
+    // Scan immediately to guarantee progress: waiting for the index may have used up this call's time.
     return rest.first < rest.end ? this.#lookBack(rest, ranges) : []
   }
 
-  /** Looks at some new records of the key. @returns the offset at which it has stopped */
+  /**
+   * Searches one batch of the key's new records.
+   * @returns the offset at which it stopped
+   */
   async #followKey(partition: Partition, from: number, end: number): Promise<number> {
     try {
       const { records, nextOffset } = await partition.readKey(this.#request.key!, from, KEY_READ_BYTES)
@@ -216,7 +228,10 @@ export class PartitionSearch {
     }
   }
 
-  /** A replica may learn a moment later than the catalogue that it has an index. @throws what is not about the index */
+  /**
+   * Marks a partition's key index as unavailable: a replica may lag the catalogue in enabling it. Rethrows unrelated
+   * errors.
+   */
   #noteRefusal({ partition }: Partition, error: unknown): void {
     const code = error instanceof MillraceError ? error.code : undefined
     if (code !== 'REPLICA_BEHIND' && code !== 'UNSUPPORTED') throw error
@@ -227,19 +242,22 @@ export class PartitionSearch {
     const { key, value, headers, isControl } = record.data
     if (isControl && !this.#request.withControl) return
     const parts = { key: () => key, value: () => value, headers: () => headers }
-    // Without terms there is no work to rest from.
+    // Without search terms there is no matching work to throttle.
     const matchAt = this.#terms.length === 0 ? 0 : await this.#pace.run(matchAll(this.#terms, parts))
     if (matchAt === undefined) return
     if (this.#request.live && this.#isFull) this.#leftOut++
     else this.#keep({ ...record, partition }, matchAt)
   }
 
-  /** Looks at one record at least. @returns the offset at which it has stopped */
+  /**
+   * Scans frames for matches, always at least one record.
+   * @returns the offset at which it stopped
+   */
   *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
     for (const frame of frames) {
       const records = new FrameRecords(frame)
       const [first, last] = [records.indexFrom(from), records.indexFrom(end)]
-      // Gaps count as looked at, so that the pieces of a search grow where few records are left.
+      // Count compaction gaps as scanned, so that slices grow where few records remain.
       this.#lookedAt += Math.max(0, Math.min(records.end, end) - Math.max(records.first, from)) - (last - first)
       for (let i = first; i < last; i++) {
         const { set } = records
@@ -290,7 +308,7 @@ export class PartitionSearch {
   }
 }
 
-/** When the record was appended from which on everything was looked at. */
+/** Append time of the record at an offset: infinite at the high watermark, 0 below the log start. */
 async function timeAt(partition: Partition, offset: number): Promise<number> {
   if (offset >= partition.highWatermark) return Number.POSITIVE_INFINITY
   if (offset < partition.logStartOffset) return 0

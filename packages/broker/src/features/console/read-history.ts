@@ -1,4 +1,4 @@
-/** The last hours as the nodes remember them. Each has what it has led. */
+/** Merges the time series of all nodes. Each node has data for the partitions that it led. */
 import { create } from '@bufbuild/protobuf'
 import { type ConsoleService, Permission, ReadHistoryResponseSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -15,7 +15,7 @@ export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory>
     for (const name of series) checkSeries(name, access)
     const { history } = context.features.console
     const nowMs = wallMs()
-    // A request for all short steps is a little older by the time it arrives.
+    // Allow two intervals of slack: a request for the whole fine-grained range ages in transit.
     const steps = nowMs - Number(from) <= SHORT.stepMs * (SHORT.count + 2) ? SHORT : LONG
     const firstMs = Math.max(Number(from), nowMs - steps.stepMs * steps.count)
     return create(ReadHistoryResponseSchema, {
@@ -27,7 +27,7 @@ export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory>
   },
   others: otherNodes,
   join: (_context, _request, [own, ...others]) => {
-    // A node whose clock is apart, or that began another step just now, has other times.
+    // Align the series: another node's start time differs if its clock is skewed or it just entered a new interval.
     const shiftOf = (firstTime: bigint): number => Number(firstTime - own.firstTime) / own.stepMs
     for (const { firstTime, series, stepMs, isCut } of others) {
       own.isCut ||= isCut
@@ -39,7 +39,7 @@ export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory>
   },
 }
 
-/** @param shift steps by which `b` begins later */
+/** @param shift number of intervals by which `b` starts later than `a` */
 function combined(a: readonly number[], b: readonly number[], shift: number, byMax: boolean): number[] {
   const length = Math.max(a.length, b.length === 0 ? 0 : b.length + shift)
   return Array.from({ length }, (_, step) => {

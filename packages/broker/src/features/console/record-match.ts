@@ -1,4 +1,4 @@
-/** Whether a record is one that somebody looks for. Pure. The work for one record is done in steps. */
+/** Matches a record against search terms. Pure; yields periodically, even within one record. */
 import type { RecordHeader } from '@millrace/record'
 import { isStepEnd, type Steps } from '../../base/pieces/in-pieces.ts'
 import { textFinder } from './text-finder.ts'
@@ -10,11 +10,14 @@ export interface MatchedRecord {
   headers(): readonly RecordHeader[]
 }
 
-/** @returns where in the value it matches first; 0 for another part; undefined: it does not match */
+/**
+ * A search term.
+ * @returns the first match position in the value, 0 for a match elsewhere, or undefined for no match
+ */
 type Term = (record: OpenedRecord) => Steps<number | undefined>
 
 const COMPARISON = /^(\S+) +(==?|!=|<=?|>=?) +([^ ].*)$/
-/** Without spaces on both sides it may be text as well, as in `token=abc`. */
+/** A comparison without surrounding spaces, such as `token=abc`, which may also be meant as literal text. */
 const CLOSE_COMPARISON = /^([^\s=!<>]+) *(==?|!=|<=?|>=?) *([^ ].*)$/
 
 export function parseTerms(texts: readonly string[]): readonly Term[] {
@@ -35,7 +38,7 @@ function comparisonIn(text: string, form: RegExp): Term | undefined {
   return path === undefined ? undefined : fieldTerm(path, operator as Operator, unquoted(value!))
 }
 
-/** @returns where in the value the first term matches; undefined: not all terms match */
+/** @returns the first term's match position in the value, or undefined unless all terms match */
 export function* matchAll(terms: readonly Term[], record: MatchedRecord): Steps<number | undefined> {
   const opened = new OpenedRecord(record)
   let first: number | undefined
@@ -48,7 +51,7 @@ export function* matchAll(terms: readonly Term[], record: MatchedRecord): Steps<
   return first ?? 0
 }
 
-/** As `latin1`, each byte is one character: faster, and the place of a match is that in the bytes. */
+/** How values are decoded for matching. `latin1` is faster, and its character positions equal byte positions. */
 type Reading = 'latin1' | 'utf8'
 
 /** Decodes and parses the value once for all terms. */
@@ -66,7 +69,7 @@ class OpenedRecord {
     return this.#texts[reading]
   }
 
-  /** Undefined: the value is no JSON. */
+  /** The record's value parsed as JSON, or undefined if it is not JSON. */
   get tree(): unknown {
     this.#json ??= { tree: parsed(this.parts.value()) }
     return this.#json.tree
@@ -77,7 +80,10 @@ function decode(bytes: Uint8Array, reading: Reading): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString(reading)
 }
 
-/** Each character keeps its place. Two letters need help: one has two characters in lower case, and one two forms. */
+/**
+ * Lower-cases text while preserving character positions. İ would become two characters, and sigma has two lower-case
+ * forms.
+ */
 function lower(text: string, reading: Reading): string {
   return reading === 'latin1' ? text.toLowerCase() : text.replaceAll('İ', 'i').toLowerCase().replaceAll('ς', 'σ')
 }
@@ -86,12 +92,12 @@ function parsed(value: Uint8Array | null): unknown {
   try {
     return value === null ? undefined : JSON.parse(decode(value, 'utf8'))
   } catch {
-    // It is no JSON, so it has no fields.
+    // A value that is not JSON has no fields to match.
     return undefined
   }
 }
 
-/** Text that the key, the value or a header contains, in any case. */
+/** Builds a term that matches a substring of the key, the value or a header, ignoring case. */
 function textTerm(text: string): Term {
   const reading = /^[\0-\x7f]*$/.test(text) ? 'latin1' : 'utf8'
   const find = textFinder(lower(text, reading))
@@ -112,12 +118,15 @@ function textTerm(text: string): Term {
 
 type Operator = '=' | '==' | '!=' | '<' | '<=' | '>' | '>='
 
-/** In a list, one item is enough. Without recursion, since JSON may be nested deeper than the stack. */
+/**
+ * Builds a term that compares a JSON field; in an array, any item may match. Iterative, since JSON may nest deeper than
+ * the stack.
+ */
 function fieldTerm(path: string, operator: Operator, wanted: string): Term {
   const names = path.split('.')
   const number = Number(wanted)
   return function* ({ tree }) {
-    /** Lists that are being looked through, and how many names lead to each. */
+    /** Stack of open arrays, each with the number of path segments consumed. */
     const open = [{ items: [tree].values(), depth: 0 }]
     for (let step = 0; open.length > 0; step++) {
       if (isStepEnd(step)) yield
@@ -135,7 +144,7 @@ function fieldTerm(path: string, operator: Operator, wanted: string): Term {
   }
 }
 
-/** @param number the same as `wanted`; NaN where that is none */
+/** @param number `wanted` parsed as a number, or NaN */
 function compare(value: unknown, operator: Operator, wanted: string, number: number): boolean {
   const isNumeric = typeof value === 'number' && !Number.isNaN(number)
   const [a, b] = isNumeric ? [value, number] : [String(value), wanted]

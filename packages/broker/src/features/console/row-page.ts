@@ -1,10 +1,10 @@
-/** Filters, sorts and cuts the rows of long lists. Pure. */
+/** Filters, sorts and paginates the console's lists. Pure. */
 import type { RowPage } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
 
 const SIZE_DEFAULT = 100
 
-/** What a column is sorted by. Rows without a value come last. */
+/** Sort key of each column. Rows without a value come last. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => string | number | bigint | undefined>>
 
 export function isWanted(name: string, page: RowPage | undefined): boolean {

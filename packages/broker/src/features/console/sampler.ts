@@ -1,4 +1,4 @@
-/** Looks at what this node counts, and at what it leads. A rate is the difference of two looks. */
+/** Samples this node's counters and the partitions that it leads. Rates are differences between consecutive samples. */
 import { performance } from 'node:perf_hooks'
 import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -24,7 +24,7 @@ export class Sampler {
     this.#appendCounts = context.counters.appendSeconds.counts()
   }
 
-  /** @param nowMs on a clock that never goes back */
+  /** @param nowMs monotonic time */
   async look(nowMs: number): Promise<readonly Sample[]> {
     const before = this.#totals
     const totals = new Map<string, number>()
@@ -32,7 +32,7 @@ export class Sampler {
     const samples: Sample[] = []
     const rate = (series: string, total: number): void => {
       totals.set(series, total)
-      // What was not there before began at 0.
+      // A counter without a previous sample started at 0.
       if (seconds > 0) samples.push({ series, value: Math.max(0, total - (before.get(series) ?? 0)) / seconds })
     }
     const value = (series: string, now: number): void => void samples.push({ series, value: now })
@@ -52,7 +52,7 @@ export class Sampler {
     return samples
   }
 
-  /** @param isFirst there is nothing to compare with */
+  /** @param isFirst whether this is the first sample, which has no baseline */
   #ofNode(rate: Add, value: Add, isFirst: boolean): void {
     const { counters, logStore, nodeId } = this.#context
     const name = `node/${nodeId}`

@@ -1,17 +1,17 @@
 /**
- * Lets a search use the time that a node does not need: it works for some milliseconds, and then rests the longer the busier
- * the node is.
+ * Throttles a search to the node's spare CPU time: it works for a few milliseconds, then sleeps in proportion to the
+ * node's load.
  */
 import { MillraceError, Semaphore } from '@millrace/record'
 import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
 import type { Steps } from '../../base/pieces/in-pieces.ts'
 
-/** How long other work of the node may have to wait. */
+/** Longest time that a search blocks the event loop. */
 const WORK_MS = 4
-/** Rests are so many times as long as the turn of the event loop that others took. */
+/** A search sleeps for this multiple of the time that other work took in one event loop iteration. */
 const REST_FACTOR = 40
 const REST_MS_MAX = 200
-/** Searches that run at the same time on this node. */
+/** Maximum concurrent searches on this node. */
 const SEARCHES_MAX = 2
 
 export class SearchPace {
@@ -20,8 +20,8 @@ export class SearchPace {
   #workSinceMs: number
 
   /**
-   * @param forMs time until {@link isOver}
-   * @param signal fires when nobody waits for the answer any more
+   * @param forMs the search's time budget
+   * @param signal cancels the search
    */
   constructor(forMs: number, signal: AbortSignal) {
     this.#signal = signal
@@ -33,7 +33,10 @@ export class SearchPace {
     return performance.now() >= this.#endMs
   }
 
-  /** Rests between the steps when it is time. @throws MillraceError CANCELLED */
+  /**
+   * Runs a generator, sleeping between its steps whenever the work slice is used up.
+   * @throws MillraceError CANCELLED
+   */
   async run<T>(steps: Steps<T>): Promise<T> {
     for (;;) {
       if (performance.now() - this.#workSinceMs >= WORK_MS) await this.#rest()
@@ -52,5 +55,4 @@ export class SearchPace {
   }
 }
 
-/** Runs searches when it is their turn. */
 export const searches: Semaphore = new Semaphore(SEARCHES_MAX)

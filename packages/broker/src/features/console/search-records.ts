@@ -1,4 +1,4 @@
-/** Searches a topic, a moment at a time: each partition on a node that has a replica of it. */
+/** Searches a topic in time-limited steps, each partition on a node that has a replica of it. */
 import { create } from '@bufbuild/protobuf'
 import {
   type ConsoleService,
@@ -17,7 +17,7 @@ import { searches } from './search-pace.ts'
 
 type Search = typeof ConsoleService.method.searchRecords
 
-/** How long another node may take. */
+/** Timeout of a search step forwarded to another node. */
 const OTHERS_MS = 3_000
 const ROOM_MS = 10_000
 
@@ -53,7 +53,7 @@ async function searchAnywhere(
         const own = { ...request, topicId: BigInt(topic.id), ranges: some }
         return await call.pass(node, own, { signal: call.signal, timeoutMs: OTHERS_MS })
       } catch (error) {
-        // Another replica may answer the next call.
+        // Report the ranges as unsearched: another replica may serve them in the next call.
         if (error instanceof MillraceError && error.retryable) return unanswered(some, node)
         throw error
       }
@@ -67,7 +67,7 @@ function wholeTopic({ partitions }: TopicInfo, { partition: wanted }: RequestOf<
   return chosen.map(({ partition }) => create(OffsetRangeSchema, { partition }))
 }
 
-/** 0: nobody can be asked. */
+/** Picks the node that searches a partition, preferring this one. Returns 0 if no replica is reachable. */
 function nodeFor(context: BrokerContext, topic: TopicInfo, partition: number): number {
   const here = context.topics.partition(topic.name, partition)
   if (here !== undefined && (here.readRefusal === undefined || here.halt !== undefined) && isPlacedHere(context, here))
@@ -91,7 +91,7 @@ async function searchHere(
   return new PartitionSearch(request, topic.config.keys === true, signal).run(here)
 }
 
-/** The ranges are still to be looked at. */
+/** Builds a response that reports all the ranges as still unsearched. */
 function unanswered(ranges: OffsetRange[], node: number): SearchRecordsResponse {
   const left = ranges.reduce((sum, { first = 0n, end = 0n }) => sum + (end > first ? end - first : 0n), 0n)
   const partitionsMissing = [...new Set(ranges.map(({ partition }) => partition))]
@@ -107,8 +107,8 @@ function joined(answers: readonly SearchRecordsResponse[]): SearchRecordsRespons
   const sum = (read: (answer: SearchRecordsResponse) => bigint): bigint =>
     answers.reduce((total, answer) => total + read(answer), 0n)
   const ranges = answers.flatMap(answer => answer.ranges)
-  // One that has reached nothing yet keeps the others from saying that everything was looked at. A partition that is lost
-  // does not: it would hide what the others have found.
+  // Report the time reached only if every unfinished response has one. Ignore unavailable partitions, which would hide
+  // the others' results.
   const unfinished = answers.filter(answer => answer.ranges.length > 0 && answer.partitionsMissing.length === 0)
   const times = unfinished.flatMap(({ time }) => time ?? [])
   const [time] = times.toSorted((a, b) => Number(b - a))

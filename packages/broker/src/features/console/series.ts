@@ -1,4 +1,4 @@
-/** The values of one series: three hours in short steps, and a day in long ones. No clock and no I/O. */
+/** One time series: three hours at 30 s resolution and a day at 5 min resolution. No clock and no I/O. */
 
 export interface Steps {
   readonly stepMs: number
@@ -8,14 +8,14 @@ export interface Steps {
 export const SHORT: Steps = { stepMs: 30_000, count: 360 }
 export const LONG: Steps = { stepMs: 300_000, count: 288 }
 
-/** What a series takes in memory, its name included. */
+/** Estimated memory of one series, including its name. */
 export const SERIES_BYTES: number = 4 * (SHORT.count + LONG.count) + 300
 
-/** Values in a ring. A step without a value is NaN. */
+/** Ring buffer with one value per interval; NaN marks a missing value. */
 class Ring {
   readonly #steps: Steps
   readonly #values: Float32Array
-  /** The last step with a value, counted from 1970. */
+  /** Index of the latest interval with a value, counted from the Unix epoch. */
   #last = Number.NEGATIVE_INFINITY
 
   constructor(steps: Steps) {
@@ -42,15 +42,15 @@ class Ring {
 export class Series {
   readonly #short = new Ring(SHORT)
   readonly #long = new Ring(LONG)
-  /** Of the present long step. */
+  /** Index and running aggregates of the current coarse interval. */
   #step = Number.NEGATIVE_INFINITY
   #sum = 0
   #count = 0
   #max = 0
-  /** When it last had a value above 0. */
+  /** When the series last had a value above 0. */
   activeMs = 0
 
-  /** @param byMax a long step has the largest of its values, and not their mean */
+  /** @param byMax aggregate coarse intervals by maximum instead of mean */
   put(timeMs: number, value: number, byMax: boolean): void {
     const step = Math.floor(timeMs / LONG.stepMs)
     if (step !== this.#step) {
@@ -67,7 +67,7 @@ export class Series {
     if (value > 0) this.activeMs = timeMs
   }
 
-  /** The values from one time up to another, one for each step. */
+  /** Returns one value per interval from `fromMs` to `toMs`, inclusive. */
   read(steps: Steps, fromMs: number, toMs: number): number[] {
     const ring = steps === SHORT ? this.#short : this.#long
     const values: number[] = []

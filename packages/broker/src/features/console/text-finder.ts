@@ -3,14 +3,14 @@
  * both lengths, which is billions of steps for a long word in a large record.
  */
 
-/** So many characters are left to `indexOf`, which skips faster. */
+/** Length of the prefix that is located with `indexOf`, which skips ahead faster. */
 const HEAD_CHARACTERS = 4
 
 /** @returns a function like `text.indexOf(word)` */
 export function textFinder(word: string): (text: string) => number {
   if (word.length <= HEAD_CHARACTERS) return text => text.indexOf(word)
   const head = word.slice(0, HEAD_CHARACTERS)
-  /** For each beginning of the word, the length of its longest end that is a beginning too. */
+  /** The KMP failure function: for each prefix, the length of its longest proper suffix that is also a prefix. */
   const borders = new Uint32Array(word.length + 1)
   const matchedAfter = (before: number, code: number): number => {
     let matched = before

@@ -1,4 +1,4 @@
-/** The topics of the cluster, a page at a time. Each node knows the numbers of the partitions that it leads. */
+/** Paginated list of topics for the console. Each node contributes the counts of the partitions that it leads. */
 
 import { create } from '@bufbuild/protobuf'
 import {
@@ -89,7 +89,7 @@ function add(row: TopicRow, other: TopicRow): void {
   row.bytes += other.bytes
   row.rate += other.rate
   row.scheduled += other.scheduled
-  // Each says how many others have to answer for.
+  // Each node reports the partitions that it does not lead as missing, so subtract those that the other node leads.
   row.partitionsMissing = Math.max(0, row.partitionsMissing + other.partitionsMissing - row.config!.partitions)
   if (other.newestTime !== undefined) row.newestTime = latest(row.newestTime, other.newestTime)
 }

@@ -1,5 +1,5 @@
 /**
- * The questions that every feature of the broker answers. No member is optional, so the compiler asks each of them. A value that
+ * The contract of a broker feature. No member is optional, so that the compiler forces a decision on each. A value that
  * ends in `yet` marks a known gap; `all-features.test.ts` lists them all.
  */
 import type { Topics } from '@millrace/topics'
@@ -17,13 +17,16 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
   readonly requestLimits: RequestLimits
   readonly metrics: AddMetrics | 'no metrics'
   /**
-   * The memory that the feature keeps between calls, for the node's `MemoryAccount`. What its replicas keep is listed in
-   * `REPLICA_MEMORY` of the package topics. Memory that a call holds counts towards `limits.heldBytesMax`.
+   * Memory that the feature keeps between calls, for the node's `MemoryAccount`. Replica state is listed in
+   * `REPLICA_MEMORY` of the topics package, and memory held by calls counts towards `limits.heldBytesMax`.
    */
   readonly memoryBytes: Holdings | 'only in its replicas'
   /** The feature's share of the logs on the node, apart from ordinary records. */
   readonly logBytes: Holdings | 'holds nothing'
-  /** Runs for each partition in `backup restore` and in `cluster recover`. In both, the logs end at different moments. */
+  /**
+   * Reconciles each partition after `backup restore` and `cluster recover`, where the partitions' logs end at different
+   * times.
+   */
   readonly restore: RestoreRule | 'nothing to reconcile'
 }
 

@@ -39,7 +39,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
       return { node, replicas: [...replicas, ...missing], senders }
     } catch (error) {
       const reason = `the node does not answer: ${toMillraceError(error).message}`
-      // A member may have former replicas of any partition.
+      // An unresponsive cluster member may still have files of former replicas of any partition.
       const isMember = context.members.nodes().some(member => member.node === node && !member.removed)
       return {
         node,
@@ -85,7 +85,10 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
   }
 }
 
-/** An erasure whose tombstone has expired is older than the retention. That may have been raised since, so overdue purges count too. */
+/**
+ * Minimum age assumed for an erasure whose tombstone has expired. Capped at `eraseWithinMs`, because the tombstone
+ * retention may have been raised since.
+ */
 function forgottenAfterMs({
   tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback,
   eraseWithinMs = TOPIC_FIELDS.eraseWithinMs.fallback,
@@ -96,7 +99,7 @@ function forgottenAfterMs({
 async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurge> {
   const { partition, erasures } = replica
   try {
-    // A follower must have applied the erasure before it may call it finished.
+    // A follower must have applied the erasure before it may report the purge as finished.
     await confirmLeadership(replica)
     if (replica.readRefusal !== undefined) throw replica.readRefusal
   } catch (error) {

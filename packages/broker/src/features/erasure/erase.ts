@@ -20,7 +20,8 @@ export const erase: Handler<typeof LogService.method.erase> = async (context, { 
   const limits = { signal: call.signal, deadline: call.deadline }
   try {
     const { partitions } = await context.call(ErasureService.method.prepareErasure, target, limits)
-    // A projection may still have a key whose records retention has removed.
+    // Always write at least one tombstone: a client's projection may still hold a key whose records retention has
+    // removed.
     const tombstonePartitions = partitions.length > 0 ? partitions : [homeOf(topic, key)]
     const time = BigInt(Math.floor(context.topics.timeMs()))
     await context.call(

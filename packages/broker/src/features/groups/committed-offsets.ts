@@ -1,6 +1,6 @@
 /**
- * Positions of Kafka groups, which stand in the partitions: a group of the same name there has done the records below. The
- * node that coordinates a group asks the leader of each partition.
+ * Committed offsets of Kafka consumer groups. Each is stored in its partition, as the position of the consumer group of
+ * the same name. The group coordinator calls each partition's leader.
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import {
@@ -68,7 +68,7 @@ async function inPartitions(
   return answers
 }
 
-/** What happens in one partition does not keep the others from an answer. */
+/** Handles one partition and returns its error as data, so that a failure does not affect the other partitions. */
 async function inPartition(
   context: BrokerContext,
   group: string,
@@ -85,13 +85,13 @@ async function inPartition(
   }
 }
 
-/** Who commits, and for which group. */
+/** The consumer group of an offset commit, and the term and generation that fence it. */
 type Commit = Pick<MessageInitShape<typeof CommitOffsetsRequestSchema>, 'group' | 'term' | 'generation'>
 
 /**
- * Keeps how far members of a group are. A position without an offset is deleted.
+ * Commits a consumer group's offsets. A position without an offset is deleted.
  *
- * @returns an answer for each position, in their order
+ * @returns one result per position, in input order
  */
 export function keepPositions(
   context: BrokerContext,
@@ -104,7 +104,7 @@ export function keepPositions(
   )
 }
 
-/** How far a group is, for each of the partitions. One in which it has no position has no offset. */
+/** Fetches a consumer group's committed offsets. A partition without a commit has no offset in the result. */
 export function askPositions(
   context: BrokerContext,
   group: string,
@@ -129,10 +129,10 @@ async function askNode<M extends Calls['commitOffsets'] | Calls['committedOffset
   return (await forwarder.run(node, clients => clients.call(method, request, options))).positions
 }
 
-/** Asks a node for some of the positions. */
+/** Sends the request for a subset of the positions to one node. */
 type Ask = (node: number, positions: readonly GroupPosition[]) => Promise<readonly GroupPosition[]>
 
-/** Asks the leader of each partition, with one call for each node, until all of them have answered or the time is over. */
+/** Calls each partition's leader, batched per node, retrying until all have responded or the deadline passes. */
 async function askLeaders(
   context: BrokerContext,
   wanted: readonly Position[],
@@ -140,7 +140,7 @@ async function askLeaders(
   askOn: Ask,
 ): Promise<readonly GroupPosition[]> {
   const answers = wanted.map(position => create(GroupPositionSchema, position))
-  /** Nodes that were named as leaders by others. */
+  /** Leader hints from NOT_LEADER errors, by index of the position. */
   const named = new Map<number, number>()
   let left = answers.map((position, at) => ({ at, position }))
   for (let attempt = 0; ; attempt++) {
@@ -163,7 +163,7 @@ async function askLeaders(
   }
 }
 
-/** Without a replica here nobody is known to lead: the others name the leader. */
+/** The known leader of a partition or else its replicas in rotation, which redirect to the leader. */
 function likelyLeader({ topics, nodeId }: BrokerContext, { topic, partition }: GroupPosition, attempt: number): number {
   const info = knownTopic(topics, topic)?.partitions[partition]
   if (info === undefined) return nodeId
@@ -181,7 +181,7 @@ function mayFollowLeader({ error }: GroupPosition): boolean {
   return ERRORS[error.code].otherNodeMayHelp
 }
 
-/** The error of a position, as it was thrown on the node that was asked. */
+/** Rebuilds the error that the partition's leader reported for a position, if any. */
 export function positionError({ error }: GroupPosition): MillraceError | undefined {
   if (error === undefined) return undefined
   return new MillraceError(isErrorCode(error.code) ? error.code : 'INTERNAL', error.message)

@@ -1,8 +1,8 @@
 /**
- * One Consume call: a member takes part in a consumer group in partitions that this node leads.
+ * Serves one Consume call: a consumer group member's session with the partitions that this node leads.
  *
- * Two loops share a {@link MemberStream}. The pump takes what the member says; the generator sends what the partitions
- * have for it, in the order in which it happened. Records are read from the log when it is their turn.
+ * Two loops share a {@link MemberStream}. The pump processes the member's requests, and the generator sends the
+ * partitions' events in order. Records are read from the log just before they are sent.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -53,8 +53,8 @@ import { keepReport } from './reports.ts'
 import { hasResults, jobResultsOf } from './settled-results.ts'
 
 /**
- * @param signal fires when the call is over or the node stops
- * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, GROUP_DELETED, UNSUPPORTED, THROTTLED; SHUTTING_DOWN at the end
+ * @param signal fires when the call ends or the node stops
+ * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, GROUP_DELETED, UNSUPPORTED, THROTTLED, SHUTTING_DOWN
  */
 export async function* consumeStream(
   context: BrokerContext,
@@ -78,7 +78,7 @@ export async function* consumeStream(
   }
   const topic = await findTopic(context, first.topic, first.topicId)
   const group = await groupOf(context, topic, first)
-  // A member that gave up would have its records counted as failed.
+  // Wait for memory indefinitely: if the stream timed out, the member's records would count as failed.
   const room = new ReadRoom({
     held: call.access.held,
     sentAs: 'copied',
@@ -91,7 +91,10 @@ export async function* consumeStream(
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
 
-/** A member that knows the group does not create it again. */
+/**
+ * Resolves the consumer group. It is created only if the member sends no group id, so a reconnect cannot recreate a
+ * deleted group.
+ */
 async function groupOf(
   context: BrokerContext,
   topic: TopicInfo,
@@ -99,7 +102,7 @@ async function groupOf(
 ): Promise<ConsumerGroupInfo> {
   if (groupId === 0n) return await ensureGroup(context, topic, name, options)
   const find = () => context.topics.consumers.find(topic.id, name)
-  // Ids only grow: if this one is lower or missing, this node may not have heard of the group yet.
+  // Consumer group ids only grow: if the local one is lower or missing, the local catalogue may be stale.
   if ((find()?.id ?? 0) < groupId) await catchUp(context)
   const known = find()
   if (known?.id === Number(groupId)) return known
@@ -132,22 +135,28 @@ async function* passOn(
   }
 }
 
-/** Work is counted in offsets. An item of a list, or a message for the member, counts for so many. */
+/** Work on a member's stream is measured in offsets. This is the fixed cost of one list item or outgoing message. */
 const MESSAGE_WORK = 32
-/** A request up to this size is taken in one turn, and so becomes one entry. */
+/** A member's request with up to this much work is processed without yielding, and so becomes one log entry. */
 const WORK_AT_ONCE = 65_536
-/** What may wait for the member before its next request has to. A few bytes of a request name thousands of offsets. */
+/**
+ * Backlog of unsent events, in offsets, above which the member's requests are paused. A few request bytes can name
+ * thousands of offsets.
+ */
 const UNSENT_MAX = 131_072
-/** Of one response, which is encoded in one turn. */
+/** Maximum events per response, which is encoded synchronously. */
 const EVENTS_MAX = 4_096
-/** The other partitions of a stream wait this long at most for the end of withheld records. Then the member joins again. */
+/**
+ * How long committing the end of withheld records may block the stream's other partitions. After that, the member must
+ * rejoin the partition.
+ */
 const WITHHELD_WAIT_MS = 1_000
-/** A response ends with the hand-out that brings its records to this size. */
+/** A response is flushed once its handed-out records reach this size. */
 const RESPONSE_BYTES = 524_288
 
 type Message = MemberMessage | { readonly type: 'left'; readonly error: MillraceError }
 
-/** The member's way to one partition. */
+/** Connects a member's stream to one partition's consumer host. */
 class PartitionLink implements MemberChannel {
   readonly member: number
   readonly credit: Credit
@@ -183,14 +192,14 @@ class MemberStream {
   readonly #group: ConsumerGroupInfo
   readonly #signal: AbortSignal
   readonly #room: ReadRoom
-  /** For the records of the response that is being made or sent. */
+  /** Memory reserved for the records of the response that is being built or sent. */
   #hold: Hold | undefined
   readonly #links = new Map<number, PartitionLink>()
   #queue: { readonly partition: number; readonly term: number; readonly message: Message }[] = []
   readonly #withdrawn: number[] = []
-  /** Records that the member still expects. More than its credit while hand-outs are on their way. */
+  /** Records that the member still expects. This exceeds its remaining credit while hand-outs are in flight. */
   #expected = 0
-  /** Of the messages in the queue, as in {@link UNSENT_MAX}. */
+  /** Size of the send queue, in the units of {@link UNSENT_MAX}. */
   #unsent = 0
   #pong = 0n
   #hasLeft = false
@@ -220,7 +229,7 @@ class MemberStream {
 
   async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
     const hasWork = (): boolean => this.#hasNews || this.#isOver || this.#signal.aborted
-    // One listener for the whole stream: one for each wait would cost more than the wait.
+    // Register one abort listener for the whole stream: one per wait would cost more than the wait itself.
     this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     try {
       yield create(ConsumeResponseSchema, {
@@ -233,7 +242,7 @@ class MemberStream {
         yield* this.#responses()
         if (this.#hasNews) continue
         if (this.#isOver) break
-        // Without news, a sign of life is due after this time.
+        // If the wait times out, the next iteration sends a heartbeat.
         await this.#changed.until(hasWork, { ms: this.#context.settings.readIdleMs })
       }
       if (this.#error !== undefined && !this.#signal.aborted) throw this.#error
@@ -255,11 +264,12 @@ class MemberStream {
     this.#changed.notify()
   }
 
-  /** The member no longer takes part in a partition. */
+  /** Detaches the member from a partition and notifies it of the reason. */
   left(partition: number, error: MillraceError): void {
     const link = this.#links.get(partition)
     this.#links.delete(partition)
-    // What was planned there never comes, and the member would keep its room for it. It gives back what is too much.
+    // Restore the credit of hand-outs planned in this partition, which will never arrive. The member returns any
+    // surplus records.
     if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
     this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
     this.#unsent += MESSAGE_WORK
@@ -321,7 +331,8 @@ class MemberStream {
   }
 
   #changeRoom({ withdraw, grant }: ConsumeRequest): void {
-    // Before the grant: a member with little room asks for it back in the same message if another node has records, too.
+    // Withdraw credit before granting: a member short of capacity may send both in one message if another node also has
+    // records.
     if (withdraw > 0) {
       const given = Math.min(withdraw, this.credit.left)
       this.credit.left -= given
@@ -342,7 +353,7 @@ class MemberStream {
     else host?.settleWithResults(this.#group.id, this.member, job)
   }
 
-  /** Lets other calls have their turn, and waits while the member does not read the answers to what it has said. */
+  /** Yields to the event loop, and applies backpressure while the member is not reading its responses. */
   async #pause(): Promise<void> {
     const hasRoom = (): boolean => this.#unsent <= UNSENT_MAX || this.#signal.aborted
     if (!hasRoom()) await this.#changed.until(hasRoom)
@@ -351,7 +362,7 @@ class MemberStream {
 
   async #join(number: number, fences: readonly number[]): Promise<void> {
     try {
-      // It may have more partitions than at the beginning of the stream.
+      // Look the topic up again: it may have gained partitions since the stream began.
       const topic = await findTopic(this.#context, this.#topic.name, BigInt(this.#topic.id), number)
       checkPartition(topic, number)
       const partition = await localPartition(this.#context, topic, number)
@@ -373,7 +384,7 @@ class MemberStream {
     }
   }
 
-  /** Everything that waits to be sent. */
+  /** Drains the send queue into responses. */
   async *#responses(): AsyncGenerator<ConsumeResponse> {
     let events: ConsumeEvent[] = []
     let bytes = 0
@@ -422,13 +433,16 @@ class MemberStream {
     this.#release()
   }
 
-  /** @returns whether there is room for the next records */
+  /** @returns whether memory for the next records is reserved */
   #reserve(): boolean {
     this.#hold ??= this.#room.reserve()
     return this.#hold !== undefined
   }
 
-  /** @returns false if the call is over */
+  /**
+   * Waits for memory, yielding heartbeats.
+   * @returns false if the call has ended
+   */
   async *#waitForRoom(): AsyncGenerator<ConsumeResponse, boolean> {
     this.#hold = yield* this.#room.wait(() => create(ConsumeResponseSchema))
     return this.#hold !== undefined
@@ -439,7 +453,7 @@ class MemberStream {
     this.#hold = undefined
   }
 
-  /** Ends the link to the partition if its records cannot be read here now. */
+  /** Reads a hand-out's records. If the read fails, the member is detached from the partition. */
   async *#records(number: number, handOut: HandOut) {
     const link = this.#links.get(number)
     if (link === undefined) return
@@ -496,13 +510,19 @@ function workOf(items: readonly { readonly offsets?: OffsetRuns | undefined }[])
   return items.reduce((sum, { offsets }) => sum + MESSAGE_WORK + countOffsets(offsets), 0)
 }
 
-/** For settlements that go into several entries: a failure takes back later records of its key that are not settled yet. */
+/**
+ * Orders settlements that span several entries: successes first, then failures newest first, because a failure takes
+ * back its key's later unsettled records.
+ */
 function inSafeOrder(settlements: readonly SettledRecords[]): readonly SettledRecords[] {
   const isDone = ({ outcome }: SettledRecords): boolean => OUTCOMES[outcome] === 'done'
   return [...settlements.filter(isDone), ...settlements.filter(settled => !isDone(settled)).reverse()]
 }
 
-/** Of one hand-out. A few bytes can name billions. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Decodes one hand-out's offsets with a limit, since a few bytes can encode billions.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 function offsetsOf(encoded: OffsetRuns | undefined): readonly number[] {
   const { openMax } = CONSUMER_LIMITS
   if (countOffsets(encoded) > openMax)

@@ -33,9 +33,9 @@ import { finishTake, takeRecords } from './take/take-records.ts'
 declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {
     readonly groups: {
-      /** The groups that are being created for callers of this node, by topic id and name. */
+      /** Consumer group creations in flight on this node, by topic id and group name. */
       readonly creations: Map<string, GroupCreation>
-      /** The calls for records that this node is answering for other nodes, by member. */
+      /** Forwarded TakeRecords calls in progress, by member id, so that FinishTake can end them. */
       readonly forwardedTakes: Map<number, AbortController>
       readonly firstResults: FirstResults
     }
@@ -44,9 +44,9 @@ declare module '../../core/cluster/broker-context.ts' {
 
 const groups = GroupService.method
 
-/** Parked records are looked for first. */
+/** Timeout of ReleaseMatching, which must first search the parked records. */
 const RELEASE_MS = 30_000
-/** How much longer than asked a call for records may take. */
+/** Time that a TakeRecords call may take beyond its requested wait. */
 const TAKE_MS = 10_000
 
 export const GROUPS: BrokerFeature<'groups'> = {
@@ -87,13 +87,13 @@ export const GROUPS: BrokerFeature<'groups'> = {
       'ConsumeRequest.begun': 65_536,
       'ConsumeRequest.reports': 1_024,
       'PartitionJoin.fences': 65_536,
-      // Two for each record that can be open in a partition, and more for wide gaps.
+      // Two run values per record that can be open in a partition, plus slack for wide gaps.
       'OffsetRuns.runs': 65_536,
       'SettleRecordsRequest.settlements': 16_384,
       'SettledRecords.results': 'resultPartitionsMax',
       'ReceiptSettlement.results': 'resultPartitionsMax',
       'SeekGroupRequest.partitions': PARTITION_ITEMS_MAX,
-      // Twice the records that can be open in a partition.
+      // These offset limits are twice the number of records that can be open in a partition.
       'ReleaseParkedRequest.offsets': 32_768,
       'TakeBackRequest.offsets': 32_768,
       'RetryNowRequest.offsets': 32_768,
@@ -114,7 +114,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
   metrics: addGroupMetrics,
   memoryBytes: 'only in its replicas',
   logBytes: {
-    // Partitions count the commands of schedules and results together with the entries of groups.
+    // This size also includes the command entries of schedules and results: partitions do not count them separately.
     entries: inAllReplicas('otherEntries'),
   },
   restore: reconcileGroups,

@@ -27,7 +27,7 @@ export interface GroupInTopic {
 }
 
 /**
- * @param partition as for {@link findTopic}
+ * @param partition a partition that the caller expects to exist; see {@link findTopic}
  * @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC, UNKNOWN_GROUP
  */
 export async function findGroup(
@@ -49,9 +49,7 @@ export async function findGroup(
 }
 
 /**
- * The group, which is created if it does not exist. A group of Kafka clients no longer expires afterwards.
- *
- * @throws MillraceError as {@link createGroup}
+ * Returns a consumer group, creating it if necessary. A group created by Kafka clients stops being subject to expiry.
  */
 export async function ensureGroup(
   context: BrokerContext,
@@ -83,7 +81,9 @@ export const createGroup: Handler<Calls['createGroup']> = async (
   return { group: groupMessage(topic, group), created }
 }
 
-/** An older leader of the catalogue would leave out what it does not know. */
+/**
+ * Checks a new consumer group's settings against the feature level: an older catalogue leader would drop unknown ones.
+ */
 export async function checkNewGroup(
   context: BrokerContext,
   { options }: RequestOf<Calls['createGroup']>,
@@ -97,10 +97,10 @@ export async function checkNewGroup(
 export type GroupCreation = ReturnType<Run<Calls['createGroup']>>
 
 /**
- * Asks nobody where the group is known and cannot expire, and once where many callers ask for the same group:
- * workers start together.
+ * Skips CreateGroup if the consumer group exists and cannot expire, and coalesces concurrent creations, since workers
+ * start together.
  *
- * @param create asks the leader of the catalogue
+ * @param create sends the request to the catalogue leader
  */
 export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['createGroup']> {
   return async (context, request, call) => {
@@ -112,7 +112,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
     const key = `${topic.id} ${request.group}`
     const running = context.features.groups.creations
     const other = running.get(key)
-    // Others may wait for this as well, so it does not end with its caller.
+    // Other callers may share this creation, so the first caller's abort must not cancel it.
     const creation = other ?? create(context, request, { ...call, signal: context.stopping })
     if (other === undefined) running.set(key, creation)
     try {
@@ -124,7 +124,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
   }
 }
 
-/** Resolves when every reachable node follows the new settings. */
+/** Resolves when every reachable node has applied the consumer group's new settings. */
 export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
   const changed = await context.topics.consumers.alter(group.id, settings =>
@@ -134,13 +134,15 @@ export const alterGroup: Handler<Calls['alterGroup']> = async (context, request)
   return { group: groupMessage(topic, changed) }
 }
 
-/** An older leader of the catalogue would leave out what it does not know. */
+/**
+ * Checks changed consumer group settings against the feature level: an older catalogue leader would drop unknown ones.
+ */
 export async function checkSettings(context: BrokerContext, request: RequestOf<Calls['alterGroup']>): Promise<void> {
   const { group } = await findGroup(context, request)
   context.topics.consumers.assertSupported(changedSettings(group.order, group, request.settings))
 }
 
-/** Resolves when no reachable node hands out records for the group. */
+/** Resolves when no reachable node hands out records for the consumer group any more. */
 export const deleteGroup: Handler<Calls['deleteGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
   await context.topics.consumers.delete(group.id)
@@ -148,7 +150,9 @@ export const deleteGroup: Handler<Calls['deleteGroup']> = async (context, reques
   return {}
 }
 
-/** The groups of a topic, or of all topics where the name is empty, that the caller may know; sorted by topic and name. */
+/**
+ * Lists the consumer groups that the caller may see, sorted by topic and name. An empty topic name means all topics.
+ */
 export const listGroups: Handler<Calls['listGroups']> = async (context, { topic: topicName }, { access }) => {
   if (topicName !== '') access?.require(Permission.KNOW_TOPIC, topicName)
   await catchUp(context)
@@ -169,7 +173,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
 }
 
-/** The offsets for all partitions that a position means now; none for the earliest record. */
+/** Resolves a start position to one offset per partition; empty for `earliest`. */
 async function startOffsets(
   context: BrokerContext,
   topic: TopicInfo,

@@ -14,7 +14,7 @@ import type { ConsumerGroupInfo, GroupSettings, ConsumerOrder as Order } from '@
 
 const NUMBERS = numbersOf(GROUP_FIELDS)
 
-/** The settings of a group that is created without any. */
+/** Default settings of a consumer group. */
 export const GROUP_DEFAULTS: GroupSettings = { ...defaultsOf(NUMBERS), isPaused: GROUP_FIELDS.paused.fallback }
 
 export function orderOf(order: ConsumerOrder): Order {
@@ -40,7 +40,7 @@ export function changedSettings(
   change: GroupSettingsMessage | undefined,
 ): GroupSettings {
   const named = fieldsIn(NUMBERS, change ?? {})
-  // Waits may be 0 here: only the SDK and the routes refuse that.
+  // Durations are not range-checked and may be 0 here: only the SDK and the HTTP routes reject that.
   for (const [name, value] of Object.entries(named)) {
     const field: Field = NUMBERS[name as keyof typeof NUMBERS]
     if (field.kind === 'number') checkField(name, field, value)

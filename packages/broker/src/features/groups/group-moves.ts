@@ -16,7 +16,7 @@ type Calls = typeof GroupService.method
 export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
   split: async (context, request) => {
     const { topic, partitions } = await chosen(context, request, request.partitions)
-    // A position that an operator has chosen must not expire.
+    // Exempt a Kafka-created consumer group from expiry, so that the operator's chosen position is kept.
     if (!request.dryRun) await ensureGroup(context, topic, request.group, undefined)
     return {
       topic,
@@ -34,7 +34,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
   join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
 }
 
-/** Answers with the number of records that were parked and are not any more. */
+/** Retries or drops parked records, and responds with their number. */
 export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
   split: inOneOrAll,
   handle: async (context, partition, request) => {
@@ -49,12 +49,12 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
   join: answers => ({ released: answers.reduce((sum, { released = 0 }) => sum + released, 0) }),
 }
 
-/** Parked records that are looked at in one call. */
+/** Page size for listing parked records. */
 const PAGE_SIZE = 1_000
 
 /**
- * Looks for the records first, and then releases them by their offsets: leaders of older versions understand that too, and
- * what is parked meanwhile stays.
+ * Lists the matching parked records, then releases them by offset. This works with older leaders, and leaves records
+ * parked in the meantime alone.
  */
 export const releaseMatching: Run<Calls['releaseMatching']> = async (context, request, { access, signal }) => {
   const { topic, group, drop, recordsMax } = request
@@ -70,7 +70,8 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
     else offsets.push(record!.offset)
     count++
   }
-  // The last check of the caller. Clients repeat a call that was refused for its token, and would get more than `recordsMax`.
+  // Authorise once, before any release. A token error midway would make the client retry and release more than
+  // `recordsMax`.
   access?.require(Permission.MANAGE, topic, group)
   let released = 0
   try {
@@ -84,20 +85,23 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
   return { released, more }
 }
 
-/** Its outcome keeps clients from repeating the call at another node. */
+/** Error for a partial release. Its outcome `unknown` stops clients from retrying on another node. */
 function partlyReleased(error: MillraceError, records: number): MillraceError {
   const message = `${error.message} (records that are not parked any more: ${records}; call again for the others)`
   return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
 }
 
-/** @throws MillraceError NO_LEADER where a partition cannot be asked */
+/**
+ * Yields the parked records that match the request.
+ * @throws MillraceError NO_LEADER if a partition does not respond
+ */
 async function* matching(
   context: BrokerContext,
   { topic, group, partition: wanted, error, parkedBefore, drop }: RequestOf<Calls['releaseMatching']>,
   options: CallOptions,
 ): AsyncGenerator<OpenRecord> {
   const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
-  // The list has more: numbers other than codes do not count for it, and none do for older leaders.
+  // Filter again: the listing ignores numbers in error texts except for codes, and older leaders ignore all numbers.
   const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
   let after = {}
   for (;;) {
@@ -116,7 +120,7 @@ async function* matching(
   }
 }
 
-/** Answers with the number of records that members had, and others get. */
+/** Takes records back from members for redelivery, and responds with their number. */
 export const takeBack: PartitionMethod<Calls['takeBack']> = {
   split: inOneOrAll,
   handle: async (context, partition, request) => {
@@ -130,7 +134,7 @@ export const takeBack: PartitionMethod<Calls['takeBack']> = {
   join: answers => ({ taken: answers.reduce((sum, { taken = 0 }) => sum + taken, 0) }),
 }
 
-/** Where a group begins in a partition that it has not read yet. */
+/** The start offset of a consumer group in a partition that it has not read yet. */
 export function startOf({ start }: ConsumerGroupInfo, { partition, logStartOffset }: Partition): number {
   return Math.max(start[partition] ?? 0, logStartOffset)
 }
@@ -139,7 +143,7 @@ function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | un
   return [...listed].flatMap(([offset, { dueMs }]) => (dueMs === undefined ? [offset] : [])).sort((a, b) => a - b)
 }
 
-/** For the partition that the request names, or for all. */
+/** Splits a request into one for the partition that it names, or one per partition if it names none. */
 export async function inOneOrAll<
   R extends { readonly topic: string; readonly group: string; readonly partition?: number | undefined },
 >(
@@ -154,7 +158,7 @@ export async function inOneOrAll<
   return { topic, requests: new Map(partitions.map(partition => [partition, { ...request, partition }])) }
 }
 
-/** @param named empty: all partitions */
+/** @param named the requested partitions; empty means all */
 async function chosen(
   context: BrokerContext,
   request: { readonly topic: string; readonly group: string },

@@ -1,4 +1,7 @@
-/** How far consumer groups are, in all partitions together that this node leads, and their Kafka consumers if it coordinates them. */
+/**
+ * Consumer group progress, summed over the partitions that this node leads. Includes Kafka consumers if this node is
+ * their coordinator.
+ */
 import type { GroupProgress, Topics } from '@millrace/topics'
 import { hasOnlyControl } from '../../core/read/control-records.ts'
 import { type LookedAtRecord, RecordTimes } from '../../core/read/record-times.ts'
@@ -7,19 +10,19 @@ export interface GroupTotals {
   readonly id: number
   readonly topic: string
   readonly group: string
-  /** Records that it has done in partitions that this node led at that time, since the start of the node. */
+  /** Records that the consumer group has completed under this node's leadership since the node started. */
   readonly doneHere: number
-  /** The same for attempts that have failed. */
+  /** Failed attempts under this node's leadership since the node started. */
   readonly failedHere: number
   readonly isPaused: boolean
   partitions: number
-  /** Records that are not done. */
+  /** Records that the consumer group has not completed. */
   unsettled: number
-  /** Those of them in partitions where the group has no position. */
+  /** Unsettled records in partitions where the consumer group has no position yet. */
   unbegun: number
   handedOut: number
   waiting: number
-  /** Records that wait for a later time, and those of their keys behind them. */
+  /** Records whose redelivery is delayed, plus later records of the same keys. */
   delayed: number
   parked: number
   removed: number
@@ -27,11 +30,11 @@ export interface GroupTotals {
   stopped: number
   /** Sum of the high watermarks. */
   appended: number
-  /** When the oldest record was appended that is neither done nor parked; infinite: there is none. */
+  /** Append time of the oldest record that is neither done nor parked; Infinity if there is none. */
   oldestMs: number
-  /** When the record was handed out that a member has had for longest; infinite: there is none. */
+  /** Time of the oldest hand-out that a member still holds; Infinity if there is none. */
   heldSinceMs: number
-  /** A member takes part in several partitions. */
+  /** Distinct member ids, since one member consumes from several partitions. */
   readonly members: Set<number>
 }
 
@@ -44,7 +47,7 @@ export class GroupTotalsReader {
     this.#times = new RecordTimes(topics)
   }
 
-  /** @returns by id of the group */
+  /** @returns totals by consumer group id */
   async read(): Promise<ReadonlyMap<number, GroupTotals>> {
     const { consumers } = this.#topics
     const progress = consumers.progress()
@@ -75,7 +78,7 @@ export class GroupTotalsReader {
     return local !== undefined && firstOpen !== undefined && (await hasOnlyControl(local, firstOpen, highWatermark))
   }
 
-  /** Also for groups of which this node leads no partition. */
+  /** Adds the Kafka consumers that this node coordinates, even if it leads none of their partitions. */
   #addKafkaMembers(groups: Map<number, GroupTotals>): void {
     const { consumers } = this.#topics
     if (consumers.kafkaMembers === undefined) return

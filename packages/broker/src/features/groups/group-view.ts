@@ -1,4 +1,4 @@
-/** A consumer group in all partitions of its topic. Each node answers for those that it leads. */
+/** Describes a consumer group across all partitions of its topic. Each node reports the partitions that it leads. */
 import { create } from '@bufbuild/protobuf'
 import {
   DescribeGroupResponseSchema,
@@ -28,9 +28,9 @@ import { type Holders, type OpenRecord, openRecordMessage, openRecords } from '.
 
 const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
 
-/** Records of each kind that are shown for each partition. */
+/** Maximum handed-out, waiting and parked records listed per partition, for each of these states. */
 const SHOWN_MAX = 20
-/** Each may have thousands of open records, and reads two batches for their times. */
+/** Partitions described concurrently. Each may have thousands of open records, and reads two batches for timestamps. */
 const PARTITIONS_AT_ONCE = 8
 
 export const describeGroup: SharedMethod<typeof GroupService.method.describeGroup> = {
@@ -53,7 +53,7 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
     const coordinator = otherNodes(context).filter(node => node === context.topics.catalogue.leaderNode)
     return [...new Set([...othersUnlessWhole(context, topic, partitions), ...coordinator])]
   },
-  // Partitions that nobody describes are shown without a leader.
+  // Partitions that no node reported are shown without a leader.
   join: (context, request, [own, ...others]) => {
     const { partitions } = context.topics.describe(request.topic)
     const known = new Map([own, ...others].flatMap(answer => answer.partitions.map(view => [view.partition, view])))
@@ -64,7 +64,7 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
   },
 }
 
-/** Each node answers for the partitions that it leads. */
+/** The other nodes to query, or none if this node's response already covers all partitions. */
 export function othersUnlessWhole(
   context: BrokerContext,
   topic: string,
@@ -114,8 +114,8 @@ async function partitionView(
 }
 
 /**
- * Adds the times of the first record that is not done, and of the first one that is not parked either. Where only control
- * records of streams are left to do, they are no lag: some Kafka clients never commit those.
+ * Adds the timestamps of the oldest unsettled record and the oldest unsettled, unparked one. Trailing stream control
+ * records do not count as lag, because some Kafka clients never commit them.
  */
 async function addOldest(
   view: GroupPartition,
@@ -139,7 +139,7 @@ export function holdersOf(host: ConsumerHost, group: number): Holders {
   return { members: membersOf(host, group), reportOf: (fence, offset) => host.reportOf(group, fence, offset) }
 }
 
-/** Those that are connected, or have records. */
+/** The consumer group's members that are connected or still hold records. */
 function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, GroupMember> {
   const views = new Map<number, GroupMember>()
   const view = (member: number): GroupMember => {
@@ -167,13 +167,13 @@ function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, Group
   return views
 }
 
-/** The frame with a record; undefined if it cannot be read now. */
+/** Reads the frame that contains an offset. Returns undefined if the read fails. */
 async function frameOf(partition: Partition, offset: number): Promise<Frame | undefined> {
   try {
     const { frames } = await partition.read(Math.max(offset, partition.logStartOffset), 1)
     return frames[0]
   } catch {
-    // Retention removes it just now, or a part of the log is being repaired. The rest of the view is right without it.
+    // The record was just trimmed, or the log is being repaired. The description is still valid without its timestamp.
     return undefined
   }
 }

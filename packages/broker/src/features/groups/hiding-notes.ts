@@ -1,20 +1,20 @@
 /**
- * Who sees the notes of handlers. A note may quote its record, so it is shown only to callers that may see records. The
- * percentage is shown to all that may know the group.
+ * Access control for handlers' progress notes. A note may quote its record, so only callers that may read records see
+ * it. The percentage is visible to all who may see the consumer group.
  */
 import { create, type DescMethodUnary } from '@bufbuild/protobuf'
 import { type OpenRecord, Permission } from '@millrace/proto'
 import type { Row } from '../../core/calls/row.ts'
 import type { AnswerOf } from '../../core/cluster/node-call.ts'
 
-/** Below it there may be nodes that do not know notes, and would pass them on to any caller. */
+/** Below this feature level, some nodes may not know progress notes and would forward them to any caller. */
 const NOTES_LEVEL = 12
 
 /**
- * A method whose answer has no notes for callers that may not see them. The node that was asked decides: to the leader, the
- * caller is that node.
+ * Wraps a method to strip progress notes for unauthorised callers. This runs on the receiving node, because the leader
+ * sees only that node as its caller.
  *
- * @param recordsOf all records of an answer that may have a report
+ * @param recordsOf selects the records of a response that may have a progress report
  */
 export function hidingNotes<M extends DescMethodUnary>(
   row: Row<M>,

@@ -1,10 +1,13 @@
-/** The Kafka consumers in the description of a group. They come from the node that coordinates it. */
+/** Adds Kafka consumers to a consumer group's description. The group coordinator supplies them. */
 import { create } from '@bufbuild/protobuf'
 import { type GroupMember, GroupMemberSchema, type GroupPartition } from '@millrace/proto'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
-/** Those that this node knows. A partition is shown for one of them only, whatever they say: that bounds the answer. */
+/**
+ * The Kafka consumers that this node coordinates. Each partition is listed for at most one, whatever they claim, which
+ * bounds the response.
+ */
 export function kafkaMembersOf({ topics }: BrokerContext, topic: TopicInfo, group: string): GroupMember[] {
   const free = new Set(topic.partitions.keys())
   return (topics.consumers.kafkaMembers?.(topic.name, group) ?? []).map(({ member, info, partitions }) => {
@@ -19,7 +22,10 @@ export function kafkaMembersOf({ topics }: BrokerContext, topic: TopicInfo, grou
   })
 }
 
-/** Adds each of them to the members of its partitions. @param partitions by their numbers */
+/**
+ * Adds each Kafka consumer to the member lists of its partitions.
+ * @param partitions indexed by partition number
+ */
 export function addKafkaMembers(partitions: readonly GroupPartition[], members: readonly GroupMember[]): void {
   for (const member of members)
     for (const partition of member.partitions) partitions[partition]?.members.push({ ...member, partitions: [] })

@@ -1,6 +1,6 @@
 /**
- * The requests of a member behind its first one. Where it lacks a permission, such as for its results, or its token has ended,
- * they end as those of a member that is being stopped: its records have not killed it, and must not be parked for that.
+ * A member's requests after the first. If it loses a permission or its token expires, the stream ends as if the member
+ * were stopping gracefully, so that its records are not blamed for a crash and parked.
  */
 import { create } from '@bufbuild/protobuf'
 import { type ConsumeRequest, ConsumeRequestSchema, type ConsumeResponse, Permission } from '@millrace/proto'
@@ -8,7 +8,7 @@ import { MillraceError } from '@millrace/record'
 import type { CallRights } from '../../access/call-rights.ts'
 import { within } from '../../base/support/timing.ts'
 
-/** How long the refusal of a member waits for the leader to hear that it stops. */
+/** How long a member's rejection is delayed so that the leader learns that the member is stopping. */
 const STOPPING_MS = 1_000
 
 export class LaterRequests implements AsyncIterator<ConsumeRequest> {
@@ -35,7 +35,10 @@ export class LaterRequests implements AsyncIterator<ConsumeRequest> {
     return { done: false, value: create(ConsumeRequestSchema, { stopping: true }) }
   }
 
-  /** The responses to these requests. If they are cut off because the caller counts no more, the requests end first. */
+  /**
+   * Wraps the responses so that, if they are cut off because the caller is no longer authenticated, a `stopping`
+   * request is delivered first.
+   */
   answeredBy(
     responses: AsyncGenerator<ConsumeResponse>,
     access: Pick<CallRights, 'may'>,
@@ -50,7 +53,10 @@ export class LaterRequests implements AsyncIterator<ConsumeRequest> {
     return { [Symbol.asyncIterator]: () => ({ next: () => responses.next(), return: cutOff }) }
   }
 
-  /** For the end of the stream. @throws MillraceError PERMISSION_DENIED, UNAUTHENTICATED */
+  /**
+   * Rethrows the deferred access error; call it when the stream ends.
+   * @throws MillraceError PERMISSION_DENIED, UNAUTHENTICATED
+   */
   throwIfRefused(): void {
     if (this.#refusal !== undefined) throw this.#refusal
   }

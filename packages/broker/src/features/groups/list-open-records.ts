@@ -1,4 +1,4 @@
-/** The open records of a consumer group in pages, from all partitions. Each node answers for those that it leads. */
+/** Paginated list of a consumer group's open records. Each node reports the partitions that it leads. */
 import { create } from '@bufbuild/protobuf'
 import {
   type GroupService,
@@ -51,7 +51,9 @@ function sizeOf(request: ListOpenRecordsRequest): number {
   return size
 }
 
-/** The leader that did not answer; where none is known, the nodes that keep the partition from having one. */
+/**
+ * The nodes to blame for a missing partition: its unresponsive leader or, without a leader, its disconnected replicas.
+ */
 function missingFor(
   { topics, nodeId, isConnected }: BrokerContext,
   topic: TopicInfo,
@@ -78,7 +80,7 @@ async function listHere(
     const partition = context.topics.partition(topic.name, number)
     if (!partition?.leading) continue
     partitions.push(number)
-    // One more than the page has room for says that there are more.
+    // One record beyond the page size is collected, to detect that more follow.
     if (!isFirstPage && (number < afterPartition || records.length > size)) continue
     const { host } = partition.groups
     const state = host.state(group.id)

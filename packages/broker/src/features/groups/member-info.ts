@@ -1,22 +1,22 @@
-/** Who a member of a consumer group is, for people who look at the group. */
+/** Display information about a consumer group member: name, address and identity. */
 import { create } from '@bufbuild/protobuf'
 import { type MemberInfo as MemberInfoMessage, MemberInfoSchema } from '@millrace/proto'
 import type { MemberInfo } from '@millrace/topics/consumers'
 import type { CallRights } from '../../access/call-rights.ts'
 
-/** A longer name is cut. */
+/** Longer member names are truncated. */
 const NAME_CHARACTERS_MAX = 256
 
 export interface MemberCall {
   readonly access: Pick<CallRights, 'address' | 'identity' | 'caller' | 'held' | 'may'>
-  /** Another node passes the call on. */
+  /** Whether another node forwarded the call. */
   readonly forwarded: boolean
 }
 
 /**
- * Where a member calls from, which only the node knows that it called.
+ * Fills in a member's address and identity, which only the receiving node knows.
  *
- * @param given with the call
+ * @param given the request's info; its address and identity are trusted only from a forwarding node
  */
 export function memberInfo(given: MemberInfoMessage | undefined, { access, forwarded }: MemberCall): MemberInfoMessage {
   const isFromNode = forwarded && (access.caller.type === 'node' || access.caller.type === 'anyone')
@@ -24,7 +24,7 @@ export function memberInfo(given: MemberInfoMessage | undefined, { access, forwa
   return create(MemberInfoSchema, { name: (given?.name ?? '').slice(0, NAME_CHARACTERS_MAX), address, identity })
 }
 
-/** @param joinedMs time of day */
+/** @param joinedMs wall-clock time */
 export function joinedMember({ name, address, identity }: MemberInfoMessage, joinedMs: number): MemberInfo {
   return { name, address, identity, joinedMs }
 }

@@ -1,4 +1,7 @@
-/** Asks the leader of a partition for which keys another partition has to wait. */
+/**
+ * Asks a partition's leader which keys still have open records there, so that another partition can preserve per-key
+ * order.
+ */
 import { GroupService, type OpenKeysResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -10,7 +13,7 @@ import { findGroup } from './group-admin.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** @throws MillraceError UNKNOWN_TOPIC where it was deleted; NO_LEADER */
+/** @throws MillraceError UNKNOWN_TOPIC if the topic was deleted; NO_LEADER */
 export async function askOpenKeys(
   context: BrokerContext,
   group: ConsumerGroupInfo,
@@ -37,7 +40,7 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
   handle: async (context, local, request) => {
     const { group } = await findGroup(context, request)
     const { partition, keys, from, times } = request
-    // An older node waits for every record of a key that is not done here.
+    // An older node sends no ordering fields: it waits for all of a key's unsettled records in this partition.
     const last = Number.POSITIVE_INFINITY
     const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
     const { first, later, isOver } = await local.groups.host.openKeys(group, question)
@@ -50,7 +53,9 @@ function orderedAnswer({ keys, later, over }: OpenKeysResponse): KeyAnswer {
   return { first: keys, later, isOver: over }
 }
 
-/** An older node lets only higher partitions wait, for all that is not done. */
+/**
+ * Interprets an older node's response, under which only higher partitions wait, and for all unsettled records of a key.
+ */
 function olderAnswer(
   { keys, pending, over }: OpenKeysResponse,
   { partition, from, keys: all }: KeyQuestion,

@@ -1,4 +1,4 @@
-/** Records of a group in one partition that members have, that wait for another attempt, or that are parked. No I/O. */
+/** A consumer group's open records in one partition: handed out, awaiting a retry, or parked. No I/O. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import {
   FailedRecordSchema,
@@ -21,25 +21,25 @@ export interface OpenRecord {
   readonly deaths: number
   readonly dueMs: number | undefined
   readonly error: string
-  /** When it was handed out, failed or was parked. */
+  /** When the record was handed out, failed or was parked. */
   readonly sinceMs: number | undefined
-  /** Who has it; 0: nobody. */
+  /** The member that holds the record, or 0. */
   readonly member: number
-  /** Of the hand-out; 0: nobody has it. */
+  /** Fence of the record's hand-out, or 0 if it is not handed out. */
   readonly fence: number
 }
 
-/** What the leader knows of a group beside its state. */
+/** Leader-only information about a consumer group that is not in its replicated state. */
 export interface Holders {
-  /** Those that may have records. */
+  /** The members that may hold records, by id. */
   readonly members: ReadonlyMap<number, GroupMember>
   readonly reportOf: (fence: number, offset: number) => RecordReport | undefined
 }
 
-/** Reasons that are listed, the most frequent ones. */
+/** Maximum number of failure reasons listed, most frequent first. */
 const REASONS_MAX = 100
 
-/** @returns all of them, in no order */
+/** @returns all open records, unordered */
 export function openRecords({ handOuts, listed }: Pick<ConsumerGroupState, 'handOuts' | 'listed'>): OpenRecord[] {
   const open: OpenRecord[] = []
   for (const handOut of handOuts.values())
@@ -48,7 +48,7 @@ export function openRecords({ handOuts, listed }: Pick<ConsumerGroupState, 'hand
   return open
 }
 
-/** One of {@link openRecords}, without making the others. */
+/** Looks up one open record by offset, without building the whole list. */
 export function openRecordAt({ handOuts, listed }: ConsumerGroupState, offset: number): OpenRecord | undefined {
   for (const handOut of handOuts.values()) {
     const tries = handOut.records.get(offset)
@@ -100,7 +100,7 @@ function reportMessage({ percent, note, timeMs }: RecordReport): MessageInitShap
   return { ...(percent !== undefined && { percent }), note, time: BigInt(Math.round(timeMs)) }
 }
 
-/** Why records failed, the most frequent reason first. */
+/** Counts failed records by reason. */
 export class FailureReasons {
   readonly #byReason = new Map<string, { records: number; lastMs: number | undefined }>()
 

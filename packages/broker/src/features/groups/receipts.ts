@@ -1,4 +1,4 @@
-/** What proves that a caller has taken a record: opaque text, which any node takes. */
+/** A receipt identifies a leased record. It is opaque text to the caller, and any node accepts it. */
 import { MillraceError } from '@millrace/record'
 
 export interface Receipt {

@@ -1,19 +1,19 @@
 /**
- * The frames that were read last for consumer groups. Members get a few records of the same frame each, so without it every
- * frame is looked up, read and opened once per member. One for the whole process.
+ * Process-wide cache of frames recently read for consumer groups. Members each get a few records of the same frame,
+ * which would otherwise be read and decoded once per member.
  */
 import { type Frame, FrameCodec, FrameRecords, nextOffsetAfter } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 
-/** A few kilobytes may unpack to megabytes, so what is unpacked has a limit of its own. */
+/** Separate cache limit for decompressed data, since a few kilobytes may expand to megabytes. */
 const UNPACKED_BYTES_MAX = 32 * 1_048_576
 
 export class OpenedFrame {
-  /** Compressed frames that keep their records, the oldest first. */
+  /** Compressed frames whose decompressed records are cached, oldest first. */
   static readonly #unpacked = new Set<OpenedFrame>()
   static #unpackedBytes = 0
   readonly frame: Frame
-  /** The first offset after it. */
+  /** The offset after the frame's last record. */
   readonly end: number
   #records: FrameRecords | undefined
 
@@ -30,7 +30,7 @@ export class OpenedFrame {
     return records
   }
 
-  /** What its records take in addition to the frame, once they are opened. */
+  /** Memory of the decompressed records, in addition to the frame itself. */
   get unpackedBytes(): number {
     return this.frame.header.codec === FrameCodec.none ? 0 : (this.#records?.set.index.blockLength ?? 0)
   }
@@ -47,13 +47,13 @@ export class OpenedFrame {
   }
 }
 
-/** Frames that were read together, which follow each other without a gap. */
+/** Contiguous frames from one read. */
 interface Run {
   readonly partition: Partition
-  /** A later fold may have removed records of the run. */
+  /** The partition's compaction boundary when the frames were read. A later fold invalidates them. */
   readonly compactedBelow: number
   readonly frames: readonly Frame[]
-  /** Those of them that were needed. */
+  /** Lazily created decoders, parallel to `frames`. */
   readonly opened: (OpenedFrame | undefined)[]
   readonly start: number
   readonly end: number
@@ -64,11 +64,11 @@ const BYTES_MAX = 16 * 1_048_576
 const RUNS_MAX = 64
 
 export class RecentFrames {
-  /** Those that were used last come last. */
+  /** Cached runs of frames, least recently used first. */
   readonly #runs: Run[] = []
   #bytes = 0
 
-  /** The frame with the record at `offset`, if it is here. */
+  /** The cached frame that contains `offset`, if any. */
   find(partition: Partition, offset: number): OpenedFrame | undefined {
     const at = this.#runs.findLastIndex(
       run =>
@@ -86,7 +86,7 @@ export class RecentFrames {
     return opened[i]
   }
 
-  /** @param frames as a read of the partition has returned them */
+  /** @param frames the contiguous result of one partition read */
   add(partition: Partition, frames: readonly Frame[]): void {
     const [first] = frames
     if (first === undefined) return
@@ -107,7 +107,7 @@ export class RecentFrames {
   }
 }
 
-/** Which frame has the record at `offset`. */
+/** Binary search for the index of the frame that contains `offset`. */
 function lastUpTo(frames: readonly Frame[], offset: number): number {
   let low = 0
   let high = frames.length - 1

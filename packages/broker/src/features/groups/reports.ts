@@ -1,4 +1,4 @@
-/** Reports of handlers, as the leader takes them in. */
+/** Validates handlers' progress reports and stores them on the leader. */
 import type { RecordReport } from '@millrace/proto'
 import { checkNumber, LIMITS } from '@millrace/record'
 import type { ConsumerHost, ReportedRecord } from '@millrace/topics'
@@ -17,7 +17,7 @@ export function keepReport(
 ): void {
   if (report === undefined) return
   checkReport(report)
-  // A slice alone would keep the whole text in memory, and may end in half of a character.
+  // Copy the prefix: a string slice would pin the whole text in memory, and may end in half a surrogate pair.
   const note = Buffer.from(report.note.slice(0, LIMITS.noteCharactersMax)).toString()
   host.report(group, record, report.percent, note)
 }

@@ -1,4 +1,4 @@
-/** Ends the wait of records that have failed, or that a worker has given back for later. */
+/** Redelivers failed or postponed records immediately, skipping their delay. */
 import type { ConsoleService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'

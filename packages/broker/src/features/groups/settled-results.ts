@@ -1,4 +1,4 @@
-/** The results that come with settlements. */
+/** Validates the job results attached to settlements. */
 import { type AddressedRecords, countOffsets, decodeOffsets, SettledAs, type SettledRecords } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { JobResults } from '@millrace/topics/consumers'
@@ -13,7 +13,7 @@ interface Settled {
   readonly results: readonly AddressedRecords[]
 }
 
-/** @throws MillraceError INVALID_ARGUMENT for results beside another outcome */
+/** @throws MillraceError INVALID_ARGUMENT if a settlement has results but its outcome is not DONE_WITH_RESULTS */
 export function hasResults({ outcome, results }: Settled): boolean {
   if (results.length === 0) return false
   if (outcome === SettledAs.DONE_WITH_RESULTS) return true
@@ -21,9 +21,9 @@ export function hasResults({ outcome, results }: Settled): boolean {
 }
 
 /**
- * Checks the results in a message of a member. Those that are refused fail their record, and the member goes on.
+ * Validates the results in a member's request. Rejected results fail only their record, and the stream continues.
  *
- * @throws MillraceError INVALID_ARGUMENT for what no member may send
+ * @throws MillraceError INVALID_ARGUMENT for a protocol violation
  */
 export async function jobResultsOf(
   context: BrokerContext,

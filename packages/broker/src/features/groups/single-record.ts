@@ -1,4 +1,4 @@
-/** Finds a record for a consumer group, and ends it wherever it is. On the leader of its partition. */
+/** Looks up or cancels one record for a consumer group, in any state. Runs on the partition's leader. */
 import { type GroupService, RECORD_OUTCOMES, RecordPlace } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
@@ -19,7 +19,10 @@ interface RecordRequest {
   readonly partition: number
 }
 
-/** @throws MillraceError UNSUPPORTED; OFFSET_OUT_OF_RANGE for a record that is not there, or too far ahead */
+/**
+ * @throws MillraceError UNSUPPORTED; OFFSET_OUT_OF_RANGE if the record does not exist or is too far ahead of the
+ * consumer group
+ */
 export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
   split,
   handle: async (context, partition, request) => {
@@ -38,7 +41,7 @@ export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
   join: ([answer]) => answer!,
 }
 
-/** @throws MillraceError OFFSET_OUT_OF_RANGE for a record that is not there yet */
+/** @throws MillraceError OFFSET_OUT_OF_RANGE if the offset is not below the high watermark */
 export const findRecord: PartitionMethod<Calls['findRecord']> = {
   split,
   handle: async (context, partition, request) => {
@@ -82,7 +85,7 @@ function placeOf(
   group: ConsumerGroupInfo,
   state: ConsumerGroupState | undefined,
 ): RecordPlace {
-  // A seek may have moved the group to before its start.
+  // A seek may have moved the consumer group to before its original start offset.
   const first = Math.min(
     startOf(group, partition),
     Math.max(state?.cursor ?? Number.POSITIVE_INFINITY, partition.logStartOffset),

@@ -28,6 +28,6 @@ export const KEYS: BrokerFeature<'keys'> = {
   metrics: 'no metrics',
   memoryBytes: 'only in its replicas',
   logBytes: 'holds nothing',
-  // Each replica derives its index from its own log.
+  // Each replica derives its key index from its own log.
   restore: 'nothing to reconcile',
 }

@@ -1,4 +1,4 @@
-/** Asks other partitions whether they have keys, for a leader that decides conditions. */
+/** Looks keys up in other partitions, for a leader that is evaluating key conditions. */
 import { LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -7,7 +7,6 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** @throws MillraceError */
 export async function askKeys(
   context: BrokerContext,
   topic: string,
@@ -15,7 +14,7 @@ export async function askKeys(
   keys: readonly Uint8Array[],
 ): ReturnType<PartitionPeers['findKeys']> {
   const places = []
-  // An answer ends early where records are large.
+  // Loop, because a response with large records covers only some of the keys.
   while (places.length < keys.length) {
     const [key, ...moreKeys]: Uint8Array[] = keys.slice(places.length, places.length + LIMITS.keysPerLookUpMax)
     const request = { topic, partitions: [...partitions], key: key!, moreKeys }

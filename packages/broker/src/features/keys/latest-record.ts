@@ -1,6 +1,6 @@
 /**
- * The newest record of a key. Records that name a partition, and those of Kafka's producers, do not lie where the key belongs,
- * so all partitions are asked.
+ * Finds the newest record of a key. All partitions are queried, because explicit partitioning and Kafka producers may
+ * put a key outside its hash partition.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
@@ -21,10 +21,10 @@ type Answer = MessageInitShape<typeof LatestResponseSchema>
 
 /** Look-ups of one call that may read from the disk at the same time. */
 const LOOKUPS_AT_ONCE = 16
-/** An answer takes no further key when it has this size. */
+/** Response size at which no further key is looked up. */
 const ANSWER_BYTES = 262_144
 
-/** Without partitions in the request: all. */
+/** Finds each key's newest record in the requested partitions, or in all if none is named. */
 export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
   split: async (context, request) => {
     for (const key of [request.key, ...request.moreKeys]) checkKey(key)
@@ -78,7 +78,7 @@ async function newestOf(
   return newest(answers)
 }
 
-/** The answers for one or more keys as one message, as far as they fit. */
+/** Packs per-key results into one response, up to the size limit. */
 function together(answers: readonly Answer[]): Answer {
   let bytes = 0
   const kept = answers.flatMap(({ record, partition = 0, topicId = 0n, timeline = FIRST_TIMELINE }) => {
@@ -93,7 +93,7 @@ function newest(answers: readonly Answer[]): Answer {
   return answers.reduce((best, answer) => (isNewer(answer, best) ? answer : best))
 }
 
-/** Of two records with the same timestamp, the one in the lower partition counts, whichever node is asked. */
+/** Compares by timestamp. Ties go to the lower partition, so that every node gives the same result. */
 function isNewer({ record, partition = 0 }: Answer, other: Answer): boolean {
   if (record === undefined || other.record === undefined) return record !== undefined
   const [time, otherTime] = [record.timestamp ?? 0n, other.record.timestamp ?? 0n]

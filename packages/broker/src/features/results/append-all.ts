@@ -1,4 +1,4 @@
-/** Appends to several partitions, all or none: on the leader of the first one. */
+/** Atomic append to several partitions, decided by the leader of the first one. */
 import type { AppendAllRequest, ResultService } from '@millrace/proto'
 import { LIMITS, MillraceError, OpenCalls } from '@millrace/record'
 import type { AppendBatch } from '@millrace/topics'
@@ -38,10 +38,13 @@ export const appendAll: PartitionMethod<Method> = {
   join: ([answer]) => answer!,
 }
 
-/** Names come from requests, so the map must not grow with them. */
+/** Bounds the map of node-owned caller ids, whose keys come from requests. */
 const NODE_CALLERS_MAX = 4_096
 
-/** A call without a caller becomes one of this node. With a caller each, such calls would push all others out of memory. */
+/**
+ * Gives AppendAll calls without a caller id a shared id of this node. One id per call would evict other callers'
+ * deduplication state.
+ */
 export function withCaller(run: Run<Method>): Run<Method> {
   return async (context, request, call) => {
     if (request.caller.length > 0) return run(context, request, call)
@@ -58,7 +61,7 @@ export function withCaller(run: Run<Method>): Run<Method> {
 
 function callsOf(context: BrokerContext, partition: string): OpenCalls {
   const all = context.features.results.ownCalls
-  // Calls that are open go on with the caller that they have.
+  // Clearing is safe: calls in flight keep their caller id.
   if (all.size >= NODE_CALLERS_MAX && !all.has(partition)) all.clear()
   const calls = all.get(partition) ?? new OpenCalls()
   all.set(partition, calls)

@@ -1,4 +1,7 @@
-/** Checks records that go into an outbox. Their partition appends them later, and must have no reason to refuse them. */
+/**
+ * Validates records before they enter an outbox. The target partition appends them later and must not be able to reject
+ * them.
+ */
 import { type AddressedRecords, PartitionCommandSchema } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
@@ -6,12 +9,14 @@ import { type BatchParts, checkBatch } from '../../core/append/partition-append.
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
-/** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while a node could not read results and flows */
+/**
+ * @throws MillraceError UNSUPPORTED or CHANGE_IN_PROGRESS while the feature level does not support results and flows
+ */
 export function assertResultsSupported({ topics }: Pick<BrokerContext, 'topics'>): void {
   topics.level.assert(PartitionCommandSchema.field.results)
 }
 
-/** @throws MillraceError as `checkBatch`; INVALID_ARGUMENT for ids and times */
+/** Validates a batch like `checkBatch`, and also rejects record ids and schedules with INVALID_ARGUMENT. */
 export function checkPlainBatch(parts: Omit<BatchParts, 'producer' | 'forwarded'>): AppendBatch {
   const batch = checkBatch(parts)
   if (batch.isCommand !== true && batch.notes?.ids === undefined) return batch
@@ -21,7 +26,7 @@ export function checkPlainBatch(parts: Omit<BatchParts, 'producer' | 'forwarded'
 
 export class ResultsCheck {
   readonly #context: BrokerContext
-  /** One request often has thousands of results for the same topic. */
+  /** Caches topic lookups: one request often has thousands of results for the same topic. */
   readonly #topics = new Map<string, Promise<TopicInfo>>()
 
   constructor(context: BrokerContext) {
@@ -47,7 +52,8 @@ export class ResultsCheck {
       checkPlainBatch({ payload: records.recordSet })
       const topic = await this.#find(records)
       checkPartition(topic, partition)
-      // Without unknown fields, which would be stored. A view would keep the whole request while they wait.
+      // Copy only known fields, since unknown ones would be stored, and copy the bytes, since a view would pin the
+      // whole request.
       checked.push({
         $typeName,
         topic: name,

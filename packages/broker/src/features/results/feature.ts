@@ -15,7 +15,10 @@ import { addResultMetrics } from './result-metrics.ts'
 declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {
     readonly results: {
-      /** The calls of `appendAll` that this node numbers for clients without a caller id, by deciding partition. */
+      /**
+       * Sequence state of the `appendAll` calls that this node numbers for clients without a caller id, by first
+       * partition.
+       */
       readonly ownCalls: Map<string, OpenCalls>
     }
   }
@@ -42,7 +45,7 @@ export const RESULTS: BrokerFeature<'results'> = {
       'AppendAllRequest.keyConditions': LIMITS.recordsPerSetMax,
       'AppendAllRequest.others': 'resultPartitionsMax',
       'StartFlowRequest.after': LIMITS.flowConditionsMax,
-      // A condition about any topic stands for several.
+      // A flow condition without a topic expands to one cancellation per topic.
       'EndFlowRequest.cancels': 4_096,
       'ListFlowsRequest.states': 4,
       'ReportJobsRequest.flows': 1_000,
@@ -59,7 +62,7 @@ export const RESULTS: BrokerFeature<'results'> = {
   },
   metrics: addResultMetrics,
   memoryBytes: 'only in its replicas',
-  // Its commands are counted with the entries of groups.
+  // Result commands are counted under the consumer groups feature.
   logBytes: 'holds nothing',
   restore: reconcileResults,
 }

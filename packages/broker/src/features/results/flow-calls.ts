@@ -1,4 +1,4 @@
-/** Starts, shows and ends flows, on the leader of the partition where their last records wait. */
+/** Starts, describes and ends flows, on the leader of each flow's home partition. */
 
 import { create } from '@bufbuild/protobuf'
 import {
@@ -39,7 +39,7 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
       throw new MillraceError('INVALID_ARGUMENT', `partOf: flow ${request.id} would wait for itself`)
     for (const condition of request.after) await checkCondition(context, condition)
     const split = await toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
-    // An older leader would ignore these fields.
+    // Check the feature level: an older leader would ignore these condition fields.
     for (const field of ['awaitsAll', 'countsParked'] as const)
       if (request.after.some(condition => condition[field]))
         context.topics.level.assert(FlowConditionSchema.field[field])
@@ -70,7 +70,7 @@ export const describeFlow: PartitionMethod<Calls['describeFlow']> = {
   join: ([answer]) => answer!,
 }
 
-/** Each partition answers with one flow more than a page, where it has them. */
+/** Lists flows. Each partition returns up to one flow more than the page size, to show whether more follow. */
 export const listFlows: PartitionMethod<Calls['listFlows']> = {
   split: async (context, request) => {
     if (request.size > PAGE_MAX)
@@ -85,7 +85,7 @@ export const listFlows: PartitionMethod<Calls['listFlows']> = {
   join: answers => ({ flows: answers.flatMap(({ flows = [] }) => flows) }),
 }
 
-/** Makes one page of the answers of all partitions. */
+/** Merges the flow lists of all partitions into one sorted page. */
 export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
   return async (context, request, call) => {
     const { flows } = create(FlowService.method.listFlows.output, await run(context, request, call))
@@ -99,7 +99,7 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
   split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
   handle: async (context, partition, request, call) => {
-    // The cancel has to reach all groups and partitions that exist by now.
+    // Catch up first: the cancellation must reach all consumer groups and partitions that exist now.
     if (request.cancelJobs) await catchUp(context)
     const { flow, ended } = await inTime(partition.results.flows.end(request), cutoffsOf(call))
     return { ended, ...(flow && { flow }) }
@@ -107,14 +107,17 @@ export const endFlow: PartitionMethod<Calls['endFlow']> = {
   join: ([answer]) => answer!,
 }
 
-/** Finds out for which groups jobs are to be cancelled, on the node that knows who calls. */
+/**
+ * Determines the consumer groups whose jobs to cancel. Runs on the receiving node, which knows the caller's
+ * permissions.
+ */
 export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
   return async (context, request, call) => {
     const { access, forwarded } = call
     const cancels = forwarded ? request.cancels : await cancelsOf(context, request, call)
-    // A token that has ended meanwhile would have left out all groups, and the flow would end without its jobs.
+    // Recheck the token: had it just expired, every consumer group would have been filtered out and no job cancelled.
     access?.recheck()
-    // Any caller can say that it passes a call on.
+    // Authorise forwarded calls too: any client can set the forwarded header.
     if (access !== undefined) for (const one of cancels) alsoRequire(access, Permission.CONSUME, one.topic, one.group)
     const isFromNode = forwarded && (access === undefined || ['node', 'anyone'].includes(access.caller.type))
     const ownRights = request.cancelJobs ? (access?.consumable ?? ['*']) : []
@@ -122,7 +125,7 @@ export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
   }
 }
 
-/** Leaves out the topics that the caller may not know of. */
+/** Wraps a flow method to hide the topics that the caller may not see. */
 export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>(run: Run<M>): Run<M> {
   return async (context, request, call) => {
     const answer = await run(context, request, call)
@@ -133,14 +136,15 @@ export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>
 
 function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   const isKnown = (topic = ''): boolean => topic === '' || access?.may(Permission.KNOW_TOPIC, topic) !== false
-  // The caller that scheduled a flow has chosen what it shows. Before that, its conditions only say where its jobs are.
+  // A started flow's conditions were chosen by its creator and are shown. Before the start they only reveal where its
+  // jobs are, so filter them.
   const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
   return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
 }
 
 /**
- * A condition about any topic stands for the topics that are known to have open jobs, and for those where the caller may consume
- * with its group: their reports may be on their way.
+ * Lists the topics and consumer groups to cancel. A condition without a topic expands to the topics with known open
+ * jobs, plus all that the caller may consume with that group, whose job reports may still be in flight.
  */
 async function cancelsOf(
   context: BrokerContext,
@@ -168,12 +172,15 @@ async function cancelsOf(
   })
 }
 
-/** Without unknown fields, which would be stored. */
+/** Copies a flow condition without unknown protobuf fields, which would otherwise be stored. */
 function known({ topic, group, done, awaitsAll, countsParked }: FlowCondition): FlowCondition {
   return create(FlowConditionSchema, { topic, group, done, awaitsAll, countsParked })
 }
 
-/** The group may be created later, by its first worker. A topic with a wrong name would be waited for indefinitely. */
+/**
+ * Requires a condition's topic to exist, or a typo would block the flow indefinitely. Its consumer group may be created
+ * later.
+ */
 async function checkCondition(context: BrokerContext, { topic, group, done }: FlowCondition): Promise<void> {
   validateGroupName(group)
   if (done > Number.MAX_SAFE_INTEGER)
@@ -190,7 +197,7 @@ async function toHome<R extends { readonly topic: string; readonly id: string }>
   await levelHasRisen(context, context.stopping)
   assertResultsSupported(context)
   const topic = await findTopic(context, request.topic, topicId)
-  // As it is stored. JSON can hold half of a character.
+  // Normalise the id to its stored form: JSON can carry lone surrogates.
   const id = request.id.toWellFormed()
   return { topic, requests: new Map([[context.topics.results.homeOf(topic.name, id), { ...request, id }]]) }
 }

@@ -1,4 +1,4 @@
-/** What outboxes and flows ask of other partitions, and what an outbox holds. */
+/** Calls between partitions for outboxes and flows, and DescribeOutbox. */
 import {
   type CloseJobsRequest,
   type CloseJobsResponse,
@@ -17,7 +17,7 @@ import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-l
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 
-/** A leader that is frozen is given up after this time. The calls may be repeated. */
+/** Timeout that guards against a frozen leader. The calls are idempotent. */
 const ANSWER_TIMEOUT_MS = 2_000
 
 export async function sendTransfer(context: BrokerContext, request: TransferRequest): Promise<LastTransfer> {
@@ -60,7 +60,7 @@ export const closeJobs: PartitionMethod<typeof FlowService.method.closeJobs> = {
   split: (context, request) => toPartition(context, request, request.topicId),
   handle: async (context, partition, { closed }, call) => {
     if (closed === undefined) throw new MillraceError('INVALID_ARGUMENT', 'closed: is missing')
-    // A cancel passes down to inner flows, and has to reach all their partitions.
+    // Catch up first: a cancellation propagates to nested flows and must reach all their partitions.
     if (closed.flows.some(({ rights }) => rights.length > 0)) await catchUp(context)
     const topicId = BigInt((await findTopic(context, closed.topic, closed.topicId)).id)
     return await inTime(partition.results.closeJobs({ ...closed, topicId }), cutoffsOf(call))
@@ -72,7 +72,7 @@ export const describeOutbox: PartitionMethod<typeof ResultService.method.describ
   isRead: true,
   split: async (context, request) => {
     const topic = await findTopic(context, request.topic, 0n, request.partition)
-    // A node below that level would not know the call, and has no outbox.
+    // Query no partition if the feature level lacks results: older nodes have neither this RPC nor an outbox.
     return { topic, requests: context.topics.results.isSupported ? forPartitions(topic, request) : new Map() }
   },
   handle: async (_context, partition, { withReceivers }) => {
@@ -85,7 +85,10 @@ export const describeOutbox: PartitionMethod<typeof ResultService.method.describ
   }),
 }
 
-/** One request for the partition that is named, or for each. @throws MillraceError UNKNOWN_PARTITION */
+/**
+ * Builds one request for the named partition, or one per partition if none is named.
+ * @throws MillraceError UNKNOWN_PARTITION
+ */
 export function forPartitions<R extends { readonly partition?: number | undefined }>(
   topic: TopicInfo,
   request: R,

@@ -26,7 +26,7 @@ const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   },
 ]
 
-/** Flows that have waited for less get no series, so that the ids of healthy flows do not become labels. */
+/** Minimum stall for which a flow is exported, so that the ids of healthy flows do not become metric labels. */
 const STALLED_MIN_MS = 60_000
 
 const STALLED: LabelledMetric<ResultProgress> = {

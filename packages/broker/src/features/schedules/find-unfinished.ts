@@ -1,4 +1,6 @@
-/** Asks the leader of a partition whether a consumer group has finished records that had waited in another one. */
+/**
+ * Asks a partition's leader which records a consumer group has not finished, for schedules stored in another partition.
+ */
 import { LogService } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { UnfinishedQuestion } from '@millrace/topics'
@@ -8,7 +10,6 @@ import { inPartition } from './waiting-records.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** @throws MillraceError */
 export async function askUnfinished(
   context: BrokerContext,
   topic: string,

@@ -1,14 +1,14 @@
-/** One page of the scheduled records of a topic in the order of time, out of such lists of its partitions. */
+/** Merges per-partition lists of scheduled records into one page, ordered by due time. */
 import type { ListScheduledResponse, ScheduledRecord } from '@millrace/proto'
 
-/** The order is that of the fields. A record whose next time is not known yet has the time 0. */
+/** Pagination cursor, ordered by due time, partition and number. A record whose next due time is unknown has time 0. */
 interface TimePlace {
   readonly due: bigint
   readonly partition: number
   readonly number: bigint
 }
 
-/** Lists the records of a partition behind a time and a number. */
+/** Lists a partition's scheduled records after a given due time and number. */
 export type ListNext = (request: {
   readonly partition: number
   readonly afterDue: bigint
@@ -18,7 +18,7 @@ export type ListNext = (request: {
 
 interface PartitionList {
   readonly partition: number
-  /** Read, and not on the page yet. */
+  /** Records fetched but not yet merged into the page. */
   readonly records: ScheduledRecord[]
   readonly more: boolean
 }
@@ -27,10 +27,10 @@ const PARTITIONS_AT_ONCE = 16
 const SHARE_MIN = 4
 
 /**
- * Each record costs its leader a read from the log. So a partition is asked for about its share first, and for more only when
- * that is used up.
+ * Each listed record costs its leader a log read. So each partition first supplies roughly its share of the page, and
+ * more only on demand.
  *
- * @returns `next` where more records follow
+ * @returns the page, with a `next` cursor if more records follow
  */
 export async function mergeByTime(
   listNext: ListNext,
@@ -59,7 +59,9 @@ export async function mergeByTime(
 }
 
 const LAST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER)
-/** A list is empty although more follow when all its records came while it was read. */
+/**
+ * Attempts to get a non-empty list. A list comes back empty if all its records were released while it was being read.
+ */
 const ATTEMPTS_MAX = 3
 
 async function read(listNext: ListNext, partition: number, place: TimePlace, size: number): Promise<PartitionList> {
@@ -71,7 +73,7 @@ async function read(listNext: ListNext, partition: number, place: TimePlace, siz
   }
 }
 
-/** The list whose first record is next; undefined: all are empty. */
+/** The list whose first record is due earliest, or undefined if all are empty. */
 function earliest(lists: readonly PartitionList[]): PartitionList | undefined {
   let found: PartitionList | undefined
   for (const list of lists) {

@@ -1,4 +1,7 @@
-/** Metrics of scheduled records, for the partitions that this node leads, and of what partitions have forgotten. */
+/**
+ * Metrics of scheduled records in the partitions that this node leads, and of partition state dropped after a
+ * contradiction.
+ */
 
 import type { ScheduleProgress } from '@millrace/topics'
 import { Counter } from '@prometheus-io/client'

@@ -1,4 +1,4 @@
-/** Cancels and lists records that wait, on the nodes that lead their partitions. */
+/** Cancels and lists scheduled records, on the leaders of their partitions. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
 import { checkIdPrefix, checkRecordId, schedulePartitionOf } from '@millrace/record'
@@ -26,10 +26,13 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
   join: ([answer]) => answer!,
 }
 
-/** Below it an older node may lead one of the partitions, and the others would be cancelled before that shows. */
+/**
+ * Feature level required for cancellation by prefix. Otherwise an older leader could fail the call after other
+ * partitions have cancelled.
+ */
 const PREFIX_LEVEL = 12
 
-/** @throws MillraceError as {@link cancelScheduled}; UNKNOWN_PARTITION */
+/** @throws MillraceError UNKNOWN_PARTITION, and the errors of {@link cancelScheduled} */
 export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.cancelScheduledByPrefix> = {
   split: async (context, request) => {
     checkIdPrefix(request.prefix)
@@ -61,7 +64,10 @@ export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.lis
   join: ([answer]) => answer!,
 }
 
-/** For a request that names its partition. @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+/**
+ * Routes a request to the partition that it names.
+ * @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED
+ */
 export async function inPartition<R extends { readonly topic: string; readonly partition: number }>(
   context: BrokerContext,
   request: R,

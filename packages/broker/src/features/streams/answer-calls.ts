@@ -1,25 +1,28 @@
-/** Serves calls that share one bidirectional stream. Each is answered when it is done, so no partition waits for another one. */
+/**
+ * Serves calls multiplexed over one bidirectional stream. Responses are sent in completion order, so no partition
+ * blocks another.
+ */
 import { SendQueue } from '@millrace/record'
 
 export interface SharedAnswer<Answer> {
   readonly answer: Answer
-  /** The size of its large fields. */
+  /** Approximate size of the response, counting only its large fields. */
   readonly bytes: number
-  /** Called when the connection has taken the answer. */
+  /** Called once the response has been written to the connection. */
   readonly sent: () => void
 }
 
 export interface CallSource<Request, Call, Answer> {
   readonly requests: AsyncIterable<Request>
   readonly callsOf: (request: Request) => readonly Call[]
-  /** Must not reject. */
+  /** Executes one call. Must not reject. */
   readonly run: (call: Call) => Promise<SharedAnswer<Answer>>
-  /** No further request is read while so many calls are running or have unsent answers. */
+  /** Reading of requests pauses while this many calls are running or have unsent responses. */
   readonly callsMax: number
   readonly signal: AbortSignal
 }
 
-/** Yields the answers of each message. When it ends, also with an error of `requests`, it has answered every call that has run. */
+/** Yields batches of responses. Every started call is answered before the generator ends, even if `requests` fails. */
 export async function* answerCalls<Request, Call, Answer>({
   requests,
   callsOf,

@@ -1,6 +1,6 @@
-/** The bytes of bodies and chunks. */
+/** Byte helpers for stream bodies and chunks. */
 
-/** The body of a request that has none. */
+/** An empty request body. */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 export function chunkBytes(chunks: readonly { readonly data: Uint8Array }[]): number {

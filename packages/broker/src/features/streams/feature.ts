@@ -45,10 +45,10 @@ export const STREAMS: BrokerFeature<'streams'> = {
     longTexts: {},
   },
   metrics: 'no metrics',
-  // Live reads are counted with all other reads.
+  // The memory of live stream reads is counted together with all other reads.
   memoryBytes: 'only in its replicas',
-  // Control records are ordinary records to the log.
+  // Stream control records count as ordinary records in the log's size.
   logBytes: 'holds nothing',
-  // A read compares the timelines of a fork and of its sources.
+  // Reads detect lost records themselves, by comparing the timelines of a forked stream and its sources.
   restore: 'nothing to reconcile',
 }

@@ -1,6 +1,6 @@
 /**
- * Looks through the log of a partition, from its end backwards, for the records that created streams. It reads index parts only,
- * and a bounded number of bytes in one call.
+ * Scans a partition's log backwards for the records that created streams. Decodes only the index part of record sets,
+ * and reads a bounded number of bytes per call.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -22,7 +22,7 @@ import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
 const PARTITIONS_AT_ONCE = 4
 const READ_BYTES_MAX = 262_144
 const FIRST_WINDOW_RECORDS = 256
-/** A window is meant to fill this much of a read, so that it mostly fits although records differ in size. */
+/** Fraction of a read that an offset window aims to fill, so that it usually fits despite varying record sizes. */
 const WINDOW_SHARE = 0.75
 
 export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreations> = {
@@ -40,7 +40,7 @@ export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreat
   },
   handle: async (_context, partitions, request) => {
     const ends = new Map(request.ends.map(({ partition, end }) => [partition, end]))
-    // Only the first page depends on where the log ends now.
+    // Only the first page depends on the current high watermark and needs a read barrier.
     if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(partitions)
     const found = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition =>
       creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
@@ -57,8 +57,8 @@ type ScannedPartition = Pick<
 type Search = Pick<FindCreationsRequest, 'prefix' | 'since' | 'creationsMax' | 'bytesMax'>
 
 /**
- * The log is read forwards only, so this reads windows of offsets, each before the last one. A window that does not fit into
- * one read is given up for its later part. Every call gets through one window at least.
+ * The log reads only forwards, so this scans offset windows from newest to oldest. A window too large for one read is
+ * narrowed to its later part. Every call completes at least one window.
  */
 export async function creationsBelow(
   partition: ScannedPartition,
@@ -111,7 +111,7 @@ export async function creationsBelow(
   })
 }
 
-/** Returns a range without frames if retention has just removed the record at `offset`, or it was damaged and given up. */
+/** Reads frames, or returns the missing range if the offset was just trimmed or was abandoned after damage. */
 async function readUnlessRemoved(
   partition: ScannedPartition,
   offset: number,
@@ -130,7 +130,7 @@ async function readUnlessRemoved(
   }
 }
 
-/** The newest first, of the offsets from `first` up to the one before `end`. */
+/** Yields a frame's stream creations in the offset range [first, end), newest first. */
 function* creationsIn(frame: Frame, first: number, end: number, prefix: Buffer): Generator<StreamCreation> {
   const { timestamp } = frame.header
   const records = new FrameRecords(frame)

@@ -5,7 +5,7 @@ import { partsOf, siblingOf } from './stream-pages.ts'
 import { offsetIn } from './stream-timelines.ts'
 import type { LastItems, StreamRef } from './streams.ts'
 
-/** Yields between the steps of a long search. Stops early at the beginning of the stream, and at the log start. */
+/** Walks back `count` items, yielding between steps. Stops early at the beginning of the stream or at the log start. */
 export async function* findLastItems(
   router: StepRouter,
   stream: StreamRef,

@@ -1,6 +1,6 @@
 /**
- * Lists the streams of a topic, the newest first. There is no index of names: the leaders find the records that created streams,
- * and a stream is listed if it still exists with the id of such a record. So none comes twice.
+ * Lists a topic's streams, newest first. There is no name index: the leaders scan for creation records, and a stream is
+ * listed if it still exists with that record's id. So no stream is listed twice.
  */
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import {
@@ -23,9 +23,9 @@ import { streamInfoMessage } from './stream-service.ts'
 import type { Streams } from './streams.ts'
 
 const SIZE_DEFAULT = 100
-/** What one call reads of all partitions together. */
+/** Bytes that one call scans across all partitions. */
 const SCAN_BYTES = 8_388_608
-/** Partitions have about equal shares of the newest streams. Each is asked for so many more, to fill the page all the same. */
+/** Extra stream creations requested from each partition beyond its even share, so that the page fills despite skew. */
 const SPARE_CREATIONS = 4
 const DESCRIBED_AT_ONCE = 256
 
@@ -36,7 +36,7 @@ export const listStreams: Run<typeof StreamService.method.listStreams> = async (
   const cursor = request.cursor.length === 0 ? undefined : readCursor(request.cursor)
   const topic = await findTopic(context, request.topic, cursor?.topicId)
   await requireKeys(context, topic)
-  // Older nodes do not know the next call.
+  // Check the feature level: older nodes do not support FindCreations.
   context.topics.level.assert(RecordSetSchema.field.streamStates)
   const topicId = BigInt(topic.id)
   const ends = cursor?.ends ?? topic.partitions.map(({ partition }) => ({ partition }))
@@ -67,13 +67,16 @@ export const listStreams: Run<typeof StreamService.method.listStreams> = async (
 
 interface Page {
   readonly creations: readonly StreamCreation[]
-  /** Where the next page begins. */
+  /** Per-partition offsets from which the next page scans backwards. */
   readonly rest: PartitionEnd[]
-  /** Records in `rest`. */
+  /** Number of records that remain to be scanned. */
   readonly left: bigint
 }
 
-/** Merges partitions by time. It stops where one of them may have a newer creation among the records that were not looked at. */
+/**
+ * Merges the partitions' stream creations, newest first. Stops when a partition's unscanned records may hold a newer
+ * one.
+ */
 function newestCreations(partitions: readonly PartitionCreations[], size: number): Page {
   const queues = partitions.map(found => ({ found, waiting: [...found.creations] }))
   const timeOf = ({ found, waiting }: (typeof queues)[number]): bigint =>
@@ -99,7 +102,9 @@ function newestCreations(partitions: readonly PartitionCreations[], size: number
   return { creations, rest, left }
 }
 
-/** Undefined: it was deleted or has expired. Another stream may have its name now. */
+/**
+ * Describes a created stream. Returns undefined if it was deleted, has expired, or was replaced under the same name.
+ */
 async function existing(
   streams: Streams,
   topic: string,
@@ -120,7 +125,7 @@ function readCursor(bytes: Uint8Array): StreamListCursor {
   const message = 'cursor: pass on the one of the last answer as it is, or none to begin the list'
   let cursor: StreamListCursor
   try {
-    // An end takes at most 16 bytes.
+    // The cursor takes at most 16 bytes per partition.
     if (bytes.length > 16 * (LIMITS.partitionsPerTopicMax + 1)) throw new RangeError('too long')
     cursor = fromBinary(StreamListCursorSchema, bytes)
   } catch (cause) {

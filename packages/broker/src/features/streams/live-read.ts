@@ -1,8 +1,8 @@
 /**
- * One live read of a stream. While it is behind, it asks the leader for pages. At the end of the stream it takes records from the
- * feed of the partition, and as soon as its reader does not keep up, it is behind again. So it holds one page at most.
+ * One live read of a stream. While behind, it fetches pages from the leader. At the tail it takes records from the
+ * partition's feed, and falls back to paging as soon as its reader lags. So it holds at most one page.
  *
- * Invariant: a record is taken from the feed only if it names the one that was taken last as the one before it.
+ * Invariant: a record is accepted from the feed only if its `previous` pointer is the last accepted record.
  */
 import { MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
@@ -18,32 +18,34 @@ export interface LiveReadOptions extends FollowOptions {
   readonly stream: StreamRef
   readonly from: string
   readonly feed: StreamFeed
-  /** A strict read; see `PageLimit`. */
+  /** Reads a page that never exceeds `bytesMax`; see `PageLimit`. */
   readonly findChunks: (from: ReadStart, bytesMax: number) => Promise<FoundChunks>
-  /** Hears of the chunks of each page, and their size. */
+  /** Reports the chunk count and size of each page, for metrics. */
   readonly count: (chunks: number, bytes: number) => void
   readonly onClose: (read: LiveRead) => void
 }
 
 const PAGE_BYTES = 65_536
 const PAGE_CHUNKS_MAX = 256
-/** Of chunks that are kept while the reader is busy with the last page. Nothing counts them. */
+/** Chunk bytes buffered, outside any memory budget, while the reader is busy with the previous page. */
 const KEPT_BYTES_MAX = 4_096
 const ROOM_MS = 30_000
-/** However soon a stream expires, it is not asked for more often. */
+/** Minimum interval between expiry checks of a stream. */
 const CHECK_MS_MIN = 250
 
 export class LiveRead implements StreamFollower, FeedListener {
   isBehind = true
   readonly #options: LiveReadOptions
-  /** Behind the last page. */
+  /** Stream offset after the last delivered page. */
   #offset: string
-  /** As of the last record that was taken. Undefined before the first page. */
+  /** The stream's state as of the last accepted record. Undefined before the first page. */
   #state: StreamState | undefined
-  /** The newest record of the stream's key that was taken or passed over, and the newest that the feed has told of. */
+  /**
+   * Offsets of the stream's newest record that was accepted or skipped, and of the newest that the feed has announced.
+   */
   #taken = -1
   #heard = -1
-  /** The feed has skipped records since the leader was last asked. */
+  /** Whether the feed has skipped records since the last page request to the leader. */
   #hasMissed = false
   #chunks: StreamChunk[] = []
   #bytes = 0
@@ -51,7 +53,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   /** The memory that is reserved for a page. It grows to the size of the largest chunk, until the reader has caught up. */
   #pageBytes = PAGE_BYTES
   #idleAtMs = 0
-  /** When the leader has to hear of this reader, or be asked whether the stream has expired. */
+  /** When to next contact the leader, to refresh the stream's TTL or to check its expiry. */
   #checkAtMs = Number.POSITIVE_INFINITY
   #wake: (() => void) | undefined
   #waitForRoom: AbortController | undefined
@@ -112,7 +114,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     if (value !== null) {
       this.#chunks.push(chunkOf(this.#options.stream, state, { offset, timestamp, data: value, isPacked }))
       this.#bytes += value.length
-      // A write is a use.
+      // A write refreshes the stream's TTL, so postpone the next check.
       this.#checkLater(state)
     }
     if (this.#hasNews) this.#wake?.()
@@ -137,7 +139,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     return this.#chunks.length > 0 || this.#state?.isClosed === true
   }
 
-  /** Counts the bytes at once, because all readers of the stream hear of a record in the same turn. */
+  /** Reserves memory for a chunk synchronously, because all readers of the stream receive a record in the same tick. */
   #reserve(bytes: number): boolean {
     if (this.#chunks.length >= PAGE_CHUNKS_MAX) return false
     const total = this.#bytes + bytes
@@ -153,7 +155,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#hold?.resize(bytes)
   }
 
-  /** Undefined: there is nothing to say yet. */
+  /** Builds a page from the buffered chunks. Returns undefined if there is nothing to send and no heartbeat is due. */
   #takeHeard(): StreamPage | undefined {
     this.#wake = undefined
     if (!this.#hasNews && performance.now() < this.#idleAtMs) return undefined
@@ -185,13 +187,13 @@ export class LiveRead implements StreamFollower, FeedListener {
     let found: FoundChunks
     try {
       found = await findChunks(parseStreamOffset(this.#offset), this.#pageBytes)
-      // Before the reservation ends, or a waiting reader would take its place.
+      // Charge the chunks before releasing the reservation, or a waiting reader would get that memory.
       if (!this.#isOver) this.#holdBytes(chunkBytes(found.chunks))
     } catch (error) {
       const neededBytes = neededBytesIn(error)
       this.#pageBytes = neededBytes ?? PAGE_BYTES
       if (this.#isOver || neededBytes !== undefined) return undefined
-      // Its offset was valid, so another stream has the name now.
+      // If a previously valid offset is rejected, the stream was replaced by another of the same name.
       const isReplaced = before !== undefined && error instanceof MillraceError && error.code === 'INVALID_ARGUMENT'
       throw isReplaced ? unknownStream(stream.name) : error
     } finally {
@@ -209,7 +211,10 @@ export class LiveRead implements StreamFollower, FeedListener {
     return isNews || performance.now() >= this.#idleAtMs ? page : undefined
   }
 
-  /** Undefined: the read has ended meanwhile. @throws MillraceError THROTTLED */
+  /**
+   * Reserves memory for a page. Returns undefined if the read ended meanwhile.
+   * @throws MillraceError THROTTLED
+   */
   async #room(): Promise<Hold | undefined> {
     const { held } = this.#options
     if (this.#isOver || this.#failure !== undefined) return undefined
@@ -235,7 +240,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     return page
   }
 
-  /** A reader that does not ask for its next page yet still uses the stream. */
+  /** Refreshes the stream's TTL for a reader that is still busy with its previous page. */
   async #checkWhileBusy(): Promise<void> {
     const { findChunks, stream } = this.#options
     const { state } = (await findChunks('now', 1)).view
@@ -248,7 +253,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#checkAtMs = performance.now() + Math.max(CHECK_MS_MIN, leftMs)
   }
 
-  /** What was heard and not delivered is read again. */
+  /** Switches to catch-up mode, dropping buffered chunks, which are then re-read from the leader. */
   #fallBehind(): void {
     this.isBehind = true
     this.#chunks = []

@@ -1,4 +1,4 @@
-/** The live reads of streams on this node, with one feed for each partition that has some, and one timer for all. */
+/** The live stream reads on this node. They share one feed per partition, and one timer. */
 import { MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -8,14 +8,14 @@ import { StreamFeed } from './stream-feed.ts'
 import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 250
-/** A feed outlasts its last reader by so much, since long polls come again. */
+/** How long a partition feed stays open after its last reader, since long-polling clients return. */
 const UNUSED_MS = 10_000
 
 export class LiveReads {
   readonly #context: BrokerContext
-  /** By the Raft group of their partition. */
+  /** Partition feeds by Raft group id. */
   readonly #feeds = new Map<number, { readonly feed: StreamFeed; usedAtMs: number }>()
-  /** Each with its count among the open reads of the node. */
+  /** Open live reads, each with the handle that counts it towards the node's read limit. */
   readonly #reads = new Map<LiveRead, Disposable>()
   #timer: NodeJS.Timeout | undefined
 

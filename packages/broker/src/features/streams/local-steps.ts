@@ -1,4 +1,4 @@
-/** Runs steps of streams in the partitions that this node leads, for itself and for other nodes. */
+/** Runs stream operations (steps) in the partitions that this node leads, for local and forwarded calls. */
 
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { RunStepsRequest, RunStepsResponseSchema, StreamStep as StepMessage } from '@millrace/proto'
@@ -36,14 +36,15 @@ export async function runLocally(
   return answer
 }
 
-/** StreamLeaderService/RunSteps. */
+/** Serves StreamLeaderService/RunSteps, which carries stream operations forwarded by another node. */
 export async function* runSteps(
   context: BrokerContext,
   requests: AsyncIterable<RunStepsRequest>,
   signal: AbortSignal,
   held: Allowance,
 ): AsyncGenerator<MessageInitShape<typeof RunStepsResponseSchema>> {
-  // The asking node has reserved memory for each page. Waiting for it here too could deadlock two nodes.
+  // Count memory without waiting: the forwarding node has reserved it for each page, and waiting here too could
+  // deadlock both.
   const hold = held.count('answer', 0)
   let unsentBytes = 0
   const count = (bytes: number): void => {

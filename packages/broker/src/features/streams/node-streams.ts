@@ -1,4 +1,4 @@
-/** Makes the calls of users out of steps on the leaders of partitions. */
+/** Implements the stream API as sequences of steps, each an operation on one partition's leader. */
 
 import { createHash, randomBytes } from 'node:crypto'
 import { RecordSetSchema, type StoredPart, StreamStateSchema } from '@millrace/proto'
@@ -75,7 +75,7 @@ export class NodeStreams implements Streams {
     checkKeepsRecords(stream.topic)
     const { leaseMs, nonce = randomBytes(16) } = request
     if (leaseMs !== undefined) await this.#requireLevel(StreamStateSchema.field.leaseMs)
-    // Hashed, so that a caller cannot choose the id of another stream.
+    // Derive the stream id by hashing the nonce, so that a caller cannot choose another stream's id.
     const hash = createHash('sha256').update(`${stream.name}\0`).update(nonce).digest()
     const id = newStreamId(hash.readUIntLE(0, 6), this.#context.topics.level.current)
     const { contentType = DEFAULT_TYPE, ttlSeconds, expireTimeMs, isClosed = false, body = NO_BYTES, fork } = request
@@ -96,14 +96,14 @@ export class NodeStreams implements Streams {
     }
   }
 
-  /** @returns the fork, or the stream that has its name */
+  /** @returns the new fork, or the existing stream of that name */
   async #fork(
     stream: StreamRef,
     id: number,
     request: NewStream,
     asked: Omit<StreamOrigin, 'parts'>,
   ): Promise<CreatedView> {
-    // A repeated request must not depend on what has become of the source.
+    // Check for an existing fork first, so that a retry succeeds even if the source has changed or was deleted.
     const existing = await this.#run(stream, { type: 'describe' }).catch((error: unknown) => {
       if (!(error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')) throw error
     })
@@ -118,7 +118,7 @@ export class NodeStreams implements Streams {
 
   async append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream> {
     const { body, closes = false, producer, order, streamId } = request
-    // Without a body it is not checked, so it must not travel to another node.
+    // The content type of an empty body is not validated, so it must not be forwarded to another node.
     const contentType = body.length === 0 ? '' : (request.contentType ?? '')
     const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order, streamId })
     const { state } = answer.stream!
@@ -190,7 +190,7 @@ export class NodeStreams implements Streams {
     return this.#unlessReleased(stream, () => this.#router.run(stream, step))
   }
 
-  /** A deleted stream whose last fork is gone makes way, and then the call is made again. */
+  /** Runs a call. If it hits a deleted stream whose forks are all gone, frees that stream's name and retries. */
   async #unlessReleased<T>(stream: StreamRef, call: () => Promise<T>): Promise<T> {
     try {
       return await call()
@@ -213,7 +213,10 @@ function checkKeepsRecords({ name, config }: TopicInfo): void {
   throw new MillraceError('UNSUPPORTED', message, { details: { topic: name } })
 }
 
-/** Undefined: the request would have made such a stream. What a fork leaves to its source is not compared. */
+/**
+ * Describes how an existing stream differs from a create request; undefined if it matches. Settings that a fork
+ * inherits are not compared.
+ */
 function differenceOf(
   stream: StreamRef,
   { state, origin }: StreamView,
@@ -231,7 +234,8 @@ function differenceOf(
   const isInherited = asked !== undefined && (ttlSeconds ?? expireTimeMs) === undefined
   if (!isInherited && (ttlSeconds !== state.ttlSeconds || expireTimeMs !== state.expireTimeMs))
     return 'with another time to live or expiry'
-  // A caller with a lease asks whether it is the writer. The other one may have finished already.
+  // With a lease, ignore the closed flag: the caller only asks whether it is the writer, and another writer may have
+  // finished.
   if (leaseMs === undefined && isClosed !== state.isClosed)
     return state.isClosed ? 'and is closed' : 'and is not closed'
   return undefined
@@ -261,7 +265,7 @@ function infoOf(stream: StreamRef, { state, origin, updateTimeMs }: StreamView):
   }
 }
 
-/** Adds the command that creates a topic for streams to the error for a missing one. */
+/** Extends an UNKNOWN_TOPIC error with the command that creates a topic for streams. */
 function withAdvice(error: unknown, topic: string): unknown {
   if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) return error
   const message = `${error.message}; create it with: millrace topics create ${topic} --keys`

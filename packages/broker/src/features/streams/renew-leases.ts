@@ -1,4 +1,6 @@
-/** Passes a client's renewal on to the leaders of its partitions. A partition without a leader delays no other. */
+/**
+ * Forwards a client's stream lease renewals to the partition leaders. A leaderless partition does not delay the others.
+ */
 
 import type { PartitionLeases, StreamService } from '@millrace/proto'
 import { decodeLeaseIds, LEASE_ID_BYTES, LIMITS, MillraceError } from '@millrace/record'
@@ -6,10 +8,13 @@ import { within } from '../../base/support/timing.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
 import { leadership } from './stream-service.ts'
 
-/** Renewals that take longer go on after the answer. */
+/** How long the response waits for lease renewals. Slower ones continue in the background. */
 const ANSWER_MS = 500
 
-/** @throws MillraceError as `Streams.find`; if no partition confirms, its error or NO_LEADER, so that the client tries another node */
+/**
+ * @throws MillraceError the errors of `Streams.find`; if no partition confirms, a partition's error or NO_LEADER, so
+ * that the client tries another node
+ */
 export const renewLeases: Handler<typeof StreamService.method.renewLeases> = async (context, request, { access }) => {
   const { partitions } = request
   checkIds(partitions)
@@ -19,11 +24,11 @@ export const renewLeases: Handler<typeof StreamService.method.renewLeases> = asy
   const answers: (readonly number[])[] = []
   const errors: unknown[] = []
   const renewals = partitions.map(async ({ partition, ids }) => {
-    // A deleted topic of this name may have had more partitions.
+    // Leases in nonexistent partitions have ended: a deleted topic of this name may have had more partitions.
     answers.push(partition < topic.partitions.length ? await streams.renew(topic, partition, ids) : decodeLeaseIds(ids))
   })
   await within(ANSWER_MS, Promise.all(renewals.map(renewal => renewal.catch(error => errors.push(error)))))
-  // Errors of single partitions are left to the next renewal, but a defect is not hidden.
+  // If any partition confirmed, leave the others' errors to the next renewal. Always rethrow bugs.
   for (const error of errors) if (answers.length === 0 || !(error instanceof MillraceError)) throw error
   if (answers.length === 0 && partitions.length > 0)
     throw new MillraceError('NO_LEADER', `no partition of ${topic.name} has confirmed the renewal in ${ANSWER_MS} ms`)

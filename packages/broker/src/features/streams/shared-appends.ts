@@ -1,4 +1,7 @@
-/** StreamService/AppendToStreams. Each call passes the table of calls, so it has the permissions and limits of a single one. */
+/**
+ * Serves StreamService/AppendToStreams. Each multiplexed append goes through the call table, with the permissions and
+ * limits of a unary call.
+ */
 import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf'
 import {
   type AppendToStreamRequest,

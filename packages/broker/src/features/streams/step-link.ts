@@ -1,4 +1,7 @@
-/** The one call on which this node passes steps of streams to another node. After a failure it is replaced. */
+/**
+ * The single RunSteps stream over which this node forwards stream operations to one peer. It is replaced after a
+ * failure.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { RunStepsRequestSchema } from '@millrace/proto'
 import { MillraceError, SendQueue } from '@millrace/record'
@@ -8,7 +11,7 @@ import type { PeerClients } from '../../core/cluster/node-directory.ts'
 import { answerOf, type StepInit, stepFields } from './step-messages.ts'
 import type { StreamRef } from './streams.ts'
 
-/** What a part of a fork takes in a message beside its name, at most. */
+/** Maximum encoded size of a fork's reference to one source, excluding the source's name. */
 const PART_BYTES = 36
 
 export interface PassedStep {
@@ -24,7 +27,7 @@ export class StepLink {
   readonly #unanswered = new Map<number, PassedStep>()
   readonly #over = new AbortController()
   #lastNumber = 0
-  /** Steps up to this one were given to the connection. */
+  /** Sequence number of the last step written to the connection. */
   #lastSent = 0
 
   constructor(node: number, clients: PeerClients) {
@@ -40,7 +43,10 @@ export class StepLink {
     return this.#unanswered.size === 0
   }
 
-  /** @returns what takes the step back: it is not answered, and not sent unless it has been */
+  /**
+   * Queues a step for sending.
+   * @returns a function that cancels it: it is dropped if unsent, and its response is ignored
+   */
   pass(passed: PassedStep): () => void {
     const number = ++this.#lastNumber
     this.#unanswered.set(number, passed)
@@ -69,7 +75,7 @@ export class StepLink {
       this.close()
     } catch (cause) {
       const error = toMillraceError(cause)
-      // Any other error of the call says nothing about the steps that it has carried.
+      // Any error other than UNREACHABLE leaves the outcome of the sent steps unknown.
       this.close(error.code === 'UNREACHABLE' ? error : this.#lost(error))
     }
   }
@@ -94,7 +100,7 @@ export class StepLink {
   }
 }
 
-/** Counts the fields that can be large. A message has room for the others of all its steps. */
+/** Size of a step's potentially large fields. The message size limit has headroom for all other fields. */
 function bytesOf(step: StreamStep): number {
   if (step.type === 'renew') return step.ids.length
   if (step.type !== 'create') return step.type === 'append' ? step.body.length : 0

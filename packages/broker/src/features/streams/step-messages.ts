@@ -1,4 +1,4 @@
-/** Steps of streams and their answers, as they travel between nodes. */
+/** Converts stream operations (steps) and their results to and from the protobuf messages sent between nodes. */
 
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type {
@@ -152,7 +152,7 @@ export function answerOf(message: AnswerMessage): StepAnswer {
   const chunks = message.chunks.map(({ offset, timestamp, data, isPacked, continues }) => ({
     offset: Number(offset),
     timestamp: Number(timestamp),
-    // The message may have the pages of many readers.
+    // Avoid pinning the whole message, which may hold the pages of many readers.
     data: retainable(data),
     isPacked,
     continues,

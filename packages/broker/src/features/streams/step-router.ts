@@ -1,6 +1,6 @@
 /**
- * Brings each step of a stream to the leader of its partition, within a time limit. A step is sent again if nothing was stored,
- * or if the leader would recognise it. Steps have no timers: one looks after all that are under way.
+ * Routes each stream operation (step) to its partition's leader, with a deadline. A step is retried if nothing was
+ * stored or the leader would deduplicate it. One shared timer watches all steps in flight.
  */
 import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
@@ -17,7 +17,7 @@ import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 100
 
-/** The leader would have recognised a stored attempt before it refused a step with one of these. */
+/** Errors that prove that no earlier attempt was stored, because the leader deduplicates before raising them. */
 const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'STREAM_CLOSED',
   'STREAM_CONFLICT',
@@ -26,11 +26,11 @@ const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'RECORD_TOO_LARGE',
 ])
 
-/** Resolves or rejects a step that a node has got. */
+/** One attempt of a stream operation, in flight on a node. */
 interface Attempt {
   readonly stream: StreamRef
   readonly node: number
-  /** The leader that this node knew when it began; 0: none. */
+  /** The leader known when the attempt started, or 0. */
   readonly knownLeader: number
   readonly deadline: number
   readonly reject: (error: unknown) => void
@@ -49,7 +49,9 @@ export class StepRouter {
     context.stopping.addEventListener('abort', () => this.#startTicking(), { once: true })
   }
 
-  /** @throws MillraceError as `Partition.runStreamStep`; APPEND_TIMEOUT, CONNECTION_LOST, SHUTTING_DOWN */
+  /**
+   * @throws MillraceError APPEND_TIMEOUT, CONNECTION_LOST, SHUTTING_DOWN, and the errors of `Partition.runStreamStep`
+   */
   run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
     return isWrite(step) ? this.#context.writes.run(() => this.#run(stream, step)) : this.#run(stream, step)
   }
@@ -97,7 +99,10 @@ export class StepRouter {
     })
   }
 
-  /** @param start may return what takes the step back */
+  /**
+   * Runs an attempt under the shared timer.
+   * @param start may return a function that cancels the attempt
+   */
   #watched(
     stream: StreamRef,
     node: number,
@@ -144,7 +149,7 @@ export class StepRouter {
     const { nodeId, writes } = this.#context
     if (nowMs >= deadline) return new MillraceError('APPEND_TIMEOUT', `node ${node} has not answered in time`)
     if (node === nodeId || writes.isNodeStopping) return undefined
-    // A node that is frozen or cut off would be waited for until the time is over.
+    // Fail early on a leader change: a frozen or partitioned node would otherwise block until the deadline.
     const leader = this.#leaderOf(stream)
     const isReplaced = leader === 0 ? !this.#context.isConnected(node) : leader !== node && leader !== knownLeader
     return isReplaced ? new MillraceError('LEADERSHIP_LOST', `node ${node} has stopped leading`) : undefined
@@ -156,12 +161,15 @@ export class StepRouter {
   }
 }
 
-/** The other steps store nothing that their caller has to know of. */
+/** Whether a step is a write whose outcome matters to its caller. */
 function isWrite({ type }: StreamStep): boolean {
   return type === 'create' || type === 'append' || type === 'delete' || type === 'abandon'
 }
 
-/** An earlier attempt may have been stored before the producer was fenced, the stream deleted, or the partition halted. */
+/**
+ * Marks a rejection's outcome as unknown: an earlier attempt may have been stored before the producer was fenced, the
+ * stream deleted, or the partition halted.
+ */
 function refusalAfterDoubt(step: StreamStep, refusal: MillraceError): MillraceError {
   const { code, message, retryable, details } = refusal
   if (!isWrite(step) || CERTAIN_REFUSALS.has(code)) return refusal

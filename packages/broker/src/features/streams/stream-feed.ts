@@ -1,9 +1,9 @@
 /**
- * Follows one partition for all live readers of its streams on this node, and gives each record to those who wait for its key.
- * It reads the replica of this node, and the leader's where there is none that serves and keeps up.
+ * Follows one partition on behalf of all live stream readers on this node, dispatching each record by key. Reads the
+ * local replica if it is serving and keeps up, and otherwise the leader.
  *
- * Invariant: a listener hears every record of its stream that is committed after `started` has resolved, or is told that
- * it may have missed some.
+ * Invariant: a listener receives every record of its stream committed after `started` resolves, or is notified that it
+ * may have missed some.
  */
 
 import { type Frame, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
@@ -17,39 +17,42 @@ import { openRead } from '../../core/read/leader-read.ts'
 export interface HeardRecord {
   readonly offset: number
   readonly timestamp: number
-  /** Null: a control record. Shared by all listeners, which may keep it. */
+  /** The record's value, or null for a control record. Shared by all listeners, which may retain it. */
   readonly value: Uint8Array | null
   readonly isPacked: boolean
   readonly note: StreamNote
 }
 
 export interface FeedListener {
-  /** Whether it would only note that there are more records. */
+  /** Whether the listener is catching up, and so needs only the offsets of new records. */
   readonly isBehind: boolean
   hear(record: HeardRecord): void
-  /** Instead of `hear` while it is behind. */
+  /** Announces a new record's offset to a listener that is catching up. */
   hearOf(offset: number): void
-  /** The feed has skipped records. It tells of all that are committed from now on. */
+  /** Signals that the feed has skipped records. It delivers all that are committed from now on. */
   missed(): void
   fail(error: unknown): void
 }
 
 const BATCH_BYTES_MAX = 262_144
-/** How often the replica of this node has to show that it has all that is committed. */
+/** Interval of the read barriers that check whether the local replica keeps up. */
 const CHECK_MS = 1_000
-/** After so many in a row it is left, or taken again. It may be cut off, far behind or on a full disk, while the others go on. */
+/**
+ * Consecutive checks after which the feed switches between the local replica and the leader. The replica may be
+ * partitioned, lagging or out of disk space.
+ */
 const CONTRARY_CHECKS_MAX = 3
 
 export class StreamFeed {
-  /** Resolves when it follows the partition, or has failed. */
+  /** Resolves when the feed is following the partition, or has failed. */
   readonly started: Promise<void>
   readonly #context: BrokerContext
   readonly #topic: TopicInfo
   readonly #partition: number
-  /** By the name of their stream. */
+  /** Listeners by stream name. */
   readonly #listeners = new Map<string, Set<FeedListener>>()
   #isOver = false
-  /** Whether it reads the replica of this node, if there is one. */
+  /** Whether the feed prefers the local replica to the leader. */
   #readsOwn = true
   #reading = new AbortController()
   #checkAtMs = performance.now() + CHECK_MS
@@ -85,7 +88,7 @@ export class StreamFeed {
     for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.fail(reason)
   }
 
-  /** Must be called several times a second. */
+  /** Checks the local replica's health when due. Must be called several times a second. */
   tick(nowMs: number): void {
     if (nowMs < this.#checkAtMs) return
     this.#checkAtMs = nowMs + CHECK_MS
@@ -99,7 +102,7 @@ export class StreamFeed {
         await this.#follow(isOwn, started)
       } catch (error) {
         const code = error instanceof MillraceError ? error.code : undefined
-        // A read of the leader has its own retries, and fails with the reason if the topic is gone.
+        // Fall back to the leader: that read has its own retries, and reports the cause if the topic was deleted.
         if (isOwn && code !== undefined) this.#switchTo(false)
         else if (code !== 'OFFSET_OUT_OF_RANGE' && !this.#reading.signal.aborted) this.close(error)
       }
@@ -108,7 +111,7 @@ export class StreamFeed {
   }
 
   async #follow(anyReplica: boolean, started: () => void): Promise<void> {
-    // Not where the last read has stopped: the leader may have much more, or have removed that offset.
+    // Start at the tail, not at the previous position: the leader may be far ahead, or may have trimmed that offset.
     const from = { type: 'latest' } as const
     this.#reading = new AbortController()
     const { signal } = this.#reading
@@ -117,7 +120,7 @@ export class StreamFeed {
     this.#missed()
     started()
     for await (const event of read.events) {
-      // Compaction has overtaken the feed.
+      // Compacted records mean that compaction has overtaken the feed, so listeners may have missed records.
       if (event.type === 'records') this.#missed()
       if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#handOut(frame)
     }
@@ -130,7 +133,7 @@ export class StreamFeed {
   async #checkReplica(): Promise<void> {
     const { topics } = this.#context
     const replica = topics.partition(this.#topic.name, this.#partition)
-    // One that moves away is not read.
+    // Skip the check without a local replica, or if it is being moved away: the feed does not read it then.
     if (replica === undefined || !isPlacedHere(this.#context, replica)) return
     let keepsUp = true
     try {
@@ -183,7 +186,7 @@ function streamRecordsIn(frame: Frame): RecordSetReader | undefined {
     const reader = new RecordSetReader(framePayload(frame))
     return reader.index.hasStreams ? reader : undefined
   } catch (error) {
-    // A set that nobody can open was not written by a leader.
+    // An undecodable record set holds no stream records, since leaders encode those themselves.
     if (error instanceof MillraceError) return undefined
     throw error
   }

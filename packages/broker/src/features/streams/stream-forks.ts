@@ -1,6 +1,6 @@
 /**
- * Forks. A fork reads what it has inherited from the log, whatever becomes of its source. The source only notes its forks so that
- * its name stays taken while one of them exists. Nobody tells it when they end: that is found out when it is asked for.
+ * Stream forks. A fork reads its inherited records from the log, even if its source is deleted. The source tracks its
+ * forks only to keep its name reserved while one exists. Ended forks are detected lazily, when the source is accessed.
  */
 import { MillraceError } from '@millrace/record'
 import {
@@ -32,7 +32,7 @@ export function askedOrigin({ source, offset = '', subOffset = 0 }: ForkPoint): 
   return { source, offset, subOffset }
 }
 
-/** Works out what a new fork consists of. Stores nothing. @throws MillraceError as `Streams.create` */
+/** Plans a new fork's inherited parts and settings, without storing anything. */
 export async function planFork(
   router: StepRouter,
   source: StreamRef,
@@ -40,7 +40,7 @@ export async function planFork(
   asked: Omit<StreamOrigin, 'parts'>,
 ): Promise<{ readonly sourceId: number; readonly step: Omit<CreateStep, 'id'> }> {
   const from = parseStreamOffset(asked.offset || 'now')
-  // Fails where the beginning is gone.
+  // Read from the beginning, so that this fails if retention has removed the source's start.
   const { view } = await findChunks(router, source, 'beginning', 1)
   const { state } = view
   if ((request.fork?.sourceId ?? state.id) !== state.id) throw replacedStream(source.name)
@@ -52,7 +52,7 @@ export async function planFork(
   const all = partsOf(source, view)
   const place = placeIn(source.name, all, from)
   const parts = [...all.slice(0, place.generation), { ...all[place.generation]!, end: place.offset }]
-  // Also shows whether there is such a place.
+  // This read also validates the fork position.
   const following = from === 'now' ? [] : await nextAppend(router, source, place, asked.subOffset > 0)
   const { ttlSeconds, expireTimeMs } = (request.ttlSeconds ?? request.expireTimeMs) === undefined ? state : request
   return {
@@ -69,7 +69,7 @@ export async function planFork(
   }
 }
 
-/** The chunks of the append behind a place; without `isWhole` only its first ones. */
+/** Reads the chunks of the append that follows a position: all of them if `isWhole`, otherwise only the first. */
 async function nextAppend(
   router: StepRouter,
   source: StreamRef,
@@ -87,7 +87,10 @@ async function nextAppend(
   }
 }
 
-/** A part of an append cannot be referred to, so it is copied. */
+/**
+ * Prepends the first `count` messages or bytes of an append to a fork's body. A fork cannot reference part of an
+ * append.
+ */
 function withPrefix(contentType: string, chunks: readonly StoredChunk[], count: number, body: Uint8Array): Uint8Array {
   const tooFar = (size: number, unit: string): MillraceError =>
     new MillraceError('INVALID_ARGUMENT', `sub-offset ${count}: the append behind the offset has ${size} ${unit}`)
@@ -101,13 +104,16 @@ function withPrefix(contentType: string, chunks: readonly StoredChunk[], count: 
   return jsonArray(messages.slice(0, count).concat(body.length === 0 ? [] : jsonMessages(body)))
 }
 
-/** The id of the stream if an error says that it is deleted and may have forks. */
+/** Extracts the stream id from the error for a deleted stream that may still have forks. */
 export function deletedIdIn(error: unknown): number | undefined {
   const id = error instanceof MillraceError && error.code === 'STREAM_GONE' ? error.details.deletedId : undefined
   return id === undefined ? undefined : Number(id)
 }
 
-/** Lets a deleted stream forget its newest forks, as far as they are gone. @returns whether none is left */
+/**
+ * Unlinks a deleted stream's ended forks, newest first, up to the first live one.
+ * @returns whether no fork remains
+ */
 export async function releaseForks(router: StepRouter, stream: StreamRef, id: number): Promise<boolean> {
   for (;;) {
     const { stream: view, forks = [] } = await router.run(stream, { type: 'forks' })
@@ -119,14 +125,14 @@ export async function releaseForks(router: StepRouter, stream: StreamRef, id: nu
     try {
       await router.run(stream, { type: 'release', from, to })
     } catch (error) {
-      // Then the stream is still deleted, and that is the answer.
+      // If the disk is full, the name stays reserved and the caller reports the stream as deleted.
       if (error instanceof MillraceError && error.code === 'DISK_FULL') return false
       throw error
     }
   }
 }
 
-/** Whether a fork exists, or one that inherits through it. */
+/** Whether a fork, or any fork derived from it, still exists. */
 async function exists(router: StepRouter, source: StreamRef, { name, id }: StreamFork): Promise<boolean> {
   const fork = siblingOf(source, name)
   try {

@@ -1,4 +1,4 @@
-/** Reads a stream page by page: first what it has inherited, from the partitions of its sources, and then its own records. */
+/** Reads a stream in pages: first the records inherited from its sources' partitions, then its own. */
 import { MillraceError } from '@millrace/record'
 import {
   foreignOffset,
@@ -14,16 +14,16 @@ import type { StepRouter } from './step-router.ts'
 import { checkTimeline, isPartLost, offsetIn } from './stream-timelines.ts'
 import type { StreamChunk, StreamPage, StreamRef } from './streams.ts'
 
-/** Chunks of one part of a stream. */
+/** Chunks from one part of a stream: its own records, or those inherited from one source. */
 export interface FoundChunks {
   readonly stream: StreamRef
   readonly view: StreamView
   readonly chunks: readonly StoredChunk[]
-  /** The part that they lie in. */
+  /** The stream part that contains the chunks. */
   readonly of: Omit<StreamPlace, 'offset'>
-  /** The stream that has stored them. */
+  /** The stream that stored the chunks; for inherited chunks, a source of the fork. */
   readonly owner: StreamRef
-  /** Behind the last of them. */
+  /** Position after the last chunk. */
   readonly next: StreamPlace
 }
 
@@ -31,7 +31,7 @@ export function siblingOf({ topic }: StreamRef, name: string): StreamRef {
   return { topic, name, partition: partitionOfStream(topic, name) }
 }
 
-/** At least one chunk, unless `from` is the end. @throws MillraceError as `Streams.read` */
+/** Reads a page of at least one chunk, unless `from` is the end of the stream. */
 export async function findChunks(
   router: StepRouter,
   stream: StreamRef,
@@ -69,7 +69,7 @@ export async function findChunks(
   return ownChunks([])
 }
 
-/** The size of the chunk that a strict read has refused. Undefined for any other error. */
+/** The size of the chunk that exceeded a strict page limit, or undefined for any other error. */
 export function neededBytesIn(error: unknown): number | undefined {
   return error instanceof MillraceError && error.code === 'RECORD_TOO_LARGE' ? Number(error.details.size) : undefined
 }
@@ -81,7 +81,10 @@ function asErrorOf(fork: string, place: StreamPlace, error: unknown): unknown {
   return error.code === 'INVALID_ARGUMENT' ? foreignOffset(fork, place) : error
 }
 
-/** All that a stream consists of, its own records last. @throws MillraceError STREAM_GONE */
+/**
+ * A stream's inherited parts, followed by its own records.
+ * @throws MillraceError STREAM_GONE
+ */
 export function partsOf(stream: StreamRef, { state, origin }: StreamView): readonly StreamPart[] {
   const { name } = stream
   const { id, created, end, generation } = state
@@ -94,7 +97,7 @@ export function partsOf(stream: StreamRef, { state, origin }: StreamView): reado
   return [...(origin?.parts ?? []), { name, id, created, end }]
 }
 
-/** @throws MillraceError INVALID_ARGUMENT if the place lies in none of the parts */
+/** @throws MillraceError INVALID_ARGUMENT if the position lies in none of the stream's parts */
 export function placeIn(name: string, parts: readonly StreamPart[], start: ReadStart): StreamPlace {
   if (start === 'beginning') return { generation: 0, id: parts[0]!.id, offset: parts[0]!.created }
   if (start === 'now') return { generation: parts.length - 1, id: parts.at(-1)!.id, offset: parts.at(-1)!.end }

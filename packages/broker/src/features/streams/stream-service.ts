@@ -88,7 +88,9 @@ async function appendOrDescribe(
   return { offset, isClosed, isAbandoned, isDuplicate: false }
 }
 
-/** Somebody else may create it at the same time, with other settings. The append that follows says whether these fit. */
+/**
+ * Creates the stream, tolerating a concurrent creation with other settings. The following append detects any mismatch.
+ */
 async function ensureStream(streams: Streams, stream: StreamRef, contentType: string | undefined): Promise<void> {
   try {
     await streams.create(stream, { contentType })
@@ -110,9 +112,9 @@ export const describeStream: Handler<Methods['describeStream']> = async (context
 }
 
 /**
- * Asks for the next page only when the connection has taken the one before.
+ * Streams pages with backpressure: the next is fetched only after the previous one was sent.
  *
- * @param signal fires when the caller has gone, or the node stops
+ * @param signal fires when the caller disconnects or the node stops
  */
 export async function* serveStreamRead(
   context: BrokerContext,
@@ -142,7 +144,7 @@ export async function* serveStreamRead(
       yield create(ReadStreamResponseSchema, { ...pageFields(page), ...opening })
       if (page.isClosed || (page.isUpToDate && !request.live)) return
     }
-    // An orderly end would pass for the end of the stream.
+    // End with an error: the client would mistake a clean end of the call for the end of the stream.
     if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
     throw new MillraceError('CANCELLED', 'the read was given up')
   } finally {
@@ -196,7 +198,10 @@ export function streamInfoMessage(
   }
 }
 
-/** Tells a client whether to look for the leader. One that may not describe the topic would only be refused. */
+/**
+ * Tells a client whether this node leads the stream's partition. Omitted if the client may not describe the topic and
+ * so cannot look up the leader.
+ */
 export function leadership(
   { topics, nodeId }: BrokerContext,
   { topic, partition }: StreamRef,

@@ -1,6 +1,7 @@
 /**
- * Adds timelines to the stream offsets that callers get, and checks those that they give. Leaders of partitions know nothing of
- * timelines. In a fork, the timeline of inherited data is that in the partition of its source.
+ * Adds timeline ids, which identify the log's history across restores, to outgoing stream offsets, and checks them in
+ * incoming ones. Partition leaders are unaware of timelines. A fork's inherited data uses the timeline of the source's
+ * partition.
  */
 import { MillraceError, timelineAt, timelineEnd, timelinesOf } from '@millrace/record'
 import { foreignOffset, parseStreamOffset, type StreamPart, type StreamPlace, streamOffset } from '@millrace/topics'
@@ -12,8 +13,8 @@ export function offsetIn(owner: StreamRef, part: Pick<StreamPlace, 'generation' 
 }
 
 /**
- * @param name of the stream that the caller reads
- * @throws MillraceError INVALID_ARGUMENT if a restore or recovery has lost the record before `place`
+ * @param name the stream that the caller reads
+ * @throws MillraceError INVALID_ARGUMENT if a restore or recovery lost the record before `place`
  */
 export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace): void {
   const { offset, timeline } = place
@@ -27,7 +28,7 @@ export function isPartLost(fork: StreamRef, createdAt: number, owner: StreamRef,
   return part.end > part.created && part.end >= timelineEnd(timelinesOf(owner.topic, owner.partition), timeline)
 }
 
-/** Adds the timeline to the offset in a leader's error, since callers continue there. */
+/** Adds the timeline to the stream offset in a leader's error, since callers resume from that offset. */
 export function withTimeline(owner: StreamRef, error: MillraceError): MillraceError {
   const { code, message, details, outcome, retryable } = error
   if (owner.topic.timelines === undefined || details.stream === undefined || typeof details.offset !== 'string')

@@ -1,14 +1,14 @@
 /**
- * Streams as every node offers them, to HTTP and to the services. Callers check permissions; everything else is checked here.
- * Implemented in node-streams.ts.
+ * The stream API that every node offers to HTTP routes and RPC services. Callers check permissions; everything else is
+ * checked here. Implemented in node-streams.ts.
  *
- * Offsets are those of the Durable Streams protocol: texts that only nodes understand. Every call sees all that was acknowledged
- * before it, waits some seconds for a leader, and may fail as appends and reads by key do.
+ * Offsets are the opaque strings of the Durable Streams protocol. Every call is linearizable, waits a few seconds for a
+ * leader, and may fail like appends and reads by key.
  */
 import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../../access/allowance.ts'
 
-/** Comes from {@link Streams.find}. */
+/** A stream name resolved to its topic and partition by {@link Streams.find}. */
 export interface StreamRef {
   readonly topic: TopicInfo
   readonly name: string
@@ -16,49 +16,49 @@ export interface StreamRef {
 }
 
 export interface StreamInfo {
-  /** Differs from that of an earlier stream with the same name. */
+  /** Distinguishes the stream from earlier streams with the same name. */
   readonly id: number
   readonly contentType: string
-  /** Its end. */
+  /** The stream's end offset. */
   readonly offset: string
   readonly isClosed: boolean
-  /** It is closed because its lease has ended. */
+  /** Whether the stream was closed because its writer's lease ended. */
   readonly isAbandoned: boolean
   readonly leaseMs: number | undefined
-  /** The size of its own data. Undefined for streams from before feature level 17. */
+  /** Size of the stream's data, excluding inherited data. Undefined for streams created before feature level 17. */
   readonly bytes: number | undefined
   readonly ttlSeconds: number | undefined
   /** All times are milliseconds since 1970. */
   readonly expireTimeMs: number | undefined
   readonly createTimeMs: number
-  /** Of its newest record. */
+  /** Timestamp of the stream's newest record. */
   readonly updateTimeMs: number
-  /** The stream that it was forked from, until retention removes the record that created it. */
+  /** The stream that this one was forked from. Unknown once retention has removed the fork's creation record. */
   readonly source: string | undefined
 }
 
 export interface ForkPoint {
-  /** A stream of the same topic. */
+  /** Name of the stream to fork, in the same topic. */
   readonly source: string
-  /** As `streamId` of {@link StreamAppend}. */
+  /** Expected id of the source stream. Default: any stream of that name. */
   readonly sourceId?: number | undefined
-  /** Default: its end. */
+  /** Offset at which to fork. Default: the end of the source. */
   readonly offset?: string | undefined
-  /** So many more messages of the append behind `offset`, or bytes where the stream is not JSON. */
+  /** Additional messages (bytes, for a non-JSON stream) to inherit from the append that follows `offset`. */
   readonly subOffset?: number | undefined
 }
 
 export interface NewStream {
-  /** Default: that of the source, or application/octet-stream. */
+  /** Default: the source's content type for a fork, otherwise application/octet-stream. */
   readonly contentType?: string | undefined
-  /** Not together with `expireTimeMs`. A fork with neither has those of its source. */
+  /** Time to live; mutually exclusive with `expireTimeMs`. A fork with neither inherits its source's expiry. */
   readonly ttlSeconds?: number | undefined
   readonly expireTimeMs?: number | undefined
   readonly isClosed?: boolean | undefined
-  /** As in {@link StreamAppend}, but it may be an empty array. */
+  /** Initial content, in the format of an append's body. An empty JSON array is allowed. */
   readonly body?: Uint8Array | undefined
   readonly fork?: ForkPoint | undefined
-  /** These two are as in `CreateStreamRequest`. */
+  /** The writer's lease and the idempotency nonce; see `CreateStreamRequest`. */
   readonly leaseMs?: number | undefined
   readonly nonce?: Uint8Array | undefined
 }
@@ -66,83 +66,87 @@ export interface NewStream {
 export interface CreatedStream {
   readonly info: StreamInfo
   readonly isCreated: boolean
-  /** The id of the source, if this call has made a fork of it. */
+  /** Id of the source stream, if this call created a fork. */
   readonly sourceId?: number | undefined
 }
 
 export interface StreamAppend {
-  /** The call fails with UNKNOWN_STREAM if another stream has the name now. Default: any stream of that name. */
+  /** Expected stream id; a mismatch fails with UNKNOWN_STREAM. Default: any stream of that name. */
   readonly streamId?: number | undefined
-  /** Needed unless the body is empty. */
+  /** The body's content type. Required unless the body is empty. */
   readonly contentType?: string | undefined
   /** In a JSON stream: one message, or an array of messages. Empty only with `closes`. */
   readonly body: Uint8Array
   readonly closes?: boolean | undefined
   readonly producer?: { readonly id: string; readonly epoch: number; readonly sequence: number } | undefined
-  /** `Stream-Seq`: must be above that of every earlier append to the stream. */
+  /** The `Stream-Seq` header, which must be greater than in every earlier append to the stream. */
   readonly order?: string | undefined
 }
 
 export interface AppendedToStream {
-  /** The end of the stream. */
+  /** The stream's end offset after the append. */
   readonly offset: string
   readonly isClosed: boolean
   readonly isAbandoned: boolean
-  /** Nothing was stored: the producer had sent this number before, or the stream was closed already. */
+  /**
+   * Whether nothing was stored, because the producer's sequence number was a duplicate or the stream was already
+   * closed.
+   */
   readonly isDuplicate: boolean
-  /** The highest number that the stream has of the producer; undefined without one. */
+  /** The producer's highest stored sequence number. Undefined for an append without a producer. */
   readonly producerSequence: number | undefined
 }
 
 export interface StreamChunk {
-  /** One message of a JSON stream, as it was sent, or some bytes of another stream. */
+  /** One message of a JSON stream as it was sent, or raw bytes of a non-JSON stream. */
   readonly data: Uint8Array
   /** `data` is a JSON array of several messages, without space around its brackets. */
   readonly isPacked: boolean
-  /** Where to go on behind it. */
+  /** The offset at which to resume after this chunk. */
   readonly offset: string
   readonly timestamp: number
 }
 
 export interface StreamPage {
-  /** Of the stream; see {@link StreamInfo}. */
+  /** The stream's id. */
   readonly id: number
   readonly contentType: string
   readonly chunks: readonly StreamChunk[]
-  /** Where to go on. */
+  /** The offset at which the next page starts. */
   readonly offset: string
-  /** `offset` is the end of the stream. */
+  /** Whether the page reaches the current end of the stream. */
   readonly isUpToDate: boolean
-  /** Up to date, and nothing more will come. */
+  /** Whether the page reaches the end of a closed stream. */
   readonly isClosed: boolean
-  /** With `isClosed`: the lease of the stream has ended. */
+  /** Set with `isClosed` if the stream was closed because its writer's lease ended. */
   readonly isAbandoned?: boolean
 }
 
 export interface LastItems {
   /** The offset at which the read begins. */
   readonly start: string
-  /** The first chunk has so many messages more than were asked for. */
+  /** Surplus messages at the start of the first chunk, which the reader must skip. */
   readonly skipped: number
 }
 
 export interface FollowOptions {
-  /** Where its pages are counted, until the next one is asked for. */
+  /** Memory budget that each page is charged to until the next one is requested. */
   readonly held: Allowance
-  /** After so long without news, `next` returns a page without chunks. Exact to a quarter of a second. */
+  /** Idle time after which `next` returns an empty page as a heartbeat. Accurate to 250 ms. */
   readonly idleMs: number
 }
 
 /** A live read. It has no timer and no connection of its own. */
 export interface StreamFollower {
   /**
-   * The first page comes at once, also without chunks. Only one call at a time.
+   * Returns the next page; the first one immediately, even if empty. Calls must not overlap.
    *
    * @returns undefined after a page with `isClosed`, and after `close`
-   * @throws MillraceError as {@link Streams.read}, also when the stream is deleted or expires; SHUTTING_DOWN
+   * @throws MillraceError SHUTTING_DOWN and the errors of {@link Streams.read}, including when the stream is deleted or
+   * expires
    */
   next(): Promise<StreamPage | undefined>
-  /** Must be called in the end, and when the reader has gone. Ends a `next` that waits. May be called more than once. */
+  /** Ends the read and any pending `next`. Must always be called, also when the reader disconnects. Idempotent. */
   close(): void
 }
 
@@ -151,10 +155,11 @@ export interface Streams {
   find(topic: string, name: string): Promise<StreamRef>
 
   /**
-   * Succeeds also if the stream exists with the same settings; the body is ignored then.
+   * Creates a stream. If it exists with the same settings, succeeds and ignores the body.
    *
-   * @throws MillraceError STREAM_CONFLICT (also for a deleted source, or one of another content type); UNKNOWN_STREAM for a
-   *   source; STREAM_GONE if retention has removed its beginning; INVALID_ARGUMENT; RECORD_TOO_LARGE
+   * @throws MillraceError STREAM_CONFLICT (also for a source that is deleted or has another content type);
+   * UNKNOWN_STREAM for a missing source; STREAM_GONE if retention has removed the source's start; INVALID_ARGUMENT;
+   * RECORD_TOO_LARGE
    */
   create(stream: StreamRef, request: NewStream): Promise<CreatedStream>
 
@@ -171,27 +176,36 @@ export interface Streams {
   /** Closes the stream as abandoned if it is open and has a lease. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   abandon(stream: StreamRef, streamId: number): Promise<StreamInfo>
 
-  /** Renews leases in one partition. @returns the ids that have none */
+  /**
+   * Renews stream leases in one partition.
+   * @returns the ids of the streams that have no lease
+   */
   renew(topic: TopicInfo, partition: number, ids: Uint8Array): Promise<readonly number[]>
 
-  /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
+  /**
+   * Describes a stream without refreshing its TTL.
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE
+   */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
 
-  /** Yields between the steps of a long search. @throws MillraceError as `describe`; UNSUPPORTED */
+  /**
+   * Finds where a stream's last `count` items start, yielding between search steps.
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE, UNSUPPORTED
+   */
   findLast(stream: StreamRef, count: number): AsyncGenerator<void, LastItems>
 
   /**
-   * One page. It has a chunk unless it is up to date.
+   * Reads one page, which has at least one chunk unless the reader is up to date.
    *
-   * @param from an offset of the stream, `-1` for its beginning, or `now`
-   * @param bytesMax of its chunks; one more chunk may come
-   * @param isStrict as in `PageLimit`, for a caller that has reserved memory for the page
-   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; INVALID_ARGUMENT for an offset that is none of this stream
+   * @param from a stream offset, `-1` for the beginning, or `now`
+   * @param bytesMax page size, which one chunk may exceed
+   * @param isStrict never exceed `bytesMax` (see `PageLimit`), for callers that have reserved the memory
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; INVALID_ARGUMENT for an offset of another stream
    */
   read(stream: StreamRef, from: string, bytesMax: number, isStrict?: boolean): Promise<StreamPage>
 
   /**
-   * Counts as an open read of the node until it is closed.
+   * Opens a live read, which counts towards the node's read limit until closed.
    *
    * @throws MillraceError THROTTLED
    */

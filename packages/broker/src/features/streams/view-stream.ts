@@ -1,4 +1,7 @@
-/** A stream as the console shows it. A page that only waits for news does not read, so it keeps no stream from expiring. */
+/**
+ * Reads a stream for the console. Polling at the tail does not read, so an open console does not keep a stream from
+ * expiring.
+ */
 import type { ConsoleService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { parseStreamOffset } from '@millrace/topics'
@@ -10,7 +13,6 @@ const PAGE_BYTES = 131_072
 const CHUNK_BYTES_MAX = 16_384
 const BEGINNING = '-1'
 
-/** @throws MillraceError as `Streams.find` and `Streams.read` */
 export const viewStream: Handler<typeof ConsoleService.method.viewStream> = async (context, request) => {
   const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
@@ -24,7 +26,7 @@ export const viewStream: Handler<typeof ConsoleService.method.viewStream> = asyn
   return { ...state, id: BigInt(id), chunks: chunks.map(chunk => viewed(chunk, id)), offset, isUpToDate, hasGap }
 }
 
-/** Goes on behind what retention has removed. A fork may have such a gap in each of its sources. */
+/** Reads a page, skipping ranges that retention has removed. A fork may have such a gap in each of its sources. */
 async function readWhatIsLeft(
   streams: Streams,
   stream: StreamRef,

@@ -8,7 +8,7 @@ export type BackupErrorCode =
   | 'DAMAGED'
   /** The cluster has no topic of a requested name. */
   | 'UNKNOWN_TOPIC'
-  /** A group could not be copied from any node. */
+  /** A Raft group could not be copied from any node. */
   | 'SOURCE_FAILED'
   /** There is not enough space for the backup, or a quota is exhausted. */
   | 'DISK_FULL'
@@ -22,7 +22,7 @@ export class BackupError extends Error {
     this.code = code
   }
 
-  /** By name, so that it holds for errors of another copy of the package, too. */
+  /** Compares the error name, so that `instanceof` also works across copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && value.name === 'BackupError'
   }

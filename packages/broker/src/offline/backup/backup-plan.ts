@@ -1,6 +1,6 @@
 /**
- * Which groups a backup has to copy, by what the catalogue says at that moment. The catalogue changes while groups are copied:
- * partitions move and are added, topics are created and deleted.
+ * Plans which Raft groups a backup must copy, from the current catalogue. The catalogue changes during the backup:
+ * partitions are moved and added, topics created and deleted.
  */
 import type { CatalogueContents } from '@millrace/topics/offline'
 import { BackupError } from './backup-error.ts'
@@ -10,14 +10,14 @@ export interface GroupPlan {
   readonly group: number
   readonly topic: string
   readonly partition: number
-  /** Client URLs of nodes with the group, in the order in which they are tried. */
+  /** Client URLs of the nodes with a replica of the Raft group, in the order to try. */
   readonly urls: readonly string[]
 }
 
 /**
  * Ids of the topics to back up.
  *
- * @param wanted their names; undefined: all
+ * @param wanted topic names; undefined selects all
  * @throws BackupError UNKNOWN_TOPIC
  */
 export function chosenTopics(
@@ -33,10 +33,10 @@ export function chosenTopics(
 }
 
 /**
- * The partitions of the chosen topics that exist now, each topic's in their order: a record for later only ever moves to a higher
- * partition, so it is in the copy of at least one of the two.
+ * Lists the current partitions of the chosen topics in ascending order. A scheduled record only ever moves to a higher
+ * partition, so it ends up in at least one of the two copies.
  *
- * @param topics their ids, in the order in which they are copied
+ * @param topics topic ids in copy order
  */
 export function plansOf(
   catalogue: CatalogueContents,
@@ -50,7 +50,7 @@ export function plansOf(
     .flatMap(id => byId.get(id) ?? [])
     .flatMap(({ info }) =>
       info.partitions.map(({ partition, group, replicas }) => {
-        // Partitions begin with different nodes, so that all nodes share the work.
+        // Rotate the replica order by partition, so that all nodes share the load.
         const first = partition % replicas.length
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
         const named = order.flatMap(({ node }) => urls.get(node) ?? [])

@@ -1,14 +1,15 @@
 /**
- * The order in which a backup copies topics. A topic comes before those that get results of its jobs, or whose flows wait for
- * them. What happens between two copies is then repeated after a restore, and not lost.
+ * The order in which a backup copies topics. A topic precedes those that receive results of its jobs or whose flows
+ * wait for them. Work done between two copies is then repeated after a restore, instead of being lost.
  */
 import type { CatalogueContents } from '@millrace/topics/offline'
 
-/** For the id of a topic: the ids of those that are known to depend on it. */
+/** Maps a topic id to the ids of the topics known to depend on it. */
 export type Receivers = ReadonlyMap<number, readonly number[]>
 
 /**
- * Where nothing is known, and in circles, topics with consumer groups come first, since only they have jobs.
+ * Sorts topics by dependency. Without known dependencies, and in cycles, topics with consumer groups come first, since
+ * only they have jobs.
  *
  * @returns the ids of all topics
  */

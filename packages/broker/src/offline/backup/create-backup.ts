@@ -1,9 +1,9 @@
 /**
- * `millrace backup create`: copies the groups of a running cluster one by one. Each group is copied up to its own point,
- * which is at or after the start of the backup, and then read back and verified.
+ * `millrace backup create`: copies the Raft groups of a running cluster one by one. Each is copied up to its own log
+ * position, at or after the start of the backup, and then read back and verified.
  *
- * The catalogue is copied first, to know what there is, and again after everything else. Partitions refer to what it has
- * assigned, such as ids of consumer groups, so a copy that is older than theirs would assign the same ids again.
+ * The catalogue is copied first, to plan the backup, and again last. Partitions refer to ids that it assigned, such as
+ * those of consumer groups, and an older catalogue copy would assign the same ids again.
  *
  * Invariant: the backup gets its final name only when everything in it is durable and verified.
  */
@@ -41,7 +41,7 @@ import {
 import { PartialFolder } from './partial-folder.ts'
 
 export interface BackupProgress {
-  /** Number of copied groups. The total is known once the catalogue is copied. */
+  /** Number of Raft groups copied so far. The total is known once the catalogue is copied. */
   readonly groups: number
   readonly groupsTotal: number
   readonly bytes: number
@@ -50,9 +50,11 @@ export interface BackupProgress {
 export interface CreateBackupOptions {
   /** Client addresses of one or more nodes. The other nodes are found through them. */
   readonly urls: readonly string[]
-  /** For `https://` URLs: the CA, and a client certificate. PEM text or paths of files. */
+  /** The CA and client certificate for `https://` URLs, as PEM text or file paths. */
   readonly tls?: TlsSources | undefined
-  /** Who makes the backup, in clusters that ask. A function is asked before each copy, so that a renewed token counts. */
+  /**
+   * Token for clusters with authentication. A function is called before each copy, so that the token can be renewed.
+   */
   readonly token?: string | (() => string | undefined | Promise<string | undefined>) | undefined
   /** The folder to create; it must not exist. */
   readonly out: string
@@ -63,7 +65,7 @@ export interface CreateBackupOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** How often all nodes of a group are tried. With the pauses, this takes longer than two elections. */
+/** Attempts over all nodes of a Raft group. Including the backoff, they span more than two elections. */
 const ROUNDS_MAX = 6
 const ROUND_PAUSE_MS = 1_000
 
@@ -88,7 +90,7 @@ class BackupRun {
   readonly #options: CreateBackupOptions
   readonly #folder: PartialFolder
   readonly #signal: AbortSignal
-  /** What is copied, by group. */
+  /** Finished copies by Raft group id. */
   readonly #groups = new Map<number, BackupGroup>()
   #places: ClusterPlaces = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
   #bytes = 0
@@ -112,7 +114,7 @@ class BackupRun {
       this.#groupsTotal = 1 + plans.length
       if (missing.length === 0) break
       for (const plan of missing) await this.#copyPartition(plan, topics)
-      // Partitions that were added meanwhile may have what has left the others.
+      // Check for partitions added meanwhile: scheduled records may have moved there from the others.
       catalogue = await this.#copyCatalogue()
     }
     const copied = new Set([0, ...plansOf(catalogue, topics, this.#places).map(({ group }) => group)])
@@ -139,7 +141,7 @@ class BackupRun {
     return manifest
   }
 
-  /** Nodes may advertise http:// although they speak TLS. Who names https:// only must never send anything unencrypted. */
+  /** If all given URLs are https, upgrades advertised http URLs too, so that nothing is sent unencrypted. */
   async #source(url: string): Promise<BackupSource> {
     const { urls, tls, token } = this.#options
     const isEncrypted = urls.every(given => given.startsWith('https:'))
@@ -161,7 +163,10 @@ class BackupRun {
     throw failure
   }
 
-  /** Replaces the copy from before. @returns what is in it */
+  /**
+   * Copies the catalogue, replacing any earlier copy.
+   * @returns its contents
+   */
   async #copyCatalogue(): Promise<CatalogueContents> {
     const urls = [...new Set([...this.#options.urls, ...this.#places.nodes.map(({ url }) => url)])]
     const plan = { group: 0, topic: '', partition: 0, urls }
@@ -174,12 +179,12 @@ class BackupRun {
     throw notCopied(plan, failure, 'see cluster status')
   }
 
-  /** Does nothing where the partition has been deleted. */
+  /** Copies a partition with retries. Does nothing if its topic was deleted. */
   async #copyPartition(plan: GroupPlan, topics: ReadonlySet<number>): Promise<void> {
     let failure = await this.#tryNodes(plan)
     for (let round = 1; failure !== undefined && round < ROUNDS_MAX; round++) {
       await sleep(ROUND_PAUSE_MS, this.#signal)
-      // It may be on other nodes by now.
+      // Refresh the plan: the partition may have moved to other nodes.
       const plans = plansOf(await this.#copyCatalogue(), topics, this.#places)
       const now = plans.find(({ group }) => group === plan.group)
       if (now === undefined) return
@@ -188,7 +193,10 @@ class BackupRun {
     if (failure !== undefined) throw notCopied(plan, failure, 'see cluster status')
   }
 
-  /** Tries one node after the other until one sends the whole group. @returns why none did; undefined: one did */
+  /**
+   * Tries each node until one sends the whole Raft group.
+   * @returns the last error, or undefined on success
+   */
   async #tryNodes(plan: GroupPlan): Promise<MillraceError | undefined> {
     let failure = new MillraceError('UNKNOWN_PARTITION', 'no node has it')
     for (const url of plan.urls) {
@@ -208,7 +216,7 @@ class BackupRun {
     return failure
   }
 
-  /** The topic was deleted after the partition had been copied. */
+  /** Removes the copy of a partition whose topic was deleted afterwards. */
   async #dropCopy(group: number): Promise<void> {
     for (const part of partsOf(this.#groups.get(group)!)) await this.#folder.delete(groupFiles(group)[part])
     this.#groups.delete(group)
@@ -231,7 +239,7 @@ class BackupRun {
       const scan = await scanGroup(this.#folder.path, { group, base, point, stateHash, hasKept: kept !== undefined })
       const written = { state, frames, kept }
       for (const part of partsOf(scan)) {
-        // The scan of a damaged archive ends early.
+        // The scan of a damaged kept-file archive stops early, so its hash cannot be compared.
         if (scan[part]!.sha256 === written[part]!.sha256 || (part === 'kept' && scan.damage.length > 0)) continue
         const path = join(this.#folder.path, files[part])
         throw new BackupError('DAMAGED', `${path} differs from what was written: the disk is faulty`)

@@ -7,7 +7,7 @@ export class FrameScanner {
   readonly #group: number
   #at: LogPosition
   #carried: Buffer = Buffer.alloc(0)
-  /** Offset of the carried bytes in the file. */
+  /** File offset of the unparsed bytes carried over from the previous chunk. */
   #position = 0
   #fault: string | undefined
 
@@ -22,7 +22,7 @@ export class FrameScanner {
     return this.#at
   }
 
-  /** Describes the first damage. Nothing after it is parsed. */
+  /** Describes the first damaged frame. Nothing after it is parsed. */
   get fault(): string | undefined {
     return this.#fault
   }
@@ -50,7 +50,7 @@ export class FrameScanner {
     return frames
   }
 
-  /** Must be called after the last chunk. */
+  /** Detects a truncated final frame. Must be called after the last chunk. */
   end(): void {
     if (this.#fault !== undefined || this.#carried.length === 0) return
     this.#fault = `byte ${this.#position}: entry ${this.#at.index + 1} is truncated`

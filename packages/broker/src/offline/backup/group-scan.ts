@@ -1,7 +1,7 @@
 /**
- * Reads the files of a group completely, and checks checksums, chain, order, counts, and that replaying the frames
- * results in the stored state. The manifest is made of the results, and verification compares them with it. Holds one
- * chunk or kept file, and the state of the group in memory.
+ * Reads all backup files of a Raft group and verifies checksums, chain, order and counts, and that replaying the frames
+ * yields the stored state. The results form the manifest, or are compared with it. Holds the group's state and one
+ * chunk or kept file in memory.
  */
 import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -37,9 +37,9 @@ export interface GroupExtent {
   readonly point: LogPosition
   readonly stateHash: number
   readonly hasKept?: boolean
-  /** Flows that were forgotten from this time on are listed. Default: none. */
+  /** If set, the scan lists the flows whose state was dropped at or after this time. */
   readonly forgottenSinceMs?: number
-  /** Forks that inherit records beyond these ends are listed. Default: none. */
+  /** If set, the scan lists the stream forks that inherit records beyond these end offsets. */
   readonly topicEnds?: TopicEnds
 }
 
@@ -52,7 +52,7 @@ export interface BackupDamage {
 
 export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'kept' | 'configuration'> {
   readonly damage: readonly BackupDamage[]
-  /** Records that have waited in another partition before. */
+  /** Released scheduled records that moved here from another partition. */
   readonly moved: readonly MovedRecord[]
   readonly results: CopiedResults | undefined
   readonly forgotten: readonly ForgottenFlow[]
@@ -196,7 +196,7 @@ class FramesScan {
     }
   }
 
-  /** Returns the damage. Must be called after the last chunk. */
+  /** Returns descriptions of the damage found. Must be called after the last chunk. */
   end(): string[] {
     const { point, stateHash } = this.#extent
     this.#scanner.end()
@@ -221,7 +221,7 @@ class FramesScan {
     this.moved.push(...movedIn(frame))
     if (group !== 0 && timestamp >= forgottenSinceMs) this.forgotten.push(...forgottenIn(frame))
     if (topicEnds !== undefined && baseOffset >= this.#keptEnd) this.lostForks.push(...lostForksIn(frame, topicEnds))
-    // The state was made without entries that an operator has given up, so a replay does not lead to it.
+    // Skip the replay check: the stored state excludes entries that an operator abandoned, so a replay would differ.
     if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
     if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }
   }

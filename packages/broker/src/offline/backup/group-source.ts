@@ -1,4 +1,4 @@
-/** Copies groups from running nodes by BackUpGroup calls, with one piece in memory at a time. */
+/** Copies Raft groups from running nodes through BackUpGroup calls, holding one chunk in memory at a time. */
 
 import { create } from '@bufbuild/protobuf'
 import type { Credentials } from '@millrace/credentials'
@@ -18,16 +18,16 @@ import type { Receivers } from './copy-order.ts'
 /** A call is cancelled after this time without a message. */
 const SILENCE_MS = 30_000
 
-/** A group as one node sends it. */
+/** A Raft group's backup data, as streamed by one node. */
 export interface GroupCopy {
   readonly clusterId: string
   readonly version: string
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
-  /** The three parts must be read in this order, each to its end. */
+  /** `state`, `kept` and `frames` share one stream and must be read to their ends in this order. */
   readonly state: AsyncIterable<Uint8Array>
-  /** Only for a compacted partition. */
+  /** The kept files. Undefined unless the partition is compacted. */
   readonly kept: AsyncIterable<Uint8Array> | undefined
   readonly frames: AsyncIterable<Uint8Array>
 }
@@ -35,17 +35,19 @@ export interface GroupCopy {
 export interface ClusterPlaces {
   readonly clusterId: string
   readonly nodes: readonly { readonly node: number; readonly url: string }[]
-  /** The node that said so, and where it answered. Behind a port-forward, that is not the address that it has in `nodes`. */
+  /**
+   * The node that described the cluster, and the URL at which it responded. Behind a port-forward, that differs from
+   * its advertised URL.
+   */
   readonly asked: { readonly node: number; readonly url: string }
 }
 
-/** A node, and what to call it with. */
+/** A node's URL and the credentials for calling it. */
 export interface BackupSource {
   readonly url: string
   readonly credentials: Credentials
 }
 
-/** @throws MillraceError UNREACHABLE and others */
 export async function clusterPlaces({ url, credentials }: BackupSource, signal: AbortSignal): Promise<ClusterPlaces> {
   try {
     const { clusterId, node, nodes } = await clusterClient(url, credentials).describeCluster(
@@ -59,8 +61,8 @@ export async function clusterPlaces({ url, credentials }: BackupSource, signal: 
 }
 
 /**
- * Asks which topics depend on which. It ends with the first that gets no answer, as from an older cluster: the answers only
- * improve the order of a backup, and a partition without a leader is reported when it is copied.
+ * Fetches the dependencies between topics, stopping at the first failure (an older cluster, for example). They only
+ * improve the copy order, and a leaderless partition is reported when it is copied.
  */
 export async function receiversOf(
   { url, credentials }: BackupSource,
@@ -83,9 +85,9 @@ export async function receiversOf(
 }
 
 /**
- * Opens a copy of a group, passes it to `use`, and ends the call.
+ * Opens the backup stream of a Raft group, passes it to `use`, and ends the call.
  *
- * @throws MillraceError errors of the node; UNREACHABLE, CONNECTION_LOST; errors of `use`
+ * @throws MillraceError UNREACHABLE, CONNECTION_LOST, and the node's errors
  */
 export async function withGroupCopy<T>(
   { url, credentials }: BackupSource,
@@ -129,7 +131,7 @@ class Parts {
   readonly #responses: AsyncIterator<BackUpGroupResponse>
   readonly #silence: SilenceTimer
   readonly #url: string
-  /** Received while another kind of part was requested. */
+  /** Look-ahead: a message that was received while another kind of part was being read. */
   #held: Part | undefined
 
   constructor(responses: AsyncIterator<BackUpGroupResponse>, silence: SilenceTimer, url: string) {
@@ -169,7 +171,7 @@ class Parts {
   }
 }
 
-/** Measures the time only while waiting for a message, since writing the last one to disk may take long. */
+/** Idle timeout that runs only while waiting for a message, since writing the previous one to disk may be slow. */
 class SilenceTimer {
   readonly #controller = new AbortController()
   #timer: NodeJS.Timeout | undefined

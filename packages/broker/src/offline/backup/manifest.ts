@@ -1,6 +1,6 @@
 /**
- * The manifest of a backup, `manifest.json`, and the checksums of all its files, `SHA256SUMS`, which `sha256sum -c` can
- * check. The manifest has the point of every group.
+ * A backup's `manifest.json`, which records the last log position (point) of every Raft group, and its `SHA256SUMS`,
+ * which `sha256sum -c` can check.
  *
  * Layout of a backup:
  *
@@ -18,14 +18,14 @@ const FORMAT = 1
 
 export interface BackupGroup {
   readonly group: number
-  /** Empty for the catalogue. */
+  /** Topic name; empty for the catalogue. */
   readonly topic: string
   readonly partition: number
   /** Base of the log; the frames begin after it. The configuration is in base64. */
   readonly base: LogPosition & { readonly configuration: string; readonly configurationIndex: number }
   /** Position of the last frame in the backup. */
   readonly point: LogPosition
-  /** The configuration at the point, in base64. */
+  /** The Raft configuration as of the last frame, in base64. */
   readonly configuration: { readonly index: number; readonly bytes: string }
   readonly frames: { readonly bytes: number; readonly sha256: string; readonly count: number; readonly records: number }
   readonly state: { readonly bytes: number; readonly sha256: string; readonly entries: number; readonly hash: number }
@@ -37,12 +37,12 @@ export interface BackupManifest {
   readonly format: typeof FORMAT
   readonly version: string
   readonly clusterId: string
-  /** ISO 8601. Everything that was acknowledged before this is in the backup. */
+  /** Start time in ISO 8601. The backup contains everything acknowledged before it. */
   readonly startedAt: string
   readonly finishedAt: string
-  /** Topics of the cluster that were not requested, or were created after the start. */
+  /** Topics that were not requested, or were created after the backup started. */
   readonly leftOut: readonly string[]
-  /** The first group is the catalogue. */
+  /** The copied Raft groups, starting with the catalogue. */
   readonly groups: readonly BackupGroup[]
 }
 
@@ -73,7 +73,7 @@ const ManifestSchema: v.GenericSchema<BackupManifest> = v.strictObject({
   groups: v.pipe(v.array(GroupSchema), v.minLength(1)),
 })
 
-/** Paths relative to the backup, with `/`. */
+/** Paths of a Raft group's files relative to the backup, with `/` as separator. */
 export function groupFiles(group: number): Readonly<Record<GroupPart, string>> {
   const path = `${GROUPS_FOLDER}/${group}`
   return { state: `${path}.state`, frames: `${path}.frames`, kept: `${path}.kept` }
@@ -81,7 +81,7 @@ export function groupFiles(group: number): Readonly<Record<GroupPart, string>> {
 
 type GroupPart = 'state' | 'frames' | 'kept'
 
-/** The files that a group has. */
+/** The kinds of file that a Raft group has in the backup. */
 export function partsOf({ kept }: Pick<BackupGroup, 'kept'>): readonly GroupPart[] {
   return kept === undefined ? ['state', 'frames'] : ['state', 'frames', 'kept']
 }

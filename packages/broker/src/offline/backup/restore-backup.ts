@@ -1,13 +1,13 @@
 /**
- * `millrace backup restore`: restores a backup into the empty data folder of one node of a new cluster. The frames are
- * written as they are in the backup, so offsets, timestamps, keys and producers stay the same. Every node of the new
- * cluster restores its own folder from the same backup, before the first of them starts.
+ * `millrace backup restore`: restores a backup into the empty data folder of one node of a new cluster. Frames are
+ * written unchanged, so offsets, timestamps, keys and producers stay the same. Every node of the new cluster must
+ * restore from the same backup before the first one starts.
  *
- * All replicas of a group get the same committed entries, so they cannot disagree, and each may start without having
- * voted. The cluster gets a new id, so that nodes of the original cluster, whose logs may be longer, cannot connect to
- * it.
+ * All replicas of a Raft group get the same committed entries, so they cannot disagree, and each may start without
+ * having voted. The cluster gets a new id, so that nodes of the original cluster, whose logs may be longer, cannot
+ * connect to it.
  *
- * Invariant: while not everything in the folder is durable, it is marked as unfinished, and no node runs in it.
+ * Invariant: until everything in the folder is durable, it is marked as unfinished and no node runs in it.
  */
 
 import { createReadStream } from 'node:fs'
@@ -39,11 +39,11 @@ export interface RestoreOptions extends VerifyBackupOptions {
 export interface Restored {
   readonly clusterId: string
   readonly manifest: BackupManifest
-  /** Groups with a replica on this node. */
+  /** Raft groups with a replica on this node. */
   readonly groups: readonly BackupGroup[]
-  /** Results and flows that the restore could not bring in line, in all partitions of the backup. */
+  /** Results and flows that the restore could not reconcile, across all partitions of the backup. */
   readonly mismatches: readonly ResultMismatch[]
-  /** Forks that were made after their source was copied. */
+  /** Stream forks that were created after their source's partition was copied. */
   readonly lostForks: readonly LostFork[]
 }
 
@@ -160,9 +160,7 @@ async function wholeBackup(dir: string, options: VerifyBackupOptions) {
   )
 }
 
-/**
- * With the same id, nodes of the original cluster would accept the restored ones as members and overwrite their data.
- */
+/** Rejects the original cluster's id: its nodes would accept the restored ones as members and overwrite their data. */
 function checkOther(manifest: BackupManifest, clusterId: string): void {
   if (clusterId !== manifest.clusterId) return
   throw new StartError(

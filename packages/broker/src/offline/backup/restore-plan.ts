@@ -1,9 +1,11 @@
 /**
- * Decides on which nodes the groups of a backup are restored. If the new cluster has the same nodes, replicas stay
- * where they were. Otherwise every group is placed like a new topic, and its log gets an entry with the new configuration.
+ * Decides on which nodes a backup's Raft groups are restored. If the new cluster has the same nodes, replicas stay
+ * where they were. Otherwise every group is placed like a new topic, and its log gets an entry with the new
+ * configuration.
  *
- * Invariant: the plan depends only on the backup, the set of nodes and the new cluster id, so every node derives the same
- * plan and writes the same entries. Before any node serves, all of them check that they had the same backup and nodes.
+ * Invariant: the plan depends only on the backup, the set of nodes and the new cluster id, so every node derives the
+ * same plan and writes the same entries. Before any node serves, all of them check that they had the same backup and
+ * nodes.
  */
 
 import { decodeGroupConfiguration, type GroupConfiguration, type ReplicaPlace } from '@millrace/raft-node'
@@ -29,7 +31,7 @@ export class RestorePlan {
   readonly #nodes: readonly number[]
   readonly #clusterId: string
   readonly #othersOf: (group: number) => OtherCopies
-  /** New places by group; undefined if all replicas stay where they were. */
+  /** New replica placement by Raft group; undefined if all replicas stay where they were. */
   readonly #newPlaces: ReadonlyMap<number, readonly ReplicaPlace[]> | undefined
 
   /** @param cluster the new cluster, with the ids of its nodes in any order */
@@ -47,16 +49,16 @@ export class RestorePlan {
     this.#newPlaces = this.#mayStay() ? undefined : this.#placeAgain()
   }
 
-  /** The id of the group's replica on a node, or undefined if it has none. */
+  /** Id of the Raft group's replica on a node, or undefined if it has none there. */
   replicaOn(node: number, group: BackupGroup): number | undefined {
     const places = this.#newPlaces?.get(group.group) ?? configurationOf(group).places
     return places.find(place => place.node === node)?.replica
   }
 
   /**
-   * Entries to add after the point of a group, in a later term.
+   * Entries to append, in a new term, after a Raft group's last backed-up entry.
    *
-   * @param stored the state at the point
+   * @param stored the group's state as of that entry
    */
   continuationOf(group: BackupGroup, stored: readonly StateEntry[]): LogContinuation {
     const { point } = group
@@ -69,7 +71,7 @@ export class RestorePlan {
       for (const rule of restoreRules()) rule(entries, state, others)
       return entries
     }
-    // Otherwise topics that are not in the backup would exist without records.
+    // Delete the topics that the backup omits, which would otherwise exist without records.
     for (const name of this.#manifest.leftOut) entries.command({ type: 'deleteTopic', name })
     if (this.#newPlaces !== undefined) this.#updateCatalogue(entries, this.#newPlaces)
     else if (this.#hasMembers()) entries.command({ type: 'placeReplicas', groups: this.#asConfigured() })
@@ -78,19 +80,19 @@ export class RestorePlan {
     return entries.timeline(`${this.#clusterId} from ${startedAt}`, clusterId, ends)
   }
 
-  /** Whether the new nodes are exactly those with the catalogue, and no group is on another node. */
+  /** Whether the new nodes are exactly the catalogue's replica nodes, and no Raft group has a replica elsewhere. */
   #mayStay(): boolean {
     const [catalogue, ...groups] = this.#manifest.groups.map(group => configurationOf(group).places)
     if (catalogue!.length !== this.#nodes.length) return false
     return [catalogue!, ...groups].every(places => places.every(({ node }) => this.#nodes.includes(node)))
   }
 
-  /** Whether the catalogue has data folders or desired places that do not apply to the restored cluster. */
+  /** Whether the catalogue records data folders or a desired placement that do not apply to the restored cluster. */
   #hasMembers(): boolean {
     return this.#catalogue.members.length > 0 || this.#catalogue.catalogue !== undefined
   }
 
-  /** The actual places of the groups in the backup, in the order that the catalogue prefers. */
+  /** The actual voters of each partition in the backup, in the catalogue's order of preference. */
   #asConfigured(): PlacedGroups {
     const topics = this.#catalogue.topics.filter(({ info }) => !this.#manifest.leftOut.includes(info.name))
     const desiredPlaces = new Map(
@@ -122,7 +124,7 @@ export class RestorePlan {
   }
 }
 
-/** `lastReplica` prevents that ids of former replicas are assigned again. */
+/** Builds the Raft configuration for a new placement. `lastReplica` prevents the reuse of former replica ids. */
 function onPlaces(before: GroupConfiguration, places: readonly ReplicaPlace[]): GroupConfiguration {
   const voters = places.map(({ replica }) => replica).sort((a, b) => a - b)
   const lastReplica = Math.max(before.lastReplica ?? 0, ...before.places.map(({ replica }) => replica), ...voters)

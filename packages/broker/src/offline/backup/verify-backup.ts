@@ -33,7 +33,7 @@ import {
 } from './manifest.ts'
 
 export interface BackupReport {
-  /** Undefined if it is damaged. */
+  /** Undefined if the manifest is damaged. */
   readonly manifest: BackupManifest | undefined
   /** Checksum of the manifest file. Undamaged backups with the same checksum are identical. */
   readonly manifestSha256: string
@@ -41,9 +41,12 @@ export interface BackupReport {
   readonly damage: readonly BackupDamage[]
   /** Files that do not belong to the backup. They do no harm. */
   readonly others: readonly string[]
-  /** Where results and flows do not fit together, since partitions were copied at different moments. Empty if it is damaged. */
+  /**
+   * Inconsistencies of results and flows, caused by partitions being copied at different times. Empty if the backup is
+   * damaged.
+   */
   readonly mismatches: readonly ResultMismatch[]
-  /** Forks that were made after their source was copied. */
+  /** Stream forks that were created after their source's partition was copied. */
   readonly lostForks: readonly LostFork[]
 }
 
@@ -58,21 +61,21 @@ export async function verifyBackup(dir: string, options: VerifyBackupOptions = {
   return (await readBackup(dir, options)).report
 }
 
-/** A backup of which every byte was read. */
+/** The result of reading and verifying a whole backup. */
 export interface ReadBackup extends CrossReferences {
   readonly report: BackupReport
 }
 
-/** By how much the clocks of two leaders may differ, and still no flow that ended during the backup is missed. */
+/** Clock skew between leaders that is tolerated when searching for flows that ended during the backup. */
 const CLOCKS_MS = 60_000
 
-/** The catalogue of a backup that is not damaged. */
+/** Loads the catalogue from a backup, which must be undamaged. */
 export async function catalogueIn(dir: string): Promise<CatalogueContents> {
   const content = createReadStream(join(dir, groupFiles(0).state)) as AsyncIterable<Buffer>
   return catalogueOf((await readState(content)).stored)
 }
 
-/** @throws BackupError as {@link verifyBackup} */
+/** @throws BackupError NOT_A_BACKUP */
 export async function readBackup(dir: string, options: VerifyBackupOptions): Promise<ReadBackup> {
   const bytes = await manifestOf(dir)
   const manifestSha256 = sha256Of(bytes)

@@ -40,7 +40,7 @@ export interface RecoverOptions {
   readonly acceptDataLoss: boolean
 }
 
-/** `mismatches`, `lostForks` and `unreconciled` are empty if nothing was changed. */
+/** The result of a recovery. `mismatches`, `lostForks` and `unreconciled` are empty in a dry run. */
 export interface Recovery extends Survivor, Findings {
   readonly nodeId: number
   readonly oldClusterId: string
@@ -111,7 +111,7 @@ async function continueLogs(
     .filter(({ group }) => group !== RESTORE_GROUP && states.get(group) !== 'refused')
   for (const log of logs) await settleState(log, storage)
   const catalogue = await catalogueOf(logs.find(({ group }) => group === 0)!, storage)
-  // Other logs belong to deleted topics.
+  // Skip logs that the catalogue does not list: they belong to deleted topics.
   const partitions = logs.filter(({ group }) => group !== 0 && states.has(group))
   const ends = new Map(partitions.map(({ group, end }) => [group, end.nextOffset]))
   const { reconcile, ...findings } = await comparePartitions(catalogue, partitions, storage)
@@ -125,7 +125,7 @@ async function continueLogs(
   return findings
 }
 
-/** @param addEntries adds what follows the new configuration */
+/** @param addEntries adds the entries that follow the new Raft configuration */
 async function makeOnlyReplica(
   log: GroupLog,
   storage: Storage,
@@ -145,17 +145,17 @@ async function makeOnlyReplica(
 }
 
 /**
- * Makes sure that the only stored state matches the log. New entries will get the indexes of entries that the log lost.
- * A state that includes lost entries would treat the new ones as applied already, and its snapshots would spread the
- * lost entries.
+ * Discards the snapshots, and a checkpoint that is ahead of the log. New entries reuse the indexes of lost ones, so
+ * state that includes lost entries would treat the new ones as applied, and its snapshots would spread the lost
+ * entries.
  */
 async function settleState(log: GroupLog, storage: Storage): Promise<void> {
   const { stateStore, snapshots } = storage
   try {
-    // Like a start, replaces an unusable checkpoint by a snapshot.
+    // As at node startup, this replaces an unusable checkpoint with a snapshot.
     await loadState({ stateStore, log: () => undefined }, await snapshots.open(log.group), log)
   } catch (error) {
-    // The snapshots are unusable, too. The next start reports that, and runs without this replica.
+    // Tolerate corrupt snapshots too: the next start reports them and runs without this replica.
     if (!(error instanceof StateStoreError && error.code === 'CORRUPT')) throw error
   }
   if ((await checkpointOf(log, storage)).ahead) await stateStore.drop(log.group)
@@ -163,7 +163,7 @@ async function settleState(log: GroupLog, storage: Storage): Promise<void> {
   await stateStore.flush()
 }
 
-/** `lastReplica` prevents that replica ids of the lost nodes are assigned again. */
+/** Builds a single-voter Raft configuration. `lastReplica` prevents the reuse of the lost nodes' replica ids. */
 function onlyReplica(before: GroupConfiguration, replica: number, node: number): GroupConfiguration {
   const ids = [...before.voters, ...before.votersOutgoing, ...before.learners, ...before.learnersNext]
   const lastReplica = Math.max(before.lastReplica ?? 0, replica, ...ids)

@@ -1,6 +1,6 @@
 /**
- * Reconciles the partitions of a survivor. It may have been further behind in one than in another, so their logs end at different
- * moments, like the copies in a backup. The same rules apply.
+ * Reconciles a surviving node's partitions. Its replicas may have lagged by different amounts, so their logs end at
+ * different times, like the copies in a backup. The restore rules therefore apply.
  */
 import { type GroupLog, LogDamaged, LogError } from '@millrace/log-store'
 import type { Frame } from '@millrace/record'
@@ -29,13 +29,13 @@ import type { Storage } from '../../core/storage/node-storage.ts'
 import { restoreRules } from '../../features/all-features.ts'
 
 export interface SurvivingPartitions {
-  /** Results and flows that the recovery cannot bring in line. */
+  /** Results and flows that the recovery cannot reconcile. */
   readonly mismatches: readonly ResultMismatch[]
-  /** Forks that inherit records which the survivor lacks. */
+  /** Stream forks that inherit records which the surviving node lacks. */
   readonly lostForks: readonly LostFork[]
-  /** Raft groups whose state cannot be derived, since entries are damaged or cannot be applied. They get no entries. */
+  /** Raft groups that are not reconciled, because damaged or inapplicable entries make their state unknown. */
   readonly unreconciled: readonly number[]
-  /** Adds the entries for one Raft group. */
+  /** Adds the reconciling entries for one Raft group. */
   reconcile(group: number, entries: LogContinuation): void
 }
 
@@ -45,7 +45,7 @@ interface ReadPartition {
   readonly moved: readonly MovedRecord[]
 }
 
-/** @param logs of partitions whose stored states are not ahead of them */
+/** @param logs partition logs, whose checkpoints must not be ahead of them */
 export async function comparePartitions(
   catalogue: CatalogueContents,
   logs: readonly GroupLog[],
@@ -66,7 +66,8 @@ export async function comparePartitions(
   const { commands, mismatches } = compareResults(catalogue, copies)
   const othersOf = otherCopies(catalogue, { moved: partitions.flatMap(({ moved }) => moved), results: commands })
   return {
-    // These two kinds are about topics that a backup leaves out. A partition that is lost here is reported as such.
+    // `dropped` and `flowWithoutJobs` concern topics omitted from a backup. A recovery reports lost partitions
+    // separately.
     mismatches: mismatches.filter(({ kind }) => kind !== 'dropped' && kind !== 'flowWithoutJobs'),
     lostForks: await findLostForks(catalogue, logs, storage),
     unreconciled,
@@ -88,7 +89,8 @@ async function readPartition(log: GroupLog, { stateStore, snapshots }: Storage):
   const results = copiedResults(stored)
   const moved: MovedRecord[] = []
   const forgotten: ForgottenFlow[] = []
-  // Only these features refer to other partitions, and other logs can be very long.
+  // Scan the log only if it has results or schedules: nothing else refers to other partitions, and logs can be very
+  // long.
   if (results !== undefined || state.parts.schedules.length > 0) {
     for await (const frames of framesOf(log, log.base.index + 1)) {
       moved.push(...frames.flatMap(movedIn))

@@ -1,6 +1,6 @@
 /**
- * Examines what one surviving data folder has of its cluster: for every group of the catalogue, the committed records,
- * the ones that may have been acknowledged, and what is missing. Changes nothing beyond what a start of the node would.
+ * Examines one surviving data folder. For every Raft group in the catalogue, reports the committed records, those that
+ * may have been acknowledged, and what is missing. Changes nothing beyond what a node start would.
  */
 import { type GroupLog, LogError } from '@millrace/log-store'
 import { MemorySnapshotStores } from '@millrace/log-store/memory'
@@ -22,7 +22,7 @@ import type { Storage } from '../../core/storage/node-storage.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
 import { isReplayFailure } from './surviving-partitions.ts'
 
-/** A group with a log in this folder. */
+/** A Raft group with a log in this folder. */
 interface SurvivingLog {
   readonly state: 'log'
   readonly replica: number
@@ -36,15 +36,15 @@ interface SurvivingLog {
   readonly committedOffset: number
   /** End of the log. It is unknown whether records from `committedOffset` to here were acknowledged. */
   readonly nextOffset: number
-  /** Index up to which entries were durable here once. The log ends before it, so some were lost. */
+  /** Set if the log has lost its tail: the index up to which entries were once durable here. */
   readonly goneUpTo?: number
-  /** Ranges that cannot be read, from the first to the last entry. */
+  /** Unreadable ranges, as inclusive pairs of entry indexes. */
   readonly damaged: readonly (readonly [number, number])[]
-  /** Absent unless the partition was compacted or purged. */
+  /** The state of the kept files. Absent unless the partition was compacted or purged. */
   readonly kept?: SurvivingKept
 }
 
-/** A group whose replica in this folder cannot run. */
+/** A Raft group whose replica in this folder cannot run. */
 interface Refused {
   readonly state: 'refused'
   readonly reason: string
@@ -52,15 +52,15 @@ interface Refused {
 
 export type SurvivingGroup = {
   readonly group: number
-  /** Empty for the catalogue. */
+  /** Topic name; empty for the catalogue. */
   readonly topic: string
   readonly partition: number
 } & (
   | SurvivingLog
   | Refused
-  /** The group is placed here, but nothing was ever written. It starts empty. */
+  /** The Raft group is placed on this node, but nothing was ever written. It starts empty. */
   | { readonly state: 'empty' }
-  /** The group had replicas on other nodes only. */
+  /** The Raft group had replicas on other nodes only. */
   | { readonly state: 'elsewhere' }
 )
 
@@ -68,7 +68,7 @@ export interface Survivor {
   readonly groups: readonly SurvivingGroup[]
   /** Nodes of the cluster other than this one. */
   readonly otherNodes: readonly number[]
-  /** Nodes that were removed from it before. */
+  /** Nodes that were removed from the cluster earlier. */
   readonly removedNodes: readonly number[]
 }
 
@@ -101,7 +101,7 @@ export async function examine(storage: Storage, dataDir: string): Promise<Surviv
   return { groups, otherNodes: others, removedNodes }
 }
 
-/** @throws LogError if the log, checkpoint and snapshots do not determine the catalogue */
+/** @throws LogError if the catalogue cannot be rebuilt from its log, checkpoint and snapshots */
 export async function catalogueOf(log: GroupLog, storage: Storage): Promise<CatalogueContents> {
   const { ahead } = await checkpointOf(log, storage)
   if (!ahead) return catalogueAtEnd(log, storage.stateStore, storage.snapshots)
@@ -113,7 +113,7 @@ const AHEAD = 'its checkpoint is ahead of its log, which has lost entries and no
 const KEPT_AHEAD = 'its kept files are ahead of its log, which was still catching up'
 const WAITED_FOR_SNAPSHOT = 'it was waiting for its first snapshot, which a lost node would have sent'
 
-/** Whether a replica joined its group and never received its state, so that it has no history to continue. */
+/** Whether a replica joined its Raft group but never received a snapshot, so that it has no history to continue. */
 function isUninitialised({ end }: GroupLog): boolean {
   return end.index === 0
 }
@@ -183,7 +183,7 @@ function keptOf(log: GroupLog, { kept, stateStore, snapshots }: Storage): Promis
   )
 }
 
-/** Undefined if there is no checkpoint, or a damaged one, which the next start reports and ignores. */
+/** Loads a checkpoint. Returns undefined if it is missing or damaged; the next start reports damage and ignores it. */
 function storedState(stateStore: Storage['stateStore'], group: number): StoredState | undefined {
   try {
     return stateStore.load(group)
@@ -193,7 +193,7 @@ function storedState(stateStore: Storage['stateStore'], group: number): StoredSt
   }
 }
 
-/** No frames if the range is damaged. */
+/** Awaits a log read, returning no frames if the range is damaged. */
 async function unlessDamaged(read: Promise<readonly Frame[]>): Promise<readonly Frame[]> {
   try {
     return await read
@@ -219,7 +219,10 @@ function otherNodes(contents: CatalogueContents, { logStore, identity }: Storage
   return [...nodes].sort((a, b) => a - b)
 }
 
-/** The ids of these groups would be assigned again, and their records would appear in other topics. */
+/**
+ * Error for Raft groups that are newer than the catalogue. Their ids would be reassigned, and their records would
+ * appear in other topics.
+ */
 function olderCatalogue(dataDir: string, orphans: readonly GroupLog[]): StartError {
   const ids = orphans.map(({ group }) => group).join(', ')
   return new StartError(

@@ -1,7 +1,7 @@
-/** Time limits of calls that are too long for connect-es: its timers end at once above 24.8 days. */
+/** Handles call timeouts that are too long for connect-es, whose timers fire immediately above 24.8 days. */
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 
-/** The units of `grpc-timeout`; the Connect protocol counts milliseconds and names none. */
+/** Milliseconds per unit of `grpc-timeout`. Connect's header has no unit and means milliseconds. */
 const UNITS_MS: Readonly<Record<string, number>> = {
   '': 1,
   H: 3_600_000,
@@ -12,7 +12,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   n: 0.000_001,
 }
 
-/** Such a call has no time limit but that of its caller, who ends it. */
+/** Removes timeout headers that would overflow a timer. The client then enforces its own deadline. */
 export function dropLongLimits(headers: Headers): void {
   for (const name of ['connect-timeout-ms', 'grpc-timeout']) {
     const [, count, unit = ''] = /^(\d+)([HMSmun]?)$/.exec(headers.get(name) ?? '') ?? []

@@ -1,4 +1,4 @@
-/** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
+/** Permission checks for Connect calls: on each request, each incoming stream message, and each streamed response. */
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
 import { GroupService, Permission, StreamService } from '@millrace/proto'
@@ -10,15 +10,18 @@ import { within } from '../../base/support/timing.ts'
 import { CALLS } from '../../calls/call-table.ts'
 import { checkRequest, sizeOf } from '../../calls/check-request.ts'
 
-/** Their callers give up a silent node. A member then loses the records that its handlers are working on. */
+/**
+ * Methods whose clients abandon a silent node. A consumer group member would then lose the records that it is
+ * processing.
+ */
 const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
   GroupService.method.consume,
   StreamService.method.readStream,
 ])
-/** How often such a caller hears from the node while it is slowed down. */
+/** Heartbeat interval while a stream is being throttled. */
 const SIGN_OF_LIFE_MS = 1_000
 
-/** Set for every call. */
+/** Context key of the caller's access, which is set for every call. */
 export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
 
 /** @throws Error for a call that did not come through the client port */
@@ -28,7 +31,10 @@ export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess
   return access
 }
 
-/** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
+/**
+ * Authenticates the caller before connect-es reads the body.
+ * @throws ConnectError with the errors of `CallAccess.require`
+ */
 export function checkCaller(call: HandlerContext): void {
   try {
     const access = accessOf(call)
@@ -41,7 +47,7 @@ export function checkCaller(call: HandlerContext): void {
   }
 }
 
-/** For connect-es: streams and appends. All other calls are checked where they are run. */
+/** Interceptor that authorises streaming methods and Append. The call table authorises all other methods. */
 export const checkPermissions: Interceptor = next => async request => {
   const { method } = request
   if (method.methodKind === 'unary' && CALLS.has(method)) return next(request)
@@ -70,10 +76,10 @@ async function* checkedMessages<T extends Message>(
 }
 
 /**
- * Ends the answers of a call when its caller may no longer get them, and slows them down at the limits of the caller.
+ * Ends a response stream when its caller loses permission, and throttles it to the caller's rate limits.
  *
- * @param empty an answer without any field
- * @throws MillraceError, as `CallAccess.require`; THROTTLED
+ * @param empty an empty response, used as a heartbeat
+ * @throws MillraceError THROTTLED and the errors of `CallAccess.require`
  */
 export function whileAllowed<T>(
   access: CallAccess,
@@ -82,7 +88,7 @@ export function whileAllowed<T>(
   size: (answer: T) => number,
   empty: T,
 ): AsyncIterable<T> {
-  // Nothing of this costs anything without authentication.
+  // Skip the wrapper if authentication is off or the method authorises each write itself.
   if (access.caller.type === 'anyone' || checksEachWrite(method)) return answers
   const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
   return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)

@@ -55,19 +55,19 @@ const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
 /** The largest message: the largest record set, in base64 for JSON, and the fields around it. */
 export const MESSAGE_BYTES_MAX: number = Math.ceil(LIMITS.recordSetBytesMax * 1.5) + 65_536
 
-/** Registered so that the error for another encoding names the supported one. */
+/** A no-op compression, registered so that the error for an unsupported encoding names `identity`. */
 const IDENTITY: Compression = {
   name: 'identity',
   compress: async bytes => Uint8Array.from(bytes),
   decompress: async bytes => Uint8Array.from(bytes),
 }
-/** The highest value that connect-es accepts. */
+/** A compression threshold that is never reached: the highest value that connect-es accepts. */
 const NEVER_COMPRESS = 0xffffffff
 
 /** Returns true if the request is for one of the services and will be answered. */
 export type ConnectHandler = (request: NodeRequest, response: NodeResponse, path: string, access: CallAccess) => boolean
 
-/** Paths of all services begin with this. */
+/** Path prefix of all RPC services. */
 export const SERVICE_PREFIX = '/millrace.v1alpha1.'
 
 export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): ConnectHandler {
@@ -84,7 +84,7 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
   return (request, response, path, access) => {
     const handler = handlers.get(path)
     if (handler === undefined) return false
-    // Otherwise nginx would delay the messages of a stream until its buffer is full.
+    // Disable nginx buffering, which would delay the messages of a stream.
     if (handler.method.methodKind !== 'unary') response.setHeader('x-accel-buffering', 'no')
     const values = createContextValues().set(CALL_ACCESS, access).set(CALL_RESPONSE, response)
     const large = new LargeMessages(handler.method, header(request, 'content-type') ?? '', access, response)
@@ -119,7 +119,7 @@ async function* forConnect(body: IncomingBody): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Splits the body, since a connection holds whatever its streams were given and could not send. */
+/** Splits the response body into slices, since a connection buffers whatever its streams wrote and could not send. */
 function withSplitBody(
   answer: UniversalServerResponse,
   { holds }: CallAccess,
@@ -144,7 +144,7 @@ async function* cut(
     lastBytes = Math.min(chunk.length, PIECE_BYTES)
   }
   request.discard()
-  // The response takes the last piece without waiting for the client.
+  // The last slice is written without backpressure, so it stays charged until the client reads it.
   holds.answered(lastBytes)
 }
 
@@ -198,7 +198,7 @@ function callOptions(call: HandlerContext): CallOptions {
   }
 }
 
-/** Adds the detail to every error, and logs defects. */
+/** Interceptor that attaches an `ErrorDetail` to every error and logs internal errors. */
 function typedErrors(context: BrokerContext): Interceptor {
   return next => async request => {
     const convert = (error: unknown): ConnectError =>

@@ -54,16 +54,16 @@ const AHEAD_BYTES_MAX = 1_048_576
 interface DirectCall {
   readonly access: CallAccess
   readonly requests: AsyncIterable<Envelope>
-  /** Another node passes the call on. */
+  /** Whether another node forwarded the call. */
   readonly forwarded: boolean
-  /** Fires when the call is over or the node stops. */
+  /** Fires when the call ends or the node stops. */
   readonly signal: AbortSignal
 }
 
 /** Handles a call, and yields the messages of its answer. */
 type Handler = (call: DirectCall) => AsyncIterable<MessageParts>
 
-/** Returns false for calls that connect-es has to serve. */
+/** Creates the fast-path handler, which returns false for calls that connect-es must serve. */
 export function directStreams(context: BrokerContext): ConnectHandler {
   const handlers: readonly [DescMethod, Handler][] = [
     [LogService.method.appendStream, call => appends(context, call)],
@@ -136,7 +136,7 @@ async function answer(
     }
   } catch (reason) {
     error = handlerError(context.log, pathOf(method), reason, closed.signal.aborted)
-    // Otherwise a call that was refused at once would keep what its client sends.
+    // Drain the request stream, or an immediately rejected call would buffer whatever its client sends.
     stream.resume()
   }
   holds.answered(0)
@@ -217,7 +217,7 @@ async function onlyMessage<T>(incoming: AsyncGenerator<{ readonly request: T }>)
   throw new ConnectError('protocol error: received extra input message for server-streaming method', Code.Unimplemented)
 }
 
-/** Decodes requests, and checks what they need. Their payloads are views on the received bytes. */
+/** Decodes, validates and authorises requests. Their payloads are views of the received bytes. */
 async function* messages<Input extends DescMessage>(
   method: DescMethod & { readonly input: Input },
   envelopes: AsyncIterable<Envelope>,
@@ -240,7 +240,7 @@ async function* messages<Input extends DescMessage>(
   }
 }
 
-/** Uses the messages of connect-es, so that both implementations return the same errors. */
+/** Converts a stream error using connect-es's wording, so that both implementations return the same errors. */
 function streamError(error: unknown): ConnectError {
   if (error instanceof EnvelopeTooLongError) {
     const text = `message size ${error.length} is larger than configured readMaxBytes ${error.lengthMax}`

@@ -1,6 +1,7 @@
 /**
- * Takes the body of a request as it arrives, and counts it from its first byte. A body that nobody reads is not cheaper: each
- * stream of HTTP/2 buffers as much as its window allows. So a body without room is discarded, and its reader gets THROTTLED.
+ * Consumes a request body as it arrives, charging it to the memory budget from the first byte. Leaving it unread would
+ * not be cheaper, since each HTTP/2 stream buffers a full window. A body over budget is therefore discarded, and its
+ * reader gets THROTTLED.
  */
 import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
 import { MillraceError } from '@millrace/record'
@@ -8,19 +9,22 @@ import type { CallHolds } from '../../access/call-holds.ts'
 import { STREAM_WINDOW_BYTES } from '../../base/support/http2-limits.ts'
 import { announcedBytes, type NodeRequest } from '../../base/support/node-http.ts'
 
-/** Bytes that may wait for the reader before the sender is stopped. */
+/** Bytes buffered for the reader before the request is paused. */
 const AHEAD_BYTES_MAX = 1_048_576
-/** Counted for each chunk that is smaller, so that many tiny ones are bounded, too. */
+/** Minimum size charged per chunk, so that a flood of tiny chunks is bounded too. */
 const CHUNK_BYTES_MIN = 128
 
 export interface BodyForm {
-  /** Of one message. Readers refuse a longer one, and do not keep it. */
+  /** Maximum size of one message. Readers reject a longer one without buffering it. */
   readonly bytesMax: number
-  /** Whether each message has its length before it. */
+  /** Whether messages are length-prefixed. */
   readonly isEnveloped?: boolean
-  /** Whether the handler takes over each message. Otherwise the body counts until the call ends. */
+  /**
+   * Whether each message is released once the handler has consumed it. Otherwise the body is charged until the call
+   * ends.
+   */
   readonly isStream?: boolean
-  /** Whether a body that takes too long is refused, also while there is room for it. */
+  /** Whether a slow body times out even while memory is available. */
   readonly isTimed?: boolean
 }
 
@@ -38,13 +42,13 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
   readonly #form: BodyForm
   readonly #ahead: Chunk[] = []
   #aheadBytes = 0
-  /** Offsets in the body: what has arrived, what is announced, and what the handler has taken over. */
+  /** Byte offsets in the body: received, announced by length headers, and consumed by the handler. */
   #receivedTo = 0
   #announcedTo: number
   #takenTo = 0
   #completeTo = 0
   #overheadBytes = 0
-  /** Bytes of the envelope of the current message that have arrived, and the length in it. */
+  /** Parser state of the current envelope header: bytes received, and the length read so far. */
   #envelope = { bytes: 0, length: 0 }
   #isPaused = false
   #isEnded = false
@@ -59,19 +63,19 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     this.#announcedTo = announced <= form.bytesMax ? announced : 0
     bodies.set(request, this)
     request.on('data', (bytes: Uint8Array) => this.#take(bytes))
-    // A stream of HTTP/2 that is reset emits `end`, too.
+    // A reset HTTP/2 stream also emits `end`.
     request.once('end', () => (request.aborted ? this.#breakOff() : this.#end()))
     request.once('close', () => this.#breakOff())
     if (form.isTimed) holds.onBodyOverdue = ms => this.#timeOut(ms)
     this.#count()
   }
 
-  /** The body that is being taken; the request itself where none is. */
+  /** The request's tracked body if it has one, otherwise the raw request stream. */
   static of(request: NodeRequest): AsyncIterable<Uint8Array> {
     return bodies.get(request) ?? request
   }
 
-  /** @throws MillraceError THROTTLED; CANCELLED if the client has gone */
+  /** @throws MillraceError THROTTLED; CANCELLED if the client has disconnected */
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
     for (;;) {
       const chunk = this.#ahead.shift()
@@ -86,7 +90,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** For a call that is answered: the rest of its body is not kept. */
+  /** Drops the rest of the body once the call has been answered. */
   discard(): void {
     if (!this.#isEnded || this.#ahead.length > 0) this.#fail(new MillraceError('CANCELLED', 'the call is over'))
   }
@@ -113,7 +117,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
       if (envelope.bytes === 0) this.#completeTo = start + at
       if (at === bytes.length) return
       const byte = bytes[at++]!
-      // The first byte has the flags.
+      // Skip the envelope's first byte, which holds the flags.
       if (envelope.bytes++ > 0) envelope.length = envelope.length * 256 + byte
       if (envelope.bytes < ENVELOPE_HEADER_BYTES) continue
       at += envelope.length <= this.#form.bytesMax ? envelope.length : 0

@@ -1,6 +1,6 @@
 /**
- * Keeps large messages away from connect-es, which decodes and encodes each in one turn. It gets an empty message in their
- * place, in both directions, and still does the rest of the protocol: headers, errors and trailers.
+ * Keeps large messages away from connect-es, which decodes and encodes each synchronously. It gets an empty placeholder
+ * instead, in both directions, and still handles headers, errors and trailers.
  */
 import { create, type DescMessage, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type Interceptor } from '@connectrpc/connect'
@@ -13,14 +13,14 @@ import { closedSignal, type NodeResponse } from '../../base/support/node-http.ts
 import { RequestDecoder } from './request-decoder.ts'
 import { envelopeHead, replaceEnveloped, replaceWhole } from './request-messages.ts'
 
-/** Requests up to this size are left to connect-es. A value has two bytes at least. */
+/** Requests up to this size are decoded by connect-es. At two bytes or more per value, they hold few values. */
 const SMALL_BYTES = 2 * FEW_VALUES
-/** Small messages of a stream between two chances for other calls. */
+/** Stream messages decoded between two yields to the event loop. */
 const SMALL_MESSAGES_AT_ONCE = 16
 
 const EMPTY: Readonly<Record<Encoding, Uint8Array>> = { binary: new Uint8Array(0), json: Buffer.from('{}') }
 
-/** A message whose length is known before its bytes are. If `chunks` fails, the call is broken off. */
+/** A response whose length is known before its bytes are produced. If `chunks` fails, the call is aborted. */
 export interface EncodedAnswer {
   readonly bytes: number
   readonly chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
@@ -28,15 +28,18 @@ export interface EncodedAnswer {
 
 export class LargeMessages {
   readonly encoding: Encoding
-  /** Whether each message has its length before it. */
+  /** Whether messages are length-prefixed. */
   readonly isEnveloped: boolean
   readonly #method: DescMethod
   readonly #access: CallRights
   readonly #response: NodeResponse
-  /** For each request that connect-es has not passed on yet: its bytes, if an empty one stands for it. */
+  /**
+   * One slot per request still inside connect-es: the original bytes if it was replaced by a placeholder, else
+   * undefined.
+   */
   readonly #requests: (Uint8Array | undefined)[] = []
   #decoder: RequestDecoder<DescMessage> | undefined
-  /** Takes the place of the next message that connect-es writes. */
+  /** The encoded response that replaces the next message that connect-es writes. */
   #answer: EncodedAnswer | undefined
   #closed: AbortSignal | undefined
 
@@ -54,7 +57,10 @@ export class LargeMessages {
     return this.#closed
   }
 
-  /** The request as connect-es gets it. @param bytesMax of a message; connect-es refuses longer ones */
+  /**
+   * Replaces large request messages with placeholders.
+   * @param bytesMax message size above which connect-es rejects the request
+   */
   forConnect(call: UniversalServerRequest, bytesMax: number): UniversalServerRequest {
     const body = call.body as AsyncIterable<Uint8Array>
     const replace = (message: Uint8Array): Uint8Array => {
@@ -69,7 +75,7 @@ export class LargeMessages {
     return { ...call, body: replaceWhole(body, bytesMax, replace) }
   }
 
-  /** The request that a message from connect-es stands for. @throws as `RequestDecoder.binary` */
+  /** Decodes the real request if connect-es delivered a placeholder; otherwise returns the message. */
   request(message: Message): Message | Promise<Message> {
     const bytes = this.#requests.shift()
     if (bytes === undefined) return message
@@ -86,7 +92,7 @@ export class LargeMessages {
     }
   }
 
-  /** The message that connect-es gets for an answer. */
+  /** Returns a small response unchanged. Encodes a large one here and returns a placeholder for connect-es. */
   answer(message: Message): Message | Promise<Message> {
     return isLarge(message) ? this.#encode(message) : message
   }
@@ -95,12 +101,12 @@ export class LargeMessages {
     for await (const message of messages) yield this.answer(message)
   }
 
-  /** For a handler that encodes its answer itself, and returns an empty message. */
+  /** Supplies a pre-encoded response, for a handler that then returns an empty message. */
   answerWith(answer: EncodedAnswer): void {
     this.#answer = answer
   }
 
-  /** The response of connect-es with the answers in their places. */
+  /** Substitutes the real responses for the placeholders in connect-es's output. */
   forClient(response: UniversalServerResponse): UniversalServerResponse {
     const { body, header, status } = response
     if (body === undefined || status !== 200) return response
@@ -113,13 +119,13 @@ export class LargeMessages {
 
   async #encode(message: Message): Promise<Message> {
     const chunks = await encodeInPieces(this.#method.output, message, this.encoding, this.closed)
-    // Until the call ends. A stream counts its messages where it makes them.
+    // Charge a unary response until the call ends. Streaming handlers charge their own messages.
     if (this.#method.methodKind === 'unary') this.#access.held.count('answer', chunks.bytes)
     this.answerWith({ bytes: chunks.bytes, chunks: chunks.all() })
     return create(this.#method.output)
   }
 
-  /** Connect-es writes one chunk for each message, and asks for the next message only after that. */
+  /** Relies on connect-es writing exactly one chunk per message before it pulls the next message. */
   async *#withAnswers(body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of body) {
       const answer = this.#answer
@@ -132,7 +138,8 @@ export class LargeMessages {
         if (this.isEnveloped) yield envelopeHead(0, answer.bytes)
         yield* answer.chunks
       } catch (error) {
-        // No protocol can report an error in the middle of a message, and an orderly end might pass for a whole answer.
+        // Reset the call: no protocol can report an error mid-message, and a clean end could be mistaken for a complete
+        // response.
         this.#response.destroy(new Error('the answer could not be completed', { cause: error }))
         throw error
       }
@@ -140,12 +147,12 @@ export class LargeMessages {
   }
 }
 
-/** Set for every call. */
+/** Context key of the call's `LargeMessages`, which is set for every call. */
 export const LARGE_MESSAGES: ContextKey<LargeMessages | undefined> = createContextKey<LargeMessages | undefined>(
   undefined,
 )
 
-/** Interceptors behind this one, and handlers, see the real messages. */
+/** Swaps placeholders for real messages, so that later interceptors and handlers never see placeholders. */
 export const realMessages: Interceptor = next => async request => {
   const large = request.contextValues.get(LARGE_MESSAGES)!
   const response = await next(

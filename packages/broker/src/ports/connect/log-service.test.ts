@@ -396,7 +396,7 @@ describe('Read', () => {
     await reads.next()
     await reads.next()
     await answerOthers()
-    // Of 20 MB, windows and one buffer hold some.
+    // The HTTP/2 windows and one read buffer hold part of the 20 MB.
     expect(nodes[0]!.context.counters.bytesRead).toBeLessThan(12_000_000)
     stop.abort()
   })

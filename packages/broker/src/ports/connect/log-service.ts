@@ -28,7 +28,9 @@ import { FORWARDED_HEADER } from '../../core/cluster/node-directory.ts'
 import { copiedBatchBytesMax } from '../../core/read/read-buffer.ts'
 import { readResponse, readStream } from '../../core/read/read-stream.ts'
 
-/** connect-es decodes requests as views on the received bytes, which may contain other messages. */
+/**
+ * Marks requests as not owning their memory: connect-es decodes them as views of buffers that may hold other messages.
+ */
 async function* withSharedMemory(requests: AsyncIterable<AppendStreamRequest>): AsyncGenerator<IncomingAppend> {
   for await (const request of requests) yield { request, owned: false }
 }

@@ -1,7 +1,7 @@
 /**
- * The answer of GetRecords, which may have hundreds of megabytes and must be whole: a record that is missing counts as
- * removed. It is made one record at a time, wherever that lies, and twice where it is large: first for its length, which
- * gRPC sends ahead and by which every client can tell an answer that broke off, and then as the client reads it.
+ * Builds the GetRecords response, which may be hundreds of megabytes and must be complete, since a missing record means
+ * that it was removed. Records are fetched one at a time. A large response takes two passes: one for its length, which
+ * gRPC sends first and which lets clients detect truncation, and one as the client reads.
  */
 import { ConsoleService, FoundRecordSchema, type GetRecordsRequest, type RecordAddress } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
@@ -16,20 +16,20 @@ import type { EncodedAnswer } from './large-messages.ts'
 
 const { getRecords } = ConsoleService.method
 
-/** An answer up to this size is made only once. */
+/** Records up to this total size are cached from the first pass instead of being fetched twice. */
 const KEPT_BYTES_MAX = 1_048_576
-/** The batch that a record is in, and the encoded record. */
+/** Memory reserved per call: one record's batch plus the encoded record. */
 const HELD_BYTES = 2 * LIMITS.recordSetBytesMax
 const ROOM_MS = 30_000
 
 export interface RecordsCall extends CallOptions {
   readonly access: CallRights
-  /** Fires when the answer is sent or lost. */
+  /** Fires when the response has been sent or the connection is lost. */
   readonly signal: AbortSignal
   readonly encoding: Encoding
 }
 
-/** @throws MillraceError as GetRecords; THROTTLED */
+/** @throws MillraceError THROTTLED and the errors of GetRecords */
 export async function recordsAnswer(
   context: BrokerContext,
   given: GetRecordsRequest,
@@ -40,7 +40,7 @@ export async function recordsAnswer(
   access.countRequest()
   const { id } = await findTopic(context, given.topic, given.topicId)
   const request = { ...given, topicId: BigInt(id) }
-  // It ends with the call.
+  // The reservation is released automatically when the call ends.
   const hold = await access.held.waitToHold('answer', HELD_BYTES, { ms: ROOM_MS, signal })
 
   const encode = async (address: RecordAddress, call: CallOptions): Promise<Chunks> => {
@@ -63,7 +63,7 @@ export async function recordsAnswer(
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield Buffer.from(opening)
     for (const [at, { address, bytes, kept }] of found.entries()) {
-      // Without the caller: the record was counted towards its limits the first time.
+      // Refetch without the caller's access: the first pass already charged the record to its rate limit.
       const record = kept ?? (await encode(address, options))
       access.recheck()
       if (record.bytes !== bytes)
@@ -77,12 +77,12 @@ export async function recordsAnswer(
   return { bytes: recordBytes + punctuation, chunks: chunks() }
 }
 
-/** Binary messages that follow each other are one message. */
+/** Protobuf needs no punctuation: concatenated messages parse as one. */
 const BINARY = { opening: '', separator: '', closing: '' }
 const JSON_RECORDS = { opening: '{"records":[', separator: ',', closing: '],"lines":[]}' }
 const JSON_LINES = { opening: '{"records":[],"lines":[', separator: ',', closing: ']}' }
 
-/** @returns no bytes for a record that is not there */
+/** @returns the encoded record; empty if it does not exist */
 async function encodedRecord(
   context: BrokerContext,
   request: GetRecordsRequest,

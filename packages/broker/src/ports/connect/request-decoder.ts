@@ -1,4 +1,7 @@
-/** Decodes the requests of one call. One with many values is counted first, waits for room, and is decoded in pieces. */
+/**
+ * Decodes the requests of one call. A request with many values is counted first, waits for memory, and is decoded
+ * incrementally.
+ */
 import {
   create,
   type DescField,
@@ -26,7 +29,7 @@ import { fieldOf, ValueCounter } from '../../base/pieces/value-counter.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../calls/request-limits.ts'
 
-/** Values that are decoded at once. */
+/** Values decoded in one synchronous step. */
 const PIECE_VALUES = 4_096
 const PIECE_BYTES = 2 * PIECE_VALUES
 const ITEMS_AT_ONCE = 64
@@ -38,11 +41,11 @@ export class RequestDecoder<Desc extends DescMessage> {
   readonly #type: Desc
   readonly #access: Pick<CallRights, 'held'>
   readonly #signal: AbortSignal
-  /** Since other calls last had the chance of a turn: a stream may bring many small messages at once. */
+  /** Values decoded since the last yield to the event loop: a stream may deliver many small messages together. */
   #values = 0
   #hold: Hold | undefined
 
-  /** @param signal fires when the call is over */
+  /** @param signal fires when the call ends */
   constructor(type: Desc, access: Pick<CallRights, 'held'>, signal: AbortSignal) {
     this.#type = type
     this.#access = access
@@ -50,9 +53,9 @@ export class RequestDecoder<Desc extends DescMessage> {
   }
 
   /**
-   * Payloads are views on the bytes. Most messages are decoded at once, without a promise.
+   * Decodes a protobuf request, synchronously unless it is large. Payloads are views of `bytes`.
    *
-   * @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE, THROTTLED; ConnectError for bytes that are no message
+   * @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE, THROTTLED; ConnectError for malformed bytes
    */
   binary(bytes: Uint8Array): MessageShape<Desc> | Promise<MessageShape<Desc>> {
     this.release()
@@ -68,7 +71,7 @@ export class RequestDecoder<Desc extends DescMessage> {
     }
   }
 
-  /** @throws as {@link binary} */
+  /** Decodes a JSON request, with the same errors as {@link binary}. */
   async json(bytes: Uint8Array): Promise<MessageShape<Desc>> {
     this.release()
     try {
@@ -82,7 +85,7 @@ export class RequestDecoder<Desc extends DescMessage> {
     }
   }
 
-  /** The last message is no longer in use. */
+  /** Releases the memory of the last decoded message. */
   release(): void {
     this.#hold?.release()
     this.#hold = undefined
@@ -107,20 +110,20 @@ export class RequestDecoder<Desc extends DescMessage> {
     this.#hold = await roomForValues(this.#access.held, values, this.#signal)
   }
 
-  /** Such a message does not wait. Later requests of its caller do, or are refused. */
+  /** Charges a medium-sized message without waiting. The caller's later requests wait or are rejected instead. */
   #count(values: number): void {
     if (values > FEW_VALUES) this.#hold = this.#access.held.count('unpacked', values * VALUE_BYTES)
   }
 }
 
-/** In the words of connect-es, so that small and large messages get the same errors. */
+/** Builds a decode error in connect-es's wording, so that small and large messages get the same errors. */
 function undecodable(prefix: string, error: unknown): Error {
   if (error instanceof MillraceError) return error
   const reason = error instanceof Error ? error.message : String(error)
   return new ConnectError(`${prefix}${reason}`, Code.InvalidArgument)
 }
 
-/** Protobuf merges a message from runs of its fields. A long message in it is decoded in the same way. */
+/** Decodes incrementally by merging runs of fields, recursing into long nested messages. */
 function* fromBytes(type: DescMessage, bytes: Uint8Array, message: Message = create(type)): Steps<Message> {
   const reader = new BinaryReader(bytes)
   let start = 0
@@ -145,7 +148,7 @@ function* fromBytes(type: DescMessage, bytes: Uint8Array, message: Message = cre
   return message
 }
 
-/** The message in a field, which is created where it is missing; for a list, a new last item. */
+/** Returns a field's nested message, creating it if unset. For a repeated field, appends a new item. */
 function addChild(parent: ReflectMessage, field: DescField): Message {
   if (field.fieldKind === 'message' && parent.isSet(field)) return parent.get(field).message
   return putChild(parent, field, create(field.message!))
@@ -158,7 +161,7 @@ function putChild(parent: ReflectMessage, field: DescField, message: Message): M
   return message
 }
 
-/** Decodes a large message without its lists and the messages in it, and then each of those. */
+/** Decodes large JSON incrementally: first the scalar fields, then each list and nested message. */
 function* fromTree(type: DescMessage, tree: JsonValue): Steps<Message> {
   if (!isObject(tree) || !isLarge(tree)) return fromJson(type, tree)
   const own = { ...tree }
@@ -183,7 +186,7 @@ function* addValues(type: DescMessage, message: Message, field: DescField, value
   }
 }
 
-/** Empties a field that is a list or a message, and returns what it had. Checks the length of a list before it is decoded. */
+/** Removes and returns the JSON values of a list or message field. Checks a list's length before it is decoded. */
 function takeValues(tree: JsonObject, field: DescField): readonly JsonValue[] {
   if (field.message === undefined && !isList(field)) return NONE
   const name = Object.hasOwn(tree, field.jsonName) ? field.jsonName : field.name

@@ -1,18 +1,18 @@
-/** Finds the messages in the body of a request, and lets its reader put others in their place. */
+/** Splits a request body into messages and lets the caller substitute each one. */
 import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
 
 type Body = AsyncIterable<Uint8Array>
-/** @returns what takes the place of the message */
+/** @returns the bytes that replace the message */
 type Replace = (message: Uint8Array) => Uint8Array
 
-/** The flags and the length that stand before a message in gRPC and in streams. */
+/** Builds the flags and length prefix that precede a message in gRPC and in Connect streams. */
 export function envelopeHead(flags: number, length: number): Uint8Array {
   const head = Buffer.alloc(ENVELOPE_HEADER_BYTES, flags)
   head.writeUInt32BE(length, 1)
   return head
 }
 
-/** For a body that is one message. One above `bytesMax` stays as it is, for the reader to refuse. */
+/** Substitutes a body that is a single message. One above `bytesMax` passes unchanged, for the reader to reject. */
 export async function* replaceWhole(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0
@@ -24,7 +24,7 @@ export async function* replaceWhole(body: Body, bytesMax: number, replace: Repla
   if (bytes <= bytesMax) yield replace(Buffer.concat(chunks.splice(0)))
 }
 
-/** For a body of envelopes. One above `bytesMax`, or incomplete, stays as it is. */
+/** Substitutes each length-prefixed message. An incomplete one, or one above `bytesMax`, passes unchanged. */
 export async function* replaceEnveloped(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
   let chunks: Uint8Array[] = []
   let bytes = 0

@@ -1,4 +1,4 @@
-/** What is checked between the answer to a unary call and its way to the client. */
+/** Final permission and memory checks on a unary response before it is sent. */
 import type { DescMethodUnary } from '@bufbuild/protobuf'
 import { SMALL_BYTES_MAX } from '../../access/allowance.ts'
 import type { CallAccess } from '../../access/call-access.ts'
@@ -6,10 +6,10 @@ import { messageBytes } from '../../base/support/message-bytes.ts'
 import { changesNothing } from '../../calls/node-calls.ts'
 
 /**
- * Counts a large answer until it is encoded. An answer that reports an effect always passes.
+ * Charges a large response to the memory budget until it is encoded. The response to a write is never rejected.
  *
- * @param mayRefuse false where the call has had an effect by another method
- * @throws MillraceError as `CallAccess.require`, if the caller has lost its permission meanwhile; THROTTLED
+ * @param mayRefuse false if the request has already had an effect through another method
+ * @throws MillraceError THROTTLED, or an access error if the caller lost its permission meanwhile
  */
 export function checkedAnswer<T>(access: CallAccess, method: DescMethodUnary, answer: T, mayRefuse = true): T {
   const { holds } = access

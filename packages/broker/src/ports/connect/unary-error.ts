@@ -29,7 +29,7 @@ export async function withErrorDetail(answer: UniversalServerResponse): Promise<
   }
 }
 
-/** Messages for answers that have a status and no body, for people who try a call by hand. */
+/** Error messages by HTTP status, for connect-es responses without a body. They help people who call by hand. */
 const STATUS_MESSAGES: Readonly<Record<number, string>> = {
   505: 'streams in both directions need HTTP/2; over HTTP/1.1 call Append',
   405: 'services are called with POST, and a JSON object as the body; GET / lists the plain routes',

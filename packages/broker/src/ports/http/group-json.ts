@@ -42,14 +42,14 @@ const PLACES = {
   removed: RecordPlace.REMOVED,
 }
 
-/** Where one record is. */
+/** Renders one record's state in a consumer group. */
 export function foundJson({ place, before, record, outcome }: FindRecordResponse): object {
   if (record !== undefined) return recordJson(record)
   const state = nameIn(PLACES, place)
   return { state, outcome: outcomeName(outcome), ...(place === RecordPlace.AHEAD && { before: Number(before) }) }
 }
 
-/** `next` is there where more records follow. */
+/** Renders a page of open records, with a `next` cursor if more follow. */
 export function openRecordsJson({ records, reasons, more, nodesMissing }: ListOpenRecordsResponse): object {
   const last = more ? records.at(-1) : undefined
   return {

@@ -41,7 +41,7 @@ function errorAnswer(reason: unknown): { status: number; headers: Record<string,
   return { status, headers, body: errorBody(error) }
 }
 
-/** Headers that belong to the status of an error. */
+/** The headers that an error status requires: Retry-After or WWW-Authenticate. */
 export function statusHeaders(status: number): Record<string, string> {
   if (status === 429 || status === 503) return { 'retry-after': '1' }
   return status === 401 ? { 'www-authenticate': 'Bearer realm="millrace"' } : {}
@@ -57,7 +57,7 @@ export function sendJson(
   sendJsonText(response, status, JSON.stringify(body), headers)
 }
 
-/** The same for JSON that is text already. */
+/** Sends already serialised JSON and ends the response. */
 export function sendJsonText(
   response: NodeResponse,
   status: number,

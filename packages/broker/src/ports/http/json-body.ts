@@ -1,4 +1,4 @@
-/** Bodies that are one JSON object with known members. */
+/** Parses and validates request bodies that consist of one JSON object with known members. */
 
 import type { DescField } from '@bufbuild/protobuf'
 import {
@@ -22,7 +22,7 @@ import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/su
 import { itemsMaxOf, tooManyItems } from '../../calls/request-limits.ts'
 import { readBody } from './request-body.ts'
 
-/** More than any body without records has, with its lists at their limits. */
+/** Maximum JSON values per body; more than any valid body without records can have. */
 const BODY_VALUES_MAX = 70_000
 
 interface BodyCall {
@@ -31,7 +31,7 @@ interface BodyCall {
   readonly access: Pick<CallRights, 'held'>
 }
 
-/** A number in the range of this name. */
+/** Schema for a number within the range defined for the named setting. */
 export function numberOf(name: NumberName): v.GenericSchema<number> {
   const rule = `must be a ${rangeText(name)}`
   return v.pipe(
@@ -44,7 +44,7 @@ type Members<F extends Fields> = {
   readonly [name in keyof F]: v.OptionalSchema<v.GenericSchema<ValueOf<F[name]>>, undefined>
 }
 
-/** The fields of a table as members of a body, which may all be left out. */
+/** Derives optional body members from a table of field definitions. */
 export function membersOf<const F extends Fields>(fields: F): Members<F> {
   return mapFields(fields, name => v.optional(memberOf(name, fields[name]!))) as Members<F>
 }
@@ -57,10 +57,10 @@ function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
 }
 
 /**
- * @param example for messages, as somebody would send it
- * @param list of the method that is called: the arrays of the body together have its limit
- * @param recordDepth number of objects and arrays around the members of records, whose `value` stays JSON text
- * @throws MillraceError INVALID_ARGUMENT naming the member and the rule
+ * @param example a sample body for error messages
+ * @param list the RPC list field whose limit applies to all arrays of the body together
+ * @param recordDepth nesting depth of record members, whose `value` is kept as JSON text
+ * @throws MillraceError INVALID_ARGUMENT naming the member and the violated rule
  */
 export async function readObject<const Entries extends v.ObjectEntries>(
   call: BodyCall,
@@ -83,7 +83,10 @@ export async function readObject<const Entries extends v.ObjectEntries>(
   throw new MillraceError('INVALID_ARGUMENT', `${where}: ${isMissing ? 'is missing' : issue.message}`)
 }
 
-/** An object in a body that has no other members than these. @param example as somebody would send it */
+/**
+ * Schema for a nested object that rejects unknown members.
+ * @param example a sample for error messages
+ */
 export function closedObject<const Entries extends v.ObjectEntries>(
   entries: Entries,
   example: string,
@@ -120,7 +123,7 @@ async function parseObject(
     const text = recordDepth === undefined ? sent : await inPieces(quoteMembers(sent, 'value', recordDepth), signal)
     const values = await inPieces(countJsonValues(text), signal)
     if (values > BODY_VALUES_MAX) throw tooManyValues(list)
-    // Each becomes several objects on its way to the method.
+    // Reserve threefold: each JSON value becomes several objects before it reaches the method.
     if (values > FEW_VALUES) await roomForValues(access.held, 3 * values, signal)
     tree = await inPieces(parseJsonInPieces(text), signal)
   } catch (error) {

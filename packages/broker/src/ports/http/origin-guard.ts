@@ -1,14 +1,13 @@
 /**
- * Protects a broker without authentication from web pages: checks Host, Origin and Sec-Fetch-Site of every request,
- * before its route and content type. Pure.
+ * Protects a broker without authentication from web pages: checks Host, Origin and Sec-Fetch-Site of every request
+ * before routing. Pure.
  *
- * Prevents two attacks. A page of another origin may send requests that need no preflight: they are refused by Origin
- * and Sec-Fetch-Site, which pages cannot change. An attacker's host name may resolve to 127.0.0.1, so that its page has
- * the same origin (DNS rebinding): loopback listeners accept only loopback names in Host.
+ * Prevents two attacks. Cross-origin requests that need no preflight are rejected by Origin and Sec-Fetch-Site, which
+ * pages cannot forge. DNS rebinding, where an attacker's host name resolves to 127.0.0.1, fails because loopback
+ * listeners accept only loopback names in Host.
  *
- * Behind a proxy, the node sees neither the scheme nor always the host that the browser has used. Browsers that send
- * Sec-Fetch-Site know best whether the page has the same origin. They leave it out for addresses without TLS, other than
- * those of this machine.
+ * Behind a proxy, the node cannot see the browser's scheme and may not see its host, so Sec-Fetch-Site takes
+ * precedence. Browsers omit that header for non-TLS addresses other than localhost.
  */
 import { isIP } from 'node:net'
 import { isLoopbackHost } from '../../base/config/address.ts'
@@ -17,17 +16,17 @@ import { STREAM_ANSWER_HEADERS, STREAM_REQUEST_HEADERS } from './streams/stream-
 export interface OriginRules {
   /** The listener's own address is a loopback address. */
   readonly loopback: boolean
-  /** The host that this node gives to clients. */
+  /** The host name that this node advertises to clients. */
   readonly advertisedHost?: string
   /** `http.allowedHosts`: more names of this node, without port. */
   readonly allowedHosts: readonly string[]
-  /** `http.allowedOrigins`. */
+  /** Origins allowed to make cross-origin requests (`http.allowedOrigins`). */
   readonly allowedOrigins: readonly string[]
 }
 
 export interface OriginFacts {
   readonly method: string
-  /** Without the query. */
+  /** The request path, without the query. */
   readonly path: string
   readonly host: string | undefined
   readonly origin: string | undefined
@@ -58,7 +57,10 @@ export function judgeOrigin(rules: OriginRules, facts: OriginFacts): OriginVerdi
   return refused(`Origin ${JSON.stringify(origin)} is not allowed; add it to http.allowedOrigins`)
 }
 
-/** Somebody follows a link to the front page, which shows nothing but routes. The other site does not see the answer. */
+/**
+ * Whether the request is a navigation to the front page. That is safe cross-site: the linking site cannot read the
+ * response.
+ */
 function isLink({ method, path, origin, secFetchMode }: OriginFacts): boolean {
   return method === 'GET' && path === '/' && secFetchMode === 'navigate' && origin === undefined
 }
@@ -67,7 +69,7 @@ function isLink({ method, path, origin, secFetchMode }: OriginFacts): boolean {
 function isOwnOrigin({ allowedHosts }: OriginRules, host: string | undefined, origin: string): boolean {
   const page = URL.parse(origin)
   if (page === null || !/^https?:$/.test(page.protocol)) return false
-  // Both without the default port.
+  // Parse both as URLs, so that default ports are normalised away.
   if (page.host === URL.parse(`${page.protocol}//${host}`)?.host) return true
   return isNamed(allowedHosts, page.hostname)
 }

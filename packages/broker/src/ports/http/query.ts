@@ -55,7 +55,10 @@ function unknownParameter(name: string, known: readonly string[]): MillraceError
   return new MillraceError('INVALID_ARGUMENT', `unknown parameter ${JSON.stringify(name)}: ${hint}`)
 }
 
-/** A whole number, or a duration such as `20s` where the name ends with `Ms`. Undefined: absent. @throws INVALID_ARGUMENT */
+/**
+ * Parses an integer parameter, or a duration such as `20s` if its name ends with `Ms`. Undefined if absent.
+ * @throws INVALID_ARGUMENT
+ */
 export function numberParameter(
   query: Query,
   name: string,
@@ -83,12 +86,12 @@ export function wantsControl({ streams = 'data' }: Query): boolean {
   throw new MillraceError('INVALID_ARGUMENT', `parameter streams: ${JSON.stringify(streams)} is neither data nor all`)
 }
 
-/** A plus in a query means a space unless it is written %2B: `…T12:00:00+02:00` arrives as `…T12:00:00 02:00`. */
+/** Restores the `+` of a time zone, which query decoding turns into a space: `…T12:00:00 02:00`. */
 export function withPlus(text: string): string {
   return text.replace(/(:\d\d(?:[.,]\d+)?) (\d\d(?::?\d\d)?)$/, '$1+$2')
 }
 
-/** @throws MillraceError INVALID_ARGUMENT if it is missing */
+/** @throws MillraceError INVALID_ARGUMENT if the `key` parameter is missing */
 export function keyParameter({ key }: Query): string {
   if (key === undefined) throw new MillraceError('INVALID_ARGUMENT', 'parameter key: is missing; add ?key=KEY')
   return key

@@ -10,7 +10,7 @@ import { booleanParameter, numberParameter, parseQuery, type Query, wantsControl
 
 export interface ReadQuery {
   readonly partitions: readonly number[]
-  /** Only the records of this key. */
+  /** Restricts the read to this key. */
   readonly key: Uint8Array | undefined
   /** Start position of each partition. */
   readonly from: (partition: number) => StartPosition
@@ -28,7 +28,7 @@ const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live
 
 /** The topic id and partition that a read request expects to exist. */
 export interface RequestedTopic {
-  /** From the start position; 0 if it has none. */
+  /** The topic id embedded in the start position; 0 if there is none. */
   readonly id: bigint
   /** The highest partition that the request names, or `all` if it reads every partition. */
   readonly highestPartition: number | 'all'

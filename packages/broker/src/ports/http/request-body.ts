@@ -11,8 +11,7 @@ import { IncomingBody } from '../connect/incoming-body.ts'
 const DISCARD_BYTES_MAX = 16 * 1_048_576
 
 /**
- * @param bytesMax at most this many bytes
- * @param limit its name, for the message
+ * @param limit name of the size limit, for the error message
  * @throws MillraceError RECORD_TOO_LARGE naming the limit; THROTTLED; CANCELLED if the client disconnected
  */
 export async function readBody(
@@ -34,7 +33,10 @@ export async function readBody(
   return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
 }
 
-/** Bodies are stored as they are, so readers would get compressed bytes. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Rejects a Content-Encoding: bodies are stored unchanged, so readers would get compressed bytes.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function checkEncoding(request: NodeRequest): void {
   const encoding = header(request, 'content-encoding')
   if (encoding === undefined || encoding.toLowerCase() === 'identity') return

@@ -10,7 +10,7 @@ export interface RouteCall {
   readonly context: BrokerContext
   readonly roundRobin: RoundRobin
   readonly access: CallAccess
-  /** From the path; '' where there is none. */
+  /** Topic name from the URL path, or '' if the route has none. */
   readonly topic: string
   readonly group: string
   /** The id of a scheduled record or a flow, or the name of a file or a stream. */
@@ -18,6 +18,6 @@ export interface RouteCall {
   readonly query: string
   readonly request: NodeRequest
   readonly response: NodeResponse
-  /** Calls a method for the sender of the request. Ends when the sender has gone. */
+  /** Calls a unary method with the sender's permissions. The call is cancelled if the sender disconnects. */
   readonly call: <M extends DescMethodUnary>(method: M, request: MessageInitShape<M['input']>) => Promise<AnswerOf<M>>
 }

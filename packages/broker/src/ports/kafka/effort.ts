@@ -1,15 +1,18 @@
-/** Lets other calls have a turn during the work for large requests. Small ones never wait for a turn. */
+/** Yields to the event loop while handling large Kafka requests. Small requests never yield. */
 import { giveWay } from '../../base/support/give-way.ts'
 
-/** Work is measured in bytes of records that could be converted in the same time. This takes about half a millisecond. */
+/** Work between two yields, about half a millisecond. The unit is the time to convert one byte of records. */
 const FREE_BYTES = 65_536
-/** A name or a partition that is looked up, and may be refused. */
+/** Work charged for looking up and authorising one topic name or partition. */
 export const ITEM_COST_BYTES = 1_024
 
 export class Effort {
   #bytes = 0
 
-  /** Counts work. @returns what to wait for before more is done, if anything */
+  /**
+   * Counts work.
+   * @returns a promise to await before continuing, if it is time to yield
+   */
   spend(bytes: number): Promise<void> | undefined {
     this.#bytes += bytes
     if (this.#bytes < FREE_BYTES) return undefined

@@ -1,6 +1,7 @@
 /**
- * The Kafka groups that this node coordinates: all of them while it leads the catalogue, and none otherwise. Members and
- * generations are kept in memory. After a change of leaders, members join the new one with the ids that they have.
+ * The Kafka group coordinator. This node coordinates all consumer groups while it leads the catalogue, and none
+ * otherwise. Members and generations live in memory. After a leader change, members rejoin the new coordinator with
+ * their existing ids.
  */
 import { randomUUID } from 'node:crypto'
 import { KafkaError } from '@millrace/kafka'
@@ -11,11 +12,14 @@ import { GROUP_LIMITS } from './groups/group-limits.ts'
 import { LoneConsumers } from './groups/lone-consumers.ts'
 import { Turns } from './turns.ts'
 
-/** Sessions end with this precision. */
+/** Resolution of member session timeouts. */
 const TICK_MS = 100
-/** How often members are looked for whose identities were revoked, and lone consumers that are gone. */
+/** Interval for expelling members with revoked identities and expiring standalone consumers. */
 const REVOKED_CHECK_MS = 500
-/** Generations are positive numbers of 32 bits. Each term begins with higher ones than the last, until they begin again. */
+/**
+ * Generation ids reserved per catalogue term. They are positive int32 values, and each term starts higher until they
+ * wrap around.
+ */
 const GENERATIONS_OF_TERM = 2 ** 17
 const TERMS = 2 ** 14
 
@@ -24,22 +28,22 @@ interface Catalogue extends Pick<Topics, 'catalogue'> {
 }
 
 export class GroupCoordinator {
-  /** Of the members that commit: what one has committed first is kept first. */
+  /** Serialises each member's offset commits, so that they are stored in order. */
   readonly commits: Turns = new Turns()
   readonly lone: LoneConsumers = new LoneConsumers()
   readonly #topics: Catalogue
   readonly #gatherMs: number
   readonly #groups = new Map<string, CoordinatedGroup>()
   readonly #timer: NodeJS.Timeout
-  /** In which this node leads; 0: it does not. */
+  /** The catalogue term in which this node leads, or 0 if it does not lead. */
   #term = 0
-  /** The first of this term. */
+  /** The first generation id of the current term. */
   #firstGeneration = 0
-  /** Rises with each generation of any group, so that one which was forgotten does not begin with old numbers. */
+  /** Generation counter shared by all consumer groups, so that a dropped and recreated group never reuses an id. */
   #generation = 0
   #revokedCheckMs = 0
 
-  /** @param gatherMs how long a new group waits for further members after the first one */
+  /** @param gatherMs initial rebalance delay: how long a new consumer group waits for further members */
   constructor(topics: Catalogue, gatherMs: number) {
     this.#topics = topics
     this.#gatherMs = gatherMs
@@ -47,7 +51,7 @@ export class GroupCoordinator {
     this.#timer.unref()
   }
 
-  /** The term in which this node coordinates; 0: another one does. */
+  /** The catalogue term in which this node is the coordinator, or 0 if it is not. */
   get term(): number {
     const { leading, term } = this.#topics.catalogue
     const now = leading ? term : 0
@@ -60,30 +64,33 @@ export class GroupCoordinator {
     return now
   }
 
-  /** This node must coordinate. Groups without members are all the same, and not kept. */
+  /** Returns the consumer group, or an unregistered empty one. This node must be the coordinator. */
   find(name: string): CoordinatedGroup {
     return this.#groups.get(name) ?? this.empty(name)
   }
 
-  /** For a member that joins it. This node must coordinate. */
+  /** Returns the consumer group, registering it for a joining member. This node must be the coordinator. */
   open(name: string): CoordinatedGroup {
     const group = this.find(name)
     this.#groups.set(name, group)
     return group
   }
 
-  /** Those that have members. */
+  /** The consumer groups that have members. */
   list(): readonly CoordinatedGroup[] {
     return this.term === 0 ? [] : [...this.#groups.values()].filter(({ classic }) => !classic.isEmpty)
   }
 
-  /** Those that read a topic for a group, whether they have joined it or only commit. */
+  /** A consumer group's readers of a topic: joined members, and standalone consumers that only commit. */
   consumersOf(topic: string, group: string): readonly KafkaMember[] {
     if (this.term === 0) return []
     return [...(this.#groups.get(group)?.membersReading(topic) ?? []), ...this.lone.reading(topic, group)]
   }
 
-  /** Whose commits come after whose. @param generation below 0: a tool's, which belongs to the last one */
+  /**
+   * Maps a generation to the term and generation that order offset commits.
+   * @param generation negative for an admin tool, which counts as the latest
+   */
   fenceOf(generation: number): { readonly term: number; readonly generation: number } {
     if (generation < 0) return { term: this.#term, generation: this.#generation }
     const termsAgo = Math.ceil((this.#firstGeneration - generation) / GENERATIONS_OF_TERM)
@@ -101,12 +108,12 @@ export class GroupCoordinator {
     this.lone.expire(Number.POSITIVE_INFINITY)
   }
 
-  /** Of the ids that members get in this term. */
+  /** Suffix of the member ids issued in the current term. */
   get #idEnd(): string {
     return `-${this.#term}`
   }
 
-  /** A group without members, which is not kept. */
+  /** Creates an empty consumer group without registering it. */
   empty(name: string): CoordinatedGroup {
     return new CoordinatedGroup(name, {
       gatherMs: this.#gatherMs,

@@ -1,14 +1,16 @@
-/** Where Kafka clients find the nodes. The protocol sends them from node to node, so every node knows all addresses. */
+/**
+ * The advertised Kafka addresses of all nodes. Every node needs them, since Metadata directs clients to the leaders.
+ */
 import { performance } from '@millrace/record/real-timers'
 import { type Address, formatAddress, parseAddress } from '../../base/config/address.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
-/** Every interface of a machine: a client cannot connect to it. */
+/** Wildcard bind addresses, which clients cannot connect to. */
 const ANY_HOST: ReadonlySet<string> = new Set(['0.0.0.0', '::', '[::]'])
 
-/** A node that this one's configuration does not list is asked for its address again after this time. */
+/** How long the fetched Kafka address of a node outside this node's configuration is cached. */
 const KNOWN_MS = 5_000
 const ANSWER_MS = 1_000
 
@@ -17,12 +19,12 @@ type Context = Pick<BrokerContext, 'nodeId' | 'directory' | 'isConnected' | 'log
 export class KafkaAddresses {
   readonly #context: Context
   readonly #configured: ReadonlySet<number>
-  /** From the configuration, and from the answers of nodes that it does not list. */
+  /** Known Kafka addresses by node: configured, or fetched from nodes that the configuration does not list. */
   readonly #named: Map<number, Address>
   readonly #questions = new Map<number, { readonly untilMs: number; readonly answered: Promise<void> }>()
   readonly #port: number
 
-  /** @param port on which this node listens. The others do so as well, if their `kafkaAddress` does not say otherwise */
+  /** @param port this node's Kafka port, also assumed for other nodes without a `kafkaAddress` */
   constructor(context: Context, { cluster }: Pick<NodeConfig, 'cluster'>, port: number) {
     this.#context = context
     this.#configured = new Set([context.nodeId, ...cluster.nodes.map(({ node }) => node)])
@@ -34,7 +36,10 @@ export class KafkaAddresses {
     this.#port = port
   }
 
-  /** @returns undefined for a node that was added, until it has answered: a guess might lead clients to another node */
+  /**
+   * @returns undefined for a newly added node until it has reported its address, since a guess might reach the wrong
+   * node
+   */
   async of(node: number): Promise<Address | undefined> {
     if (this.#configured.has(node)) return this.#named.get(node) ?? this.#byOwnPort(node)
     const answered = this.#ask(node)
@@ -47,7 +52,7 @@ export class KafkaAddresses {
     return url === undefined ? undefined : { host: hostOf(url), port: this.#port }
   }
 
-  /** Never rejects. */
+  /** Refreshes a node's Kafka address unless it was fetched recently. Never rejects. */
   #ask(node: number): Promise<void> | undefined {
     const last = this.#questions.get(node)
     if (last !== undefined && performance.now() < last.untilMs) return last.answered
@@ -73,10 +78,10 @@ function hostOf(url: string): string {
 }
 
 /**
- * The address under which clients find this node.
+ * This node's advertised Kafka address.
  *
- * @param clientUrl of this node, as others know it
- * @throws StartError CONFIG_INVALID where they could not connect to it
+ * @param clientUrl this node's advertised client URL
+ * @throws StartError CONFIG_INVALID if the address is a wildcard or is shared with another node
  */
 export function advertisedAddress(
   { cluster, node }: Pick<NodeConfig, 'cluster' | 'node'>,
@@ -94,7 +99,7 @@ export function advertisedAddress(
   }
   if (kafkaAddress === undefined && ANY_HOST.has(host))
     throw wrong(`Kafka clients would be told to connect to ${host}, which is no address: name it in cluster.nodes`)
-  // Clients would take one for the other, and some of them lose what they send.
+  // Reject duplicate addresses: clients would confuse the two nodes, and some would lose records.
   const same = cluster.nodes.find(other => other.node !== node && told(other) === address)
   if (same !== undefined)
     throw wrong(`Kafka clients would be told to find node ${same.node} at ${address}, too: name both in cluster.nodes`)

@@ -1,4 +1,4 @@
-/** What the handlers of Kafka requests share. */
+/** Types shared by the Kafka request handlers. */
 import type { Api, DraftOf, MessageOf } from '@millrace/kafka'
 import type { CallRights } from '../../access/call-rights.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -9,7 +9,7 @@ import type { CompressedFrames } from './records/compressed-frames.ts'
 import type { RequestRoom } from './request-room.ts'
 import type { Turns } from './turns.ts'
 
-/** The node, as Kafka clients see it. */
+/** Per-node state of the Kafka port. */
 export interface KafkaNode {
   readonly context: BrokerContext
   readonly addresses: KafkaAddresses
@@ -17,7 +17,7 @@ export interface KafkaNode {
   readonly compressedFrames: CompressedFrames
   /** Whether topics are created when a client asks for them. */
   readonly createsTopics: boolean
-  /** Says, now and then, why clients get no topics. */
+  /** Logs, with a rate limit, why Kafka clients are being made to wait. */
   readonly logWaiting: (reason: string) => void
 }
 
@@ -25,25 +25,25 @@ export interface KafkaCall {
   readonly node: KafkaNode
   readonly access: CallRights
   readonly version: number
-  /** '': the client did not say it. */
+  /** The request's `client.id`, or '' if it has none. */
   readonly clientId: string
-  /** Of the connection, for its appends. */
+  /** Keeps the connection's Produce requests in order. */
   readonly turns: Turns
-  /** Of the connection, for requests that follow each other without a pause. */
+  /** The connection's work meter, so that back-to-back requests also yield to the event loop. */
   readonly effort?: Effort
-  /** Undefined: the call came over no connection, and nothing is counted. */
+  /** The request's memory accounting. Undefined for a call without a connection, which is not counted. */
   readonly room?: RequestRoom
   /** Fires when the connection is closed, or the node stops. */
   readonly signal: AbortSignal
 }
 
-/** Answers a request. Undefined: the client expects no answer. */
+/** Handles a Kafka request. Returns undefined if the client expects no response. */
 export type HandlerOf<T> =
   T extends Api<infer Q, infer A>
     ? (call: KafkaCall, request: MessageOf<Q>) => Promise<DraftOf<A> | undefined> | DraftOf<A>
     : never
 
-/** Ends the connection instead of an answer: it is how the protocol reports what has none. */
+/** Thrown to close the connection, which is how Kafka reports failures that have no error response. */
 export class ConnectionEnd extends Error {
   constructor(message: string) {
     super(message)

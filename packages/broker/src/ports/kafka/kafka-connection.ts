@@ -1,10 +1,11 @@
 /**
- * One connection of a Kafka client. Requests begin and are answered in their order. One without an answer to its failure
- * ends the connection, after those before it. A request is read only when its caller has room for it, and one whose answer
- * may be large begins only when the client has taken all earlier answers.
+ * One Kafka client connection. Requests start and are answered in order. A failure without an error response closes the
+ * connection after the earlier responses. A request is read only when its caller's memory budget allows, and one with a
+ * potentially large response starts only after all earlier responses are flushed.
  *
- * When its token no longer counts, the next request ends the connection, as in Kafka: clients connect again with a new token,
- * whereas they give up after a refusal. An idle connection stays open, since its client may still log in again.
+ * As in Kafka, the first request after the token becomes invalid closes the connection: clients then reconnect with a
+ * new token, whereas they give up on an error code. An idle connection stays open, since its client may still
+ * re-authenticate.
  */
 import type { Socket } from 'node:net'
 import { APIS, type Api, LimitError, ProtocolError, type RequestHead, readBody, readHead } from '@millrace/kafka'
@@ -27,13 +28,16 @@ import { answerOf, limitAnswer, newerVersionsAnswer, servedApi } from './router.
 import { Turns } from './turns.ts'
 
 const REQUEST_BYTES_MAX = 100 * 1_048_576
-/** Clients need up to four to log in. */
+/** Maximum requests before authentication. Clients need up to four to log in. */
 const STRANGER_REQUESTS_MAX = 10
-/** A caller without room for this is short of it. */
+/** A caller that cannot reserve this many bytes counts as short of memory. */
 const BATCH_BYTES = 4 * 1_048_576
 const REQUEST_COST_BYTES = 4 * ITEM_COST_BYTES
 
-/** Requests that begin while earlier ones are not answered. Their answers are small, repeat them, or ask for room. */
+/**
+ * APIs that may start while earlier requests are unanswered. Their responses are small, mirror the request, or reserve
+ * memory.
+ */
 const PIPELINED: ReadonlySet<number> = new Set(
   [APIS.produce, APIS.joinGroup, APIS.syncGroup, APIS.heartbeat, APIS.leaveGroup, APIS.offsetCommit].map(
     ({ key }) => key,
@@ -41,12 +45,12 @@ const PIPELINED: ReadonlySet<number> = new Set(
 )
 
 /**
- * Requests whose answers do not wait for the limits of their identity: a client would give up, and then store its records again,
- * never get any, or be put out of its group. Appends and fetches wait before they begin.
+ * APIs whose responses are never delayed by rate limits: the client would time out and then duplicate its records,
+ * never receive any, or drop out of its consumer group. Produce and Fetch are throttled before they start instead.
  */
 const NOT_HELD_BACK: ReadonlySet<number> = new Set([...PIPELINED, APIS.fetch.key])
 
-/** Apart, so that strangers cannot use up the lines about known callers. */
+/** Separate rate-limited logs, so that unauthenticated clients cannot crowd out lines about authenticated ones. */
 export interface ConnectionLogs {
   readonly known: ConnectionLog
   readonly strangers: ConnectionLog
@@ -62,14 +66,14 @@ export class KafkaConnection {
   readonly #turns = new Turns()
   readonly #effort = new Effort()
   readonly #closed = new AbortController()
-  /** Also fires when the client has ended its side. */
+  /** Fires when the connection closes, the client half-closes it, or the node stops. */
   readonly #signal: AbortSignal
   readonly #openedMs = performance.now()
   #strangerRequests = 0
   #hasAppended = false
-  /** Whether a request may be under way that ends the connection if its token ends. */
+  /** Whether a request may be in flight that would close the connection if the token expired. */
   #mayLoseAnswers = false
-  /** Since when all was sent, and the client has to close its side. */
+  /** When the node finished sending and began waiting for the client to close its side. */
   #finishedMs: number | undefined
 
   constructor(socket: Socket, node: KafkaNode, login: Login, logs: ConnectionLogs) {
@@ -87,7 +91,7 @@ export class KafkaConnection {
     this.#serve().catch((error: unknown) => this.#answers.fail(error))
   }
 
-  /** Whether requests are being worked on. */
+  /** Whether any request is still being handled. */
   get isBusy(): boolean {
     return this.#answers.isBusy
   }
@@ -122,7 +126,11 @@ export class KafkaConnection {
     if (!answers.isEnding) this.#socket.destroySoon()
   }
 
-  /** A function of its own, so that an idle connection keeps nothing of its last request. @returns false at the end */
+  /**
+   * Reads and starts one request. It is a separate function so that an idle connection retains nothing of its last
+   * request.
+   * @returns false at end of input
+   */
   async #takeRequest(): Promise<boolean> {
     const length = await this.#intake.length()
     if (length === undefined) return false
@@ -139,7 +147,7 @@ export class KafkaConnection {
   }
 
   /**
-   * Waits until a request of this length may be read. One small request at a time needs no room.
+   * Waits until a request of this length may be read. One small request at a time is exempt from the memory budget.
    *
    * @throws ProtocolError; MillraceError CANCELLED
    */
@@ -159,9 +167,9 @@ export class KafkaConnection {
   }
 
   /**
-   * Resolves when the handler has taken note of the order of the requests.
+   * Starts a request, resolving once its position in the request order is fixed.
    *
-   * @returns whether a handler has begun, and the queue of answers releases the room
+   * @returns whether a handler has started, in which case the response queue releases the request's memory
    */
   async #begin(message: Uint8Array, room: RequestRoom): Promise<boolean> {
     const [login, answers] = [this.#login, this.#answers]
@@ -169,7 +177,7 @@ export class KafkaConnection {
     const received = { message, room, ...readHead(message) }
     const { head, reader } = received
     if (!PIPELINED.has(head.apiKey)) {
-      // It is the one small request of its connection now, and the wait may be long.
+      // Release the memory before a potentially long wait: this is now the connection's one exempt small request.
       if (message.length <= SMALL_BYTES_MAX) room.releaseReceived()
       await answers.untilEmpty()
     }
@@ -183,7 +191,7 @@ export class KafkaConnection {
     const access = await login.access()
     if (api === APIS.produce) await this.#beforeAppend(access)
     else if (!PIPELINED.has(api.key)) this.#mayLoseAnswers = true
-    // A client asks for the versions before it logs in.
+    // ApiVersions is allowed before authentication.
     if (api !== APIS.apiVersions || login.isKnown) login.require(access)
     try {
       const request = decodeShort(api, received) ?? (await this.#decodeLong(api, received))
@@ -197,7 +205,10 @@ export class KafkaConnection {
     }
   }
 
-  /** The append of an account is not stored behind a request that would take its answer along when the token ends. */
+  /**
+   * Delays an OpenID account's Produce behind any request that could close the connection on token expiry and lose the
+   * Produce response.
+   */
   #beforeAppend({ caller }: CallAccess): Promise<unknown> | undefined {
     const waits = this.#mayLoseAnswers && caller.type === 'account'
     this.#mayLoseAnswers = false
@@ -244,24 +255,25 @@ export class KafkaConnection {
     }
     if (PIPELINED.has(api.key)) room.acceptAnswer()
     const parts = await answerOf(api, head, call, request)
-    // If the token has ended meanwhile, topics and positions are missing in the answer as if there were none. Appends and
-    // requests of members say what was done, and have codes for the rest that clients retry.
+    // Recheck the token: had it expired, the response would silently omit topics and offsets. Produce and membership
+    // requests are exempt, because they report what was done and use retryable codes.
     if (!PIPELINED.has(api.key) && api !== APIS.apiVersions) access.require(Permission.KNOWN)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
     room.checkAnswer(answerBytes)
     room.countAnswer(answerBytes)
-    // Appends have counted the records that they took.
+    // Produce has already charged its records to the rate limit.
     const bytes = answerBytes + (api === APIS.produce ? 0 : requestBytes)
     if (NOT_HELD_BACK.has(api.key)) access.count(bytes, 1)
     else await access.pace(bytes, 1)
-    // An answer may repeat its request without having asked for room. Those that are not taken must hold up further ones.
+    // Keep a large response's request charged: it may mirror the request without a reservation, and unread responses
+    // must block further ones.
     if (answerBytes <= SMALL_ANSWER_BYTES) room.releaseRequest()
     return parts
   }
 
   /**
-   * To close a socket on which requests still come resets it, and the client loses answers that it has not read. A producer
-   * would store those records again, so it gets time to close first.
+   * Closes the connection. Closing with unread input would reset it and lose responses, so that a producer would store
+   * its records twice. A producer therefore gets time to close first.
    */
   #end(error: unknown): void {
     this.#logEnd(error)
@@ -284,7 +296,7 @@ export class KafkaConnection {
   }
 }
 
-/** A client that may not use the cluster gets no answer that would fit its request. */
+/** Whether an error is an expected rejection, such as failed authentication, rather than a bug. */
 function isRefusal(error: unknown): error is MillraceError {
   return error instanceof MillraceError && error.code !== 'INTERNAL'
 }

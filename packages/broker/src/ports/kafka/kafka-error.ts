@@ -1,4 +1,4 @@
-/** What a Kafka client is told of an error of Millrace: one of the codes of its protocol, and the message where it has room. */
+/** Maps Millrace errors to Kafka error codes and messages. */
 import { BatchError, type BatchFault, KafkaError } from '@millrace/kafka'
 import type { ErrorCode, MillraceError } from '@millrace/record'
 import { toMillraceError } from '../../base/support/connect-error.ts'
@@ -48,7 +48,7 @@ export const KAFKA_ERRORS: Readonly<Record<ErrorCode, KafkaError>> = {
   PARTITION_HALTED: KafkaError.KAFKA_STORAGE_ERROR,
   RANGE_DAMAGED: KafkaError.KAFKA_STORAGE_ERROR,
   FORBIDDEN_ORIGIN: KafkaError.CLUSTER_AUTHORIZATION_FAILED,
-  // The token has ended during the request. The client tries again, and its next login succeeds or is told the cause.
+  // The token expired mid-request. A retryable code makes the client log in again, which succeeds or reports the cause.
   UNAUTHENTICATED: KafkaError.REQUEST_TIMED_OUT,
   PERMISSION_DENIED: KafkaError.CLUSTER_AUTHORIZATION_FAILED,
   UNSUPPORTED: KafkaError.LEADER_NOT_AVAILABLE,
@@ -65,7 +65,7 @@ const BATCH_FAULTS: Readonly<Record<BatchFault, KafkaError>> = {
   'unknown-compression': KafkaError.UNSUPPORTED_COMPRESSION_TYPE,
 }
 
-/** What a client asked to change or see, which decides between the codes for a missing permission. */
+/** The kind of resource accessed, which selects the authorisation error code. */
 type Subject = 'topic' | 'group' | 'cluster'
 
 const DENIED: Readonly<Record<Subject, KafkaError>> = {
@@ -74,7 +74,7 @@ const DENIED: Readonly<Record<Subject, KafkaError>> = {
   cluster: KafkaError.CLUSTER_AUTHORIZATION_FAILED,
 }
 
-/** A refusal that Millrace itself has no code for. */
+/** An error with a Kafka code that has no Millrace equivalent. */
 export class KafkaRefusal extends Error {
   readonly code: KafkaError
 
@@ -90,7 +90,7 @@ export interface ErrorAnswer {
   readonly errorMessage: string
 }
 
-/** Messages repeat what a request has named, which may be longer than a text of the protocol can be. */
+/** Error messages echo request input, so they are truncated to fit a Kafka string. */
 const MESSAGE_CHARACTERS_MAX = 1_000
 
 export function errorAnswer(error: unknown, subject: Subject = 'topic'): ErrorAnswer {
@@ -104,7 +104,10 @@ const PASSING: ReadonlySet<KafkaError> = new Set([
   KafkaError.REQUEST_TIMED_OUT,
 ])
 
-/** For requests about groups. Members try again for a coordinator that is not available, and give up for a partition without a leader. */
+/**
+ * Maps errors of consumer group requests. Members retry COORDINATOR_NOT_AVAILABLE but give up on leader errors, so
+ * transient errors become the former.
+ */
 export function coordinatorError(error: unknown, subject: Subject): KafkaError {
   const { errorCode } = wholeAnswer(error, subject)
   return PASSING.has(errorCode) ? KafkaError.COORDINATOR_NOT_AVAILABLE : errorCode

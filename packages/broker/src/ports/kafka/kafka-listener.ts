@@ -1,4 +1,4 @@
-/** The port for Kafka clients, with and without TLS. Connections that come before the node serves wait for it. */
+/** The Kafka listener, with or without TLS. Connections accepted during startup wait until the node serves. */
 import { createServer, type Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { detectTls, presentedBy, TlsAcceptor } from '@millrace/credentials'
@@ -22,25 +22,25 @@ export interface KafkaListenerOptions {
   readonly address: Address
   readonly tls: Pick<NodeTls, 'files' | 'mode'> | undefined
   readonly connectionsMax: number
-  /** `auth.enabled`. */
+  /** Whether clients must authenticate (`auth.enabled`). */
   readonly needsLogin: boolean
   readonly counters: Pick<BrokerCounters, 'kafkaConnections'>
   readonly log: Logger
 }
 
 export interface KafkaListener {
-  /** With the actual port if the configured one is 0. */
+  /** The bound address, with the actual port if the configured one is 0. */
   readonly address: Address
   serve(node: KafkaNode, control: AccessControl): void
   /** Accepts no more connections, and waits up to `graceMs` for requests in flight. */
   close(graceMs: number): Promise<void>
 }
 
-/** How long a new connection may say nothing. */
+/** Timeout for a new connection's first byte. */
 const FIRST_BYTE_MS = 10_000
-/** Clients connect again when they need it. */
+/** Idle connections are closed after this time; clients reconnect on demand. */
 const IDLE_MS = 600_000
-/** Of the files that the process may have open. */
+/** Fraction of the process's file descriptor limit available for Kafka connections. */
 const FILES_SHARE = 1 / 4
 const CLOSE_CHECK_MS = 10
 
@@ -48,7 +48,7 @@ const CLOSE_CHECK_MS = 10
 export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaListener> {
   const { tls, log, counters } = options
   const served = Promise.withResolvers<readonly [KafkaNode, AccessControl]>()
-  /** As they were accepted, below TLS. */
+  /** The accepted TCP sockets, underneath any TLS layer. */
   const sockets = new Set<Socket>()
   const connections = new Set<KafkaConnection>()
   const strangers = options.needsLogin ? new StrangerConnections() : undefined

@@ -1,4 +1,4 @@
-/** The node as Kafka clients see it. */
+/** Creates the per-node state of the Kafka port. */
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -9,12 +9,14 @@ import type { KafkaNode } from './kafka-call.ts'
 import { CompressedFrames } from './records/compressed-frames.ts'
 
 const LOG_AGAIN_MS = 60_000
-/** The members of a service start within moments: they share one generation instead of one each. */
+/** Initial rebalance delay, so that members that start together share one generation. */
 const GATHER_MS = 500
-/** A member that stays for less, and commits nothing, may not count as a use of its group. */
+/**
+ * Interval for marking consumer groups with members as used. A shorter-lived member that commits nothing may be missed.
+ */
 const RECORD_MEMBERS_MS = 1_000
 
-/** @param port on which this node listens */
+/** @param port this node's Kafka port */
 export function kafkaNode(
   context: BrokerContext,
   config: Pick<NodeConfig, 'cluster' | 'kafka'>,

@@ -1,4 +1,7 @@
-/** Records of Kafka clients as Millrace stores them, and back. Large batches are converted in pieces: the node has other work. */
+/**
+ * Converts between Kafka record batches and Millrace record sets. Large batches are converted incrementally, so that
+ * the event loop is not blocked.
+ */
 import {
   BatchError,
   COMPRESSIONS,
@@ -29,21 +32,21 @@ import { KafkaRefusal } from './kafka-error.ts'
 
 /** Bytes that are converted at a time, which takes about two milliseconds. */
 const PIECE_BYTES = 262_144
-/** What a record takes besides its value, as the time for so many bytes. */
+/** Conversion cost per record and per header, as an equivalent number of value bytes. */
 const RECORD_COST_BYTES = 100
 const HEADER_COST_BYTES = 200
-/** A batch of Kafka has up to 30 bytes more for each record than a record set. */
+/** Size limit of a received Kafka batch, which needs up to 30 more bytes per record than a record set. */
 const RECEIVED_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
 const NO_VALUE = new Uint8Array(0)
-/** Builders keep their memory for the next batch, unless they are larger than that. */
+/** Record set builders up to this size are kept for reuse. */
 const IDLE_BYTES_MAX = 1_048_576
 const idleBuilders = new Map<'none' | 'zstd', RecordSetBuilder>()
-/** Of the records without a key in a batch, an answer names so many. */
+/** Maximum keyless records listed in an error response. */
 const KEYLESS_NAMED_MAX = 100
 
 /** As in Kafka, a compacted topic refuses a whole batch that has records without a key. */
 export class KeylessRecords extends KafkaRefusal {
-  /** Of the first ones, in their batch. */
+  /** Batch indexes of the first records without a key. */
   readonly indexes: readonly number[]
 
   constructor(indexes: readonly number[]) {
@@ -53,7 +56,7 @@ export class KeylessRecords extends KafkaRefusal {
 }
 
 /**
- * The one batch in the records of a partition, still packed.
+ * Parses the single batch that a Produce request has for a partition, without decompressing it.
  *
  * @throws BatchError, MillraceError RECORD_TOO_LARGE
  */
@@ -82,7 +85,8 @@ export async function appendBatchOf(
   notesCompression: boolean,
   needsKeys = false,
 ): Promise<AppendBatch> {
-  // How large it becomes is not known before, and many connections may get their room at the same moment.
+  // Yield before decompressing: the resulting size is unknown, and many connections may be granted memory
+  // simultaneously.
   const turn = batch.compression === 'none' ? undefined : giveWay()
   if (turn !== undefined) await turn
   const records = await openRecords(batch, LIMITS.recordSetBytesMax, giveWay)
@@ -124,15 +128,15 @@ function storedHeader({ name, value }: KafkaHeader): RecordHeader {
 
 export interface SentBatch {
   readonly bytes: Uint8Array
-  /** Of the first record behind it. */
+  /** The offset after the batch's last record. */
   readonly nextOffset: number
-  /** The work that it took, for an {@link Effort}. */
+  /** The work spent converting the batch, in the units of {@link Effort}. */
   readonly costBytes: number
 }
 
 /**
- * The records of a frame from an offset on, as batches that are made one by one: the caller may pause in between. Control
- * records of streams that follow each other become one marker, and so does a gap at the end of the frame.
+ * Lazily converts a frame's records from an offset into Kafka batches, so that the caller can yield between them. A run
+ * of stream control records becomes one marker batch, as does a gap at the end of the frame.
  *
  * @throws MillraceError CORRUPT_BATCH
  */

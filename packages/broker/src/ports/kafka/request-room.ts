@@ -1,8 +1,11 @@
-/** What one Kafka request holds of its caller's share of memory, from its first bytes until its answer has left. */
+/** Charges one Kafka request to its caller's memory budget, from its first bytes until its response is flushed. */
 import { MillraceError } from '@millrace/record'
 import type { Allowance, Hold } from '../../access/allowance.ts'
 
-/** An answer of this size needs no room, so that small requests are answered whatever else the caller holds. */
+/**
+ * Responses up to this size need no reservation, so that small requests are served even if the caller's budget is
+ * exhausted.
+ */
 export const SMALL_ANSWER_BYTES = 262_144
 const ANSWER_BYTES_MAX = 100 * 1_048_576
 
@@ -13,21 +16,27 @@ export class RequestRoom {
   #request: Hold | undefined
   #lists: Hold | undefined
   #answer: Hold | undefined
-  /** Up to this size the answer is not refused. */
+  /** Size that the response may reach without a further memory reservation. */
   #answerBytesMax = SMALL_ANSWER_BYTES
 
   constructor(held: Allowance) {
     this.#held = held
   }
 
-  /** @returns whether there was room */
+  /**
+   * Reserves memory for the raw request without waiting.
+   * @returns whether it succeeded
+   */
   tryRequest(bytes: number): boolean {
     if (!this.#held.hasRoom('request', bytes)) return false
     this.countRequest(bytes)
     return true
   }
 
-  /** @throws MillraceError CANCELLED */
+  /**
+   * Waits for memory for the raw request.
+   * @throws MillraceError CANCELLED
+   */
   async forRequest(bytes: number, signal: AbortSignal): Promise<void> {
     this.#request = await this.#held.waitToHold('request', bytes, { signal })
   }
@@ -37,26 +46,32 @@ export class RequestRoom {
     else this.#request.resize(bytes)
   }
 
-  /** For the items of its lists, and what the handler makes of them. @returns whether there was room */
+  /**
+   * Reserves memory for the request's decoded lists and handler state without waiting.
+   * @returns whether it succeeded
+   */
   tryLists(bytes: number): boolean {
     if (!this.#held.hasRoom('decoded', bytes)) return false
     this.#lists = this.#held.count('decoded', bytes)
     return true
   }
 
-  /** @throws MillraceError CANCELLED */
+  /**
+   * Waits for memory for the request's decoded lists.
+   * @throws MillraceError CANCELLED
+   */
   async forLists(bytes: number, signal: AbortSignal): Promise<Hold> {
     this.#lists = await this.#held.waitToHold('decoded', bytes, { signal })
     return this.#lists
   }
 
-  /** The bytes as they were received count with the lists from now on, or need no room. */
+  /** Releases the raw request's charge, once it is counted as decoded memory or is exempt. */
   releaseReceived(): void {
     this.#request?.release()
   }
 
   /**
-   * For one batch, until it is stored or refused. That may be after the answer.
+   * Reserves memory for one batch until it is stored or rejected, which may be after the response.
    *
    * @throws MillraceError THROTTLED, CANCELLED
    */
@@ -65,10 +80,10 @@ export class RequestRoom {
   }
 
   /**
-   * Makes room for more of the answer before it is prepared. Waits only while the answer is empty.
+   * Reserves memory for more of the response. Waits only while the response is empty.
    *
-   * @param preparedBytes what it has so far
-   * @returns whether there is room
+   * @param preparedBytes the response's size so far
+   * @returns whether the reservation succeeded
    */
   async forAnswer(preparedBytes: number, moreBytes: number, limits: Limits): Promise<boolean> {
     this.acceptAnswer()
@@ -90,7 +105,7 @@ export class RequestRoom {
     }
   }
 
-  /** The answer will not be refused for lack of room: it is bounded in another way, or tells what has happened. */
+  /** Exempts the response from rejection for lack of memory, because it is bounded otherwise or reports an effect. */
   acceptAnswer(): void {
     this.#answerBytesMax = ANSWER_BYTES_MAX
   }
@@ -100,7 +115,10 @@ export class RequestRoom {
     else this.#answer.resize(bytes)
   }
 
-  /** Called while the answer is encoded. @throws MillraceError THROTTLED, INVALID_ARGUMENT */
+  /**
+   * Grows the reservation as the response is encoded.
+   * @throws MillraceError THROTTLED, INVALID_ARGUMENT
+   */
   checkAnswer(bytes: number): void {
     if (bytes > ANSWER_BYTES_MAX)
       throw new MillraceError('INVALID_ARGUMENT', `an answer would have more than ${ANSWER_BYTES_MAX} bytes`)
@@ -110,7 +128,7 @@ export class RequestRoom {
     this.#answer = this.#held.hold('answer', this.#answerBytesMax)
   }
 
-  /** Only the answer is left. */
+  /** Releases all of the request's memory except the response. */
   releaseRequest(): void {
     this.releaseReceived()
     this.#lists?.release()

@@ -1,4 +1,4 @@
-/** Which function answers which request. */
+/** Dispatches Kafka requests to their handlers. */
 import {
   APIS,
   type Api,
@@ -27,7 +27,7 @@ import { produce } from './handlers/produce.ts'
 import { createPartitions, createTopics, deleteRecords, deleteTopics } from './handlers/topics.ts'
 import { ConnectionEnd, type HandlerOf, type KafkaCall } from './kafka-call.ts'
 
-/** All but those with which a connection logs in. */
+/** All Kafka APIs except the SASL ones, which the connection handles itself. */
 type Answered = Omit<typeof APIS, 'saslHandshake' | 'saslAuthenticate'>
 
 const HANDLERS: { readonly [K in keyof Answered]: HandlerOf<Answered[K]> } = {
@@ -74,7 +74,10 @@ export function servedApi({ apiKey, version }: RequestHead): Api {
   throw new ConnectionEnd(`request ${api?.name ?? apiKey} of version ${version} is not supported`)
 }
 
-/** Calls the handler at once, and encodes its answer in pieces. Empty: the client expects no answer. */
+/**
+ * Calls the handler synchronously and encodes its response incrementally. Returns no parts if the client expects no
+ * response.
+ */
 export async function answerOf(
   api: Api,
   head: RequestHead,
@@ -90,7 +93,9 @@ export async function answerOf(
   })
 }
 
-/** For a request that contains more than is allowed. Undefined: its answer has no error for the request as a whole. */
+/**
+ * Builds the error response for a request that exceeds the limits. Undefined if the API has no top-level error code.
+ */
 export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] | undefined {
   const { errorCode } = api.answer
   if (errorCode === undefined || head.version < errorCode.since || head.version > errorCode.until) return undefined
@@ -98,7 +103,10 @@ export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] 
   return answerTo(api, head, answer)
 }
 
-/** A client that is newer than this node asks again with a version that both know. Undefined: it is another request. */
+/**
+ * Answers an ApiVersions request of too high a version, so that the client retries with a lower one. Undefined for
+ * other requests.
+ */
 export function newerVersionsAnswer(head: RequestHead): readonly Uint8Array[] | undefined {
   const { apiVersions: api } = APIS
   if (head.apiKey !== api.key || head.version <= api.versions[1]) return undefined

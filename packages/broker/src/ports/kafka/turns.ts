@@ -1,8 +1,8 @@
-/** Keeps the order of things that are prepared at the same time: each may go on when the one before it has. */
+/** Orders operations that are prepared concurrently: each proceeds once its predecessor of the same name has ended. */
 export class Turns {
   readonly #last = new Map<string, Promise<void>>()
 
-  /** Must be called in the order that counts. The caller must end its turn, whatever happens. */
+  /** Joins the named queue, in call order. The caller must call `end` on every path. */
   take(name: string): { readonly before: Promise<void>; end(): void } {
     const before = this.#last.get(name) ?? Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()

@@ -23,7 +23,7 @@ import { addProviderMetrics } from './provider-metrics.ts'
 import { addReplicaMetrics } from './replica-metrics.ts'
 import { renderTopicMetrics } from './topic-metrics.ts'
 
-/** Where the values come from. A node in memory has no log store. */
+/** The objects that metrics are read from. An in-memory node has no log store. */
 export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'> {
   readonly counters: BrokerCounters
   readonly topics: Topics
@@ -276,7 +276,7 @@ function addProcessMetrics(registry: Registry): void {
 }
 
 function addLoopGauges(registry: Registry, oldNames: boolean): { disable(): void } {
-  // In milliseconds. Each sample wakes the process, so a shorter interval would cost an idle node processor time.
+  // The resolution is in milliseconds. Each sample wakes the process, so a finer one would cost an idle node CPU time.
   const delay = monitorEventLoopDelay({ resolution: 50 })
   delay.enable()
   const { name, newName, help } = OLD_LOOP_METRIC
@@ -295,7 +295,7 @@ function addLoopGauges(registry: Registry, oldNames: boolean): { disable(): void
   return { disable: () => delay.disable() }
 }
 
-/** Returns a function for the busy share of the time since its last call. */
+/** Returns a function that measures event loop utilisation since its previous call. */
 function busyShare(): () => number {
   let previous = performance.eventLoopUtilization()
   return () => {

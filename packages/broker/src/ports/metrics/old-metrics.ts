@@ -6,12 +6,12 @@ import type { LogStoreStats } from '@millrace/log-store'
 
 interface OldName {
   readonly name: string
-  /** The metric that replaced it. */
+  /** Name of the replacement metric. */
   readonly newName: string
   readonly help: string
 }
 
-/** All of them are gauges. */
+/** Deprecated disk metrics, all of them gauges. */
 export const OLD_DISK_METRICS: readonly (OldName & { readonly read: (stats: LogStoreStats) => number })[] = [
   {
     name: 'millrace_fsyncs',

@@ -1,6 +1,6 @@
 /**
- * Whether partitions and nodes are missing, as far as this node can tell. A partition without a leader has nobody who
- * would count it, so every node counts those that it knows of.
+ * Metrics of unavailable partitions and nodes, from this node's view. No leader can report a leaderless partition, so
+ * every node counts those that it knows of.
  */
 import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'

@@ -1,4 +1,4 @@
-/** The metrics of OpenID providers, with a row for each. */
+/** Metrics of OpenID providers, labelled by issuer. */
 import { Gauge, type Registry } from '@prometheus-io/client'
 import type { ProviderState, ProvidersView } from '../../access/openid/account.ts'
 

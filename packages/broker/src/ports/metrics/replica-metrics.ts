@@ -1,4 +1,7 @@
-/** Metrics of the replicas on this node. Every page looks at each of them once, which takes a while with thousands. */
+/**
+ * Metrics of the replicas on this node. Each scrape samples every replica only once, which is slow with thousands of
+ * them.
+ */
 import type { GroupStatus } from '@millrace/raft-node'
 import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'
@@ -48,7 +51,7 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
 ]
 
-/** @param seen the replicas as the present page sees them */
+/** @param seen returns the replica statuses sampled for the current scrape */
 export function addReplicaMetrics(registry: Registry, seen: () => readonly SeenReplica[]): void {
   for (const [name, help, read] of GAUGES) addGauge(registry, name, help, () => read(seen()))
 }

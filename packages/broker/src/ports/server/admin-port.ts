@@ -36,7 +36,7 @@ export function adminPortHandler(
 ): PortHandler {
   const entrance = new PortEntrance(control, strangers)
   return (request, response) => {
-    // No route of this port has a body.
+    // Discard any request body: no admin route reads one.
     request.resume()
     if (!admit(context, control.log, rules, request, response)) {
       entrance.dismiss(request, response)
@@ -64,7 +64,8 @@ async function answer(
     case '/metrics': {
       access.require(Permission.MONITOR)
       const text = await metrics.render()
-      // A share of its own, so that a caller who is short of room at the client port can still see that.
+      // Use a separate memory budget, so that a caller that has exhausted its client port budget can still read the
+      // metrics.
       const held = control.held.of(`${access.identity || access.address} at the admin port`)
       releaseOn(closedSignal(response), held.hold('answer', text.length))
       response.writeHead(200, { 'content-type': metrics.contentType })

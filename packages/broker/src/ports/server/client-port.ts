@@ -26,7 +26,7 @@ import { OpenCalls } from './open-calls.ts'
 import { PortEntrance } from './port-entrance.ts'
 import { refuseCall } from './refused-call.ts'
 
-/** What pages may use, for preflights. Services are called with POST. */
+/** HTTP methods allowed in CORS preflights. RPC services use POST, which is among them. */
 const METHODS = [...new Set(ROUTES.map(({ method }) => method))].join(', ')
 
 export function clientPortHandler(
@@ -50,23 +50,23 @@ export function clientPortHandler(
     entrance.enter(request, response, (access, hasBody) => {
       const { holds } = access
       const isKept = hasBody && calls.add(request, response, access)
-      // A client can leave refused calls open, too: they are bounded as those of strangers are.
+      // A client can leave rejected calls open too, so bound them like unauthenticated calls.
       if (hasBody && !isKept) entrance.dismiss(request, response)
-      // The calls of strangers have limits of their own, and must not take room from known callers.
+      // Unauthenticated calls have their own limits and must not use the memory budget of authenticated callers.
       if (!isKept) holds.end()
-      // Calls whose small answers are not taken add up, too.
+      // Reject even empty requests once the budget is overdrawn: small unread responses add up too.
       if (!holds.hasSpareRoom('request', 0)) access.refuse(holds.refusal())
       if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))
         response.writeContinue()
       const isCall = path.startsWith(SERVICE_PREFIX)
       if (isCall && (direct(request, response, path, access) || connect(request, response, path, access))) return
-      // Never rejects.
+      // The route handler never rejects, so it need not be awaited.
       void routes(request, response, access)
     })
   }
 }
 
-/** Applies the origin rules. Returns false if the request was refused, or was a preflight, and is answered. */
+/** Applies the origin rules. Returns false if the request has been answered, as a rejection or a preflight. */
 export function admit(
   context: Pick<BrokerContext, 'counters'>,
   log: CallerLog,
@@ -125,11 +125,11 @@ function expectsContinue(request: NodeRequest): boolean {
   return header(request, 'expect')?.toLowerCase() === '100-continue'
 }
 
-/** Returns false if the client asks whether to send a body that would be too long, and the request was refused. */
+/** Rejects `Expect: 100-continue` for an oversized body. Returns false if the request was rejected. */
 function checkExpected(request: NodeRequest, response: NodeResponse): boolean {
   if (!expectsContinue(request)) return true
   const size = Number(header(request, 'content-length') ?? 0)
-  // A record set is longest in Connect's JSON, as base64.
+  // Allow twice the record set limit, to cover base64 in Connect's JSON encoding.
   const max = LIMITS.recordSetBytesMax * 2
   if (size > max) {
     const message = `body bytes: ${size} is above the limit of ${LIMITS.recordSetBytesMax} (recordSetBytesMax)`

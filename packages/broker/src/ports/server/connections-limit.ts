@@ -1,8 +1,8 @@
-/** Derives the largest number of connections from the open files that the process may have, since each takes one. */
+/** Caps the number of connections by the process's file descriptor limit. */
 import { filesLimit } from '@millrace/log-store'
 import type { Logger } from 'pino'
 
-/** The rest is for logs, other nodes and the admin port. */
+/** Fraction of file descriptors for client connections. The rest is for logs, peers and the admin port. */
 const SHARE = 1 / 2
 
 /**

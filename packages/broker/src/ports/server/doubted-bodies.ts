@@ -1,8 +1,9 @@
 /**
- * Bounds what arrives of requests while their tokens are looked up. HTTP/1.1 stops a sender whose body is not read. A stream
- * of HTTP/2 first takes as much as its window allows, and emits nothing for that, so its buffer is measured at intervals.
+ * Bounds the request bodies that are buffered while their tokens are being verified. HTTP/1.1 applies backpressure to
+ * an unread body. An HTTP/2 stream silently buffers up to its window, so its buffer is polled.
  *
- * What has arrived counts, and not what could: most calls announce no length, and a client opens many with each new token.
+ * The limit counts received bytes, not potential ones: most calls announce no length, and a client opens many with each
+ * new token.
  */
 import type { Readable } from 'node:stream'
 import { setTimeout } from '@millrace/record/real-timers'
@@ -15,12 +16,15 @@ const CHECK_MS = 5
 /** The body of a request whose token is being looked up. */
 export interface Doubt {
   discard(): void
-  /** @returns whether the body was kept */
+  /**
+   * Stops tracking the request.
+   * @returns false if its body was discarded
+   */
   end(): boolean
 }
 
 export class DoubtedBodies {
-  /** Those that are kept so far. */
+  /** HTTP/2 streams whose bodies have not been discarded. */
   readonly #streams = new Map<Doubt, Readable>()
   #isCheckDue = false
 
@@ -48,7 +52,7 @@ export class DoubtedBodies {
     setTimeout(() => this.#check(), CHECK_MS).unref()
   }
 
-  /** Discards the largest, so that strangers cannot push out small requests. */
+  /** Discards the largest bodies first, so that unauthenticated callers cannot evict small requests. */
   #check(): void {
     this.#isCheckDue = false
     let bytes = 0

@@ -8,7 +8,7 @@ const LOG_AGAIN_MS = 600_000
 
 export class HandshakeFailures {
   readonly #log: Pick<Logger, 'warn'>
-  /** By reason, of which there are few. */
+  /** Rate-limit state by failure reason; there are only a few distinct reasons. */
   readonly #seen = new Map<string, { loggedMs: number; since: number }>()
 
   constructor(log: Pick<Logger, 'warn'>) {

@@ -23,14 +23,14 @@ import { refusePlain } from './plain-refusal.ts'
 import { sniffProtocol } from './protocol-sniffer.ts'
 
 export interface ListenerOptions {
-  /** Name of the setting, for messages. */
+  /** The listener's name in `listen.<name>`, for messages. */
   readonly name: string
   readonly address: Address
-  /** Undefined: plain connections only. */
+  /** Undefined if the listener accepts only plaintext connections. */
   readonly tls: Pick<NodeTls, 'files' | 'mode'> | undefined
   readonly connectionsMax: number
   readonly streamsPerConnectionMax: number
-  /** Undefined without authentication. */
+  /** Tracks unauthenticated connections. Undefined if authentication is disabled. */
   readonly strangers?: StrangerConnections | undefined
   readonly log: Logger
   readonly handle: (request: NodeRequest, response: NodeResponse) => void
@@ -38,7 +38,7 @@ export interface ListenerOptions {
 }
 
 export interface Listener {
-  /** With the actual port if the configured one is 0. */
+  /** The bound address, with the actual port if the configured one is 0. */
   readonly address: Address
   /**
    * Accepts no more connections, waits up to `graceMs` for requests in flight, then closes the remaining connections.
@@ -49,12 +49,12 @@ export interface Listener {
 const SNIFF_TIMEOUT_MS = 10_000
 const REPORT_INTERVAL_MS = 10_000
 /**
- * A client whose machine has gone closes nothing. The system asks after so much silence, instead of after its default of two
- * hours. The client's system answers, so a program that is only paused keeps its connection.
+ * TCP keep-alive detects vanished client machines after a minute of silence instead of the default two hours. The
+ * client's kernel answers the probes, so a paused process keeps its connection.
  */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const
 
-/** Idle connections stay open for this time, since a request that the client sends meanwhile would be lost. */
+/** How long idle connections stay open at shutdown, so that a request already in transit is not lost. */
 const LINGER_MS = 100
 
 /** @throws StartError PORT_IN_USE, ADDRESS_UNAVAILABLE naming setting and address */
@@ -69,9 +69,9 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
     if (options.counters !== undefined) options.counters.connections = sockets.size
   }
   const serveHttp2 = (socket: Socket): void => {
-    // The session reads the bytes that were put back. Resuming the socket here would discard them.
+    // The HTTP/2 session reads the bytes that protocol sniffing put back. Resuming the socket here would discard them.
     http2.emit('connection', socket)
-    // The session takes no notice, so the streams of a client that was killed would stay open.
+    // The HTTP/2 session ignores the socket's `end`, so a killed client's streams would otherwise stay open.
     socket.once('end', () => socket.destroy())
   }
   const secured = (socket: TLSSocket): void => {
@@ -144,8 +144,8 @@ function http1Server(options: ListenerOptions, draining: { readonly now: boolean
     if (socket.writable) socket.end('HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n')
     else socket.destroy()
   })
-  // Node 24 starts to check the timeouts above when a server listens. This server never does, since it is given
-  // sockets.
+  // Node 24 starts enforcing request timeouts on `listening`. This server is handed sockets and never listens, so emit
+  // the event manually.
   server.emit('listening')
   return server
 }
@@ -183,11 +183,11 @@ export function bind(server: Server, name: string, address: Address, log: Pick<L
   })
 }
 
-/** A connection cannot be accepted while the process has no file descriptors left. The next one may succeed. */
+/** Logs accept errors, such as running out of file descriptors. They are not fatal: the next accept may succeed. */
 function logFailedAccepts(server: Server, log: Pick<Logger, 'warn'>): void {
   let reportedMs = Number.NEGATIVE_INFINITY
   server.on('error', error => {
-    // Repeated with every turn of the event loop as long as there are no descriptors.
+    // Rate-limit the log: without free descriptors, the error repeats on every event loop iteration.
     if (performance.now() - reportedMs < REPORT_INTERVAL_MS) return
     reportedMs = performance.now()
     log.warn({ reason: error.message }, 'a connection could not be accepted')

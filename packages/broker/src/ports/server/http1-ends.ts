@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
-/** Time for the rest of a body that was refused. */
+/** How long to keep reading a rejected request's body before destroying the connection. */
 const LINGER_MS = 5_000
 
 /** Responses that wait for earlier ones of their connection. */
@@ -16,7 +16,10 @@ export function watchEnd(request: IncomingMessage, response: ServerResponse): vo
   })
 }
 
-/** Not every release of Node emits `close` for a response that never had its turn. Its handler would keep what it holds. */
+/**
+ * Emits `close` on pipelined responses when their socket closes. Some Node releases omit it, and handlers would leak
+ * memory.
+ */
 function closeWithSocket(socket: Socket, response: ServerResponse): void {
   const waiting = pipelined.get(socket) ?? new Set()
   if (!pipelined.has(socket)) {

@@ -1,7 +1,7 @@
 /**
- * The open calls of the client port. Releases what a call holds when it ends, and ends a call whose client has stalled while
- * its caller is short of room. A client may stall for as long as it likes while there is room. Calls that
- * hold no bytes take memory, too, so a caller may have only so many.
+ * Tracks the client port's open calls. Releases a call's memory when it ends, and aborts a stalled call if its caller's
+ * budget is exhausted; otherwise a client may stall indefinitely. Also limits open calls per caller, since even idle
+ * ones use memory.
  */
 import { LIMITS, MillraceError } from '@millrace/record'
 import { setTimeout } from '@millrace/record/real-timers'
@@ -12,17 +12,20 @@ import { readStreamsMax } from '../../base/config/read-streams-max.ts'
 import { breakOff, type NodeRequest, type NodeResponse, unsentBytes } from '../../base/support/node-http.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
-/** Checks in a row without progress, after which a call has stalled. */
+/** Consecutive checks without progress after which a call counts as stalled. */
 const STALLED_CHECKS = 3
-/** Intervals between checks that a body with a time limit may take. By default it ends before the limit of HTTP/1.1 does. */
+/** Request body timeout, in check intervals. By default it expires before the HTTP/1.1 server's own timeout. */
 const BODY_CHECKS = 10
-/** What a read asks for before it knows its batch. */
+/** A read's initial memory reservation. A caller that cannot get this much counts as short of memory. */
 const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
-/** A caller may have one open call for so many bytes of its share. */
+/** Bytes of a caller's memory budget per open call that it is allowed. */
 const SHARE_BYTES_PER_CALL = 16_384
-/** Leaves room for other calls beside all the reads, or all the calls of `take`, that their own limits allow. */
+/** Headroom for other calls on top of the maximum number of reads or `take` calls. */
 const OTHER_CALLS_FACTOR = 1.25
-/** The tokens of a signer share its limits, and one user of an application must not use them up for all others. */
+/**
+ * Fraction of the open-call limit for one token prefix, so that one user of an application cannot exhaust its signer's
+ * limit.
+ */
 const PREFIX_SHARE = 1 / 4
 
 interface OpenCall {
@@ -30,16 +33,16 @@ interface OpenCall {
   readonly response: NodeResponse
   readonly holds: CallHolds
   checks: number
-  /** Undefined until the call is checked for the first time. */
+  /** Stall detector, created at the call's first check. */
   progress?: Progress
 }
 
 export class OpenCalls {
   readonly #checkMs: number
   readonly #calls = new Set<OpenCall>()
-  /** Only callers that have some. */
+  /** Number of open calls by caller. Callers without any are removed. */
   readonly #countOf = new Map<string, number>()
-  /** What a caller may have however small its share is. */
+  /** Open calls allowed per caller, however small its memory budget is. */
   readonly #callsMin: number
   #isCheckDue = false
 
@@ -48,7 +51,7 @@ export class OpenCalls {
     this.#callsMin = Math.ceil(OTHER_CALLS_FACTOR * Math.max(readStreamsMax(limits), limits.takesMax))
   }
 
-  /** @returns false if the caller has too many. Then the call is not added, and its access refuses it */
+  /** @returns false if the caller has too many open calls; the call is then untracked and its permission checks fail */
   add(request: NodeRequest, response: NodeResponse, access: CallAccess): boolean {
     const { holds, identity, address } = access
     const caller = identity === '' ? `address ${networkOf(address)}` : `identity ${identity}`
@@ -104,12 +107,12 @@ export class OpenCalls {
   }
 }
 
-/** Under which name the calls with a signed token count, beside that of its signer. */
+/** The key under which a signed token's calls are counted, in addition to its signer's. */
 function prefixOf({ caller }: CallAccess): string | undefined {
   return caller.type === 'signed' ? `prefix ${caller.signer} ${caller.topic}/${caller.prefix}` : undefined
 }
 
-/** Whether a client goes on sending, and taking what is sent to it. */
+/** Detects a client that has stopped sending its request or reading its response. */
 class Progress {
   readonly #response: NodeResponse
   readonly #holds: CallHolds
@@ -135,11 +138,11 @@ class Progress {
 }
 
 class Standstill {
-  /** Undefined: the node did not wait for the client at the last check. */
+  /** The progress counter at the last check; undefined if the node was not waiting for the client then. */
   #steps: number | undefined
   #checks = 0
 
-  /** @returns for how many checks the node has waited without a step of the client */
+  /** @returns the number of consecutive checks in which the node waited and the client made no progress */
   check(isWaiting: boolean, steps: number): number {
     this.#checks = isWaiting && steps === this.#steps ? this.#checks + 1 : 0
     this.#steps = isWaiting ? steps : undefined

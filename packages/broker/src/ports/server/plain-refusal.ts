@@ -6,12 +6,12 @@ import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import { toConnectError } from '../../base/support/connect-error.ts'
 import { errorBody } from '../http/http-error.ts'
 
-/** Time for the rest of the request, which must be read: otherwise the system discards the answer. */
+/** How long to drain the request. Closing with unread input would reset the connection and lose the response. */
 const LINGER_MS = 2_000
 
 /**
- * In HTTP/1.1, also for clients that began with HTTP/2: they see that this is no HTTP/2, and try HTTP/1.1. The body is
- * one for Connect clients and for the plain routes.
+ * Responds in HTTP/1.1 even to HTTP/2 clients, which then fall back to it. The error body suits both Connect and plain
+ * HTTP clients.
  */
 export function refusePlain(socket: Socket): void {
   const error = new MillraceError('INVALID_ARGUMENT', 'this port takes TLS only: use https:// instead of http://')

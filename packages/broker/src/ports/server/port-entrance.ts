@@ -1,6 +1,6 @@
 /**
- * Finds out who sends a request, before its body is read. What a stranger sends is discarded, not refused with a reset, since
- * many clients read the answer only after they have sent everything.
+ * Authenticates a request before its body is read. An unauthenticated caller's body is discarded instead of reset,
+ * since many clients read the response only after sending everything.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -12,10 +12,10 @@ import { connectionOf, remoteAddressOf, socketOf } from '../../base/support/conn
 import { breakOff, isClosed, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
 import { type Doubt, DoubtedBodies } from './doubted-bodies.ts'
 
-/** Open calls of strangers, including those whose token is being looked up. */
+/** Limits on open unauthenticated calls, including those whose token is being verified. */
 const CALLS_MAX = 2_048
 const CALLS_PER_ADDRESS_MAX = 1_024
-/** Time for a stranger to send its request and take the answer, including the delay for a wrong token. */
+/** Maximum duration of an unauthenticated call, including the failed-login delay. */
 const CALL_MS_MAX = 60_000
 
 export class PortEntrance {
@@ -25,15 +25,15 @@ export class PortEntrance {
   readonly #known = new WeakSet<object>()
   readonly #doubted = new DoubtedBodies()
 
-  /** @param connections of the port; undefined without authentication */
+  /** @param connections the port's unauthenticated connections; undefined if authentication is disabled */
   constructor(control: AccessControl, connections: StrangerConnections | undefined) {
     this.#control = control
     this.#connections = connections
   }
 
   /**
-   * @param answer is called unless the client leaves first. Without `isKept` the body is gone, and the access refuses
-   *   everything that needs an identity
+   * @param answer called unless the client disconnects first. If `isKept` is false, the body was discarded and every
+   * permission check fails
    */
   enter(request: NodeRequest, response: NodeResponse, answer: (access: CallAccess, isKept: boolean) => void): void {
     let doubt: Doubt | undefined
@@ -50,18 +50,21 @@ export class PortEntrance {
     } else answer(found, this.#settle(request, response, found, true))
   }
 
-  /** Discards the body of a request, and counts the call as that of a stranger. */
+  /** Discards a request's body and counts the call as unauthenticated. */
   dismiss(request: NodeRequest, response: NodeResponse): void {
     request.resume()
     this.#count(request, response)
   }
 
-  /** @returns whether the body is kept */
+  /**
+   * Completes a request's authentication.
+   * @returns false if its body was discarded
+   */
   #settle(request: NodeRequest, response: NodeResponse, access: CallAccess, isKept: boolean): boolean {
     const { isKnown } = access
     if (isKnown) this.#markKnown(request)
     if (isKnown && isKept) return true
-    // The token may become valid before the handler checks it.
+    // The body is lost, so reject the call even if its token becomes valid before the handler checks it.
     access.refuse(new MillraceError('THROTTLED', 'this node has only just learned who the caller is: try again'))
     this.dismiss(request, response)
     return false
@@ -73,7 +76,10 @@ export class PortEntrance {
     this.#connections.markKnown(socketOf(request) ?? {})
   }
 
-  /** Counts a call of a stranger until it is over. @returns what stops counting it */
+  /**
+   * Counts an unauthenticated call until it ends.
+   * @returns a function that ends the count
+   */
   #count(request: NodeRequest, response: NodeResponse): () => void {
     const end = (): void => breakOff(request)
     const remove = this.#calls.add(remoteAddressOf(request), end)

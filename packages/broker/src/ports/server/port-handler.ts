@@ -29,7 +29,7 @@ export class SwappableHandler {
   }
 }
 
-/** Browsers open the console by themselves when the node serves. */
+/** Reload interval of the not-ready page, so that browsers open the console automatically once the node serves. */
 const AGAIN_SECONDS = 2
 
 function answerNotReady(reason: string): PortHandler {

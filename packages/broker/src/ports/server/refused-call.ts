@@ -5,10 +5,7 @@ import { toConnectError } from '../../base/support/connect-error.ts'
 import type { NodeResponse } from '../../base/support/node-http.ts'
 import { errorBody, sendJson } from '../http/http-error.ts'
 
-/**
- * The body has `code`, `message` and `details` at the top for Connect clients, and `error` for others, like the plain
- * routes.
- */
+/** The body has `code`, `message` and `details` for Connect clients, and `error` for clients of the plain routes. */
 export function refuseCall(
   response: NodeResponse,
   error: MillraceError,

@@ -1,8 +1,8 @@
 /**
- * Checksums of the first results that came with the latest receipts on this node. A partition only remembers that results of
- * a receipt have counted, so it would answer a later call with other results as a successful repeat.
+ * Caches a checksum of the first results submitted for each recent receipt. A partition remembers only that a receipt's
+ * results were stored, so it would mistake different results for a successful retry.
  *
- * A forgotten checksum only makes that answer less exact: the partition still stores the results of a receipt once.
+ * Evicting a checksum only makes that response less precise: the partition still stores a receipt's results once.
  */
 import type { AddressedRecords } from '@millrace/proto'
 import { crc32, MillraceError, RecordSetReader } from '@millrace/record'
@@ -16,7 +16,7 @@ export class FirstResults {
   #newer = new Map<string, number>()
   #older = new Map<string, number>()
 
-  /** Remembers the checksum if it is the first one of the receipt. */
+  /** Compares a checksum with the receipt's first one, storing it if there is none yet. */
   compare(receipt: string, checksum: number): 'first' | 'same' | 'other' {
     const first = this.#newer.get(receipt) ?? this.#older.get(receipt)
     if (first !== undefined) return first === checksum ? 'same' : 'other'
@@ -28,14 +28,17 @@ export class FirstResults {
     return 'first'
   }
 
-  /** Must be called if the partition has not taken the first results. */
+  /** Must be called if the partition did not accept the receipt's first results. */
   forget(receipt: string): void {
     this.#newer.delete(receipt)
     this.#older.delete(receipt)
   }
 }
 
-/** Covers topics, keys and values. Times, partitions and trace headers may differ when a request is sent again. */
+/**
+ * Checksums the topics, keys and values of results. Times, partitions and trace headers are excluded, since they may
+ * differ in a retry.
+ */
 export async function checksumOf(results: readonly AddressedRecords[]): Promise<number> {
   let sum = 0
   for (const { topic, recordSet } of results) {
@@ -48,7 +51,7 @@ export async function checksumOf(results: readonly AddressedRecords[]): Promise<
         if (isStepEnd(count++)) await giveWay()
       }
     } catch (error) {
-      // Nodes store a set without checking its values, so those may be unreadable.
+      // Record sets are stored without validating their values, so fall back to the raw bytes if decoding fails.
       if (!(error instanceof MillraceError)) throw error
       sum = (sum + mix(topicCrc, recordSet)) | 0
     }

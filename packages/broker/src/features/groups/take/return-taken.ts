@@ -1,6 +1,6 @@
 /**
- * Gives records back that were taken for a caller and do not reach it. They are free at once, and this counts neither as an
- * attempt nor as a lost member.
+ * Returns leased records that never reached their caller. They become available immediately, and this counts neither as
+ * an attempt nor as a lost member.
  */
 import { GroupService, SettledAs, type TakenRecord } from '@millrace/proto'
 import type { ErrorCode } from '@millrace/record'
@@ -15,10 +15,10 @@ interface GroupNames {
 }
 
 const AGAIN_MS = 100
-/** Shorter than most leases, after which the records are free anyway. */
+/** How long to retry returning records. Shorter than most leases, whose expiry frees the records anyway. */
 const TRY_MS = 30_000
 
-/** Never rejects. */
+/** Returns records to their consumer group as unstarted. Never rejects. */
 export async function returnRecords(
   context: BrokerContext,
   { topic, group }: GroupNames,
@@ -31,9 +31,7 @@ export async function returnRecords(
   )
 }
 
-/**
- * Gives back whatever a member holds. For a call whose answer was lost: nobody knows what it had taken. Never rejects.
- */
+/** Takes back all of a member's records, for a call whose lost response leaves them unknown. Never rejects. */
 export async function returnAllOf(context: BrokerContext, { topic, group }: GroupNames, member: number): Promise<void> {
   await untilDone(context, () =>
     context.call(GroupService.method.takeBack, { topic, group, member: BigInt(member) }, { signal: NEVER }),
@@ -42,7 +40,7 @@ export async function returnAllOf(context: BrokerContext, { topic, group }: Grou
 
 const GONE: ReadonlySet<ErrorCode> = new Set(['UNKNOWN_TOPIC', 'TOPIC_REPLACED', 'UNKNOWN_GROUP', 'GROUP_DELETED'])
 
-/** A node that stops still gives back what it has taken. */
+/** A signal that never fires, so that a stopping node still returns its records. */
 const NEVER = new AbortController().signal
 
 async function untilDone(context: BrokerContext, attempt: () => Promise<unknown>): Promise<void> {
@@ -55,7 +53,7 @@ async function untilDone(context: BrokerContext, attempt: () => Promise<unknown>
     await retry(attempt, { firstMs: AGAIN_MS, maxMs: AGAIN_MS, signal: context.stopping, mayRetry })
   } catch (reason) {
     const { code, message } = toMillraceError(reason)
-    // Of a deleted group nobody gets them.
+    // The topic or consumer group was deleted, so there is nothing to return.
     if (GONE.has(code)) return
     context.log.warn(
       { code, reason: message },

@@ -1,4 +1,4 @@
-/** Settles records that were taken without a stream, or starts their leases again. */
+/** Settles records leased through TakeRecords, or renews their leases. */
 import { type GroupService, type ReceiptSettlement, SettledAs, type SettleRecordsRequest } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
 import type { ConsumerHost, Partition } from '@millrace/topics'
@@ -26,7 +26,7 @@ interface Unsettled {
 
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
 export const settleRecords: PartitionMethod<Method> = {
-  // All of them first: a call with a wrong one settles nothing.
+  // Validate all settlements first, so that a call with an invalid one settles nothing.
   split: async (context, request) => {
     let { topic } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
@@ -51,7 +51,7 @@ export const settleRecords: PartitionMethod<Method> = {
   handle: async (context, partition, request, call) => {
     const { group } = await findGroup(context, request)
     const { host } = partition.groups
-    // Results may have to wait for room.
+    // Settlements with results need a deadline: they may wait for outbox capacity.
     const answer = await (request.settlements.some(hasResults)
       ? inTime(
           settleFirstResults(context.features.groups.firstResults, partition, group, request.settlements),
@@ -72,8 +72,8 @@ export const settleRecords: PartitionMethod<Method> = {
 }
 
 /**
- * Repeats a call that only has settlements with results: the partition remembers that they have counted. A repeat of another
- * settlement would be answered as lost.
+ * Retries a call with an unknown outcome if all its settlements have results, which the partition deduplicates.
+ * Retrying any other settlement would report it as lost.
  */
 export function withRepeats(run: Run<Method>): Run<Method> {
   return (context, request, call) =>
@@ -82,7 +82,10 @@ export function withRepeats(run: Run<Method>): Run<Method> {
       : run(context, request, call)
 }
 
-/** @throws MillraceError INVALID_ARGUMENT if a receipt with results has a second outcome, since only one could count */
+/**
+ * @throws MillraceError INVALID_ARGUMENT if a receipt with results is settled twice in one call, since only one outcome
+ * can apply
+ */
 async function checkOneOutcome(settlements: readonly ReceiptSettlement[]): Promise<void> {
   if (!settlements.some(hasResults)) return
   const seen = new Map<string, ReceiptSettlement>()
@@ -99,12 +102,12 @@ async function checkOneOutcome(settlements: readonly ReceiptSettlement[]): Promi
   }
 }
 
-/** The numbers in a receipt may have leading zeros. */
+/** Normalises a receipt, whose numbers may have leading zeros. */
 function canonicalReceipt({ receipt }: ReceiptSettlement): string {
   return formatReceipt(parseReceipt(receipt))
 }
 
-/** As {@link settleHere}, but a receipt is lost if an earlier call has brought other results for it. */
+/** Settles records, but reports a receipt as lost if an earlier call submitted different results for it. */
 async function settleFirstResults(
   firstResults: FirstResults,
   partition: Partition,
@@ -114,7 +117,7 @@ async function settleFirstResults(
   const jobs = []
   for (const settlement of settlements.filter(hasResults)) {
     const checksum = await checksumOf(settlement.results)
-    // The first results of an earlier term may never have been committed.
+    // Key by term: results submitted in an earlier term may never have been committed.
     const key = [group.id, partition.term, canonicalReceipt(settlement)].join()
     jobs.push({ settlement, key, is: firstResults.compare(key, checksum) })
   }

@@ -1,9 +1,9 @@
 /**
- * Takes records for one call on all nodes that lead partitions of the topic.
+ * Serves one TakeRecords call from all nodes that lead partitions of the topic.
  *
- * What a node hands out has an effect, so no question to a node is ever aborted: one that waits is told to finish, and its
- * answer is awaited. The caller gets the first answer with records. Others go back at once, and so does whatever a node may
- * have handed out whose answer is lost.
+ * A hand-out is a side effect, so a request to a node is never aborted: a long poll is told to finish, and its response
+ * is awaited. The caller gets the first response with records. Later records are returned immediately, as is anything
+ * handed out by a node whose response was lost.
  */
 import { GroupService, type TakenRecord, type TakeRecordsRequest } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
@@ -21,30 +21,32 @@ import { fromAnywhere, LOOK_MS, randomMember, takeHere } from './take-here.ts'
 
 type Call = PlacedCall<typeof GroupService.method.takeRecords>
 
-/** The next node is asked although one has not answered yet. */
+/** Delay after which the next node is tried although the previous one has not responded. */
 const PATIENCE_MS = 500
-/** How much longer than it was to wait a node may take for its answer. */
+/** Time that a node's response may take beyond the requested long-poll wait. */
 const ANSWER_MS = 10_000
-/** The answer has to reach the caller before its deadline, */
+/** Margin that lets the response reach the caller before its deadline. */
 const DEADLINE_MARGIN_MS = 250
-/** and before a node that stops closes its connections. */
+/** How long a stopping node waits for outstanding responses, so that it can reply before its connections close. */
 const STOPPING_MS = 300
-/** From this feature level on all nodes know FinishTake. Older ones do not wait: they are asked again and again. */
+/**
+ * Feature level from which all nodes support FinishTake. Below it, nodes are polled repeatedly instead of long-polled.
+ */
 const FINISH_LEVEL = 8
 const ASK_AGAIN_MS = 250
-/** FinishTake may arrive before the call that it is about. */
+/** Retry interval of FinishTake, which may overtake the TakeRecords call that it refers to. */
 const FINISH_AGAIN_MS = 50
 const NEVER = new AbortController().signal
 
-/** A question to a node that has not answered yet. */
+/** A TakeRecords request in flight to one node. */
 interface Question {
   readonly answered: Promise<void>
   finish(): void
 }
 
 /**
- * @throws MillraceError if nobody had records, and a node that leads partitions could not answer; as `CallRights.require` if the
- *   caller has lost its permission meanwhile
+ * @throws MillraceError if no records were found and a leader failed to respond, or if the caller lost its permission
+ * meanwhile
  */
 export function takeAnywhere(
   context: BrokerContext,
@@ -61,11 +63,11 @@ class ClusterTake {
   readonly #request: TakeRecordsRequest
   readonly #call: Call
   readonly #waitUntil: number
-  /** By node. */
+  /** Requests in flight, by node. */
   readonly #questions = new Map<number, Question>()
-  /** Nodes that could not answer when they were asked last. */
+  /** The error of each node whose last request failed. */
   readonly #troubles = new Map<number, MillraceError>()
-  /** Fires when there is something to say to the caller. */
+  /** Fires when there are records or a fatal error for the caller. */
   readonly #decided = new AbortController()
   #failure: MillraceError | undefined
   #records: readonly TakenRecord[] = []
@@ -82,7 +84,7 @@ class ClusterTake {
   async run(): Promise<readonly TakenRecord[]> {
     const isGone = AbortSignal.any([this.#call.signal, this.#context.stopping])
     try {
-      // One after the other, so that no node hands out what the caller does not need.
+      // Try the nodes one by one first, so that none hands out records that the caller does not need.
       for (const node of fromAnywhere(this.#nodes())) {
         if (this.#records.length > 0 || isGone.aborted) break
         await within(PATIENCE_MS, this.#ask(node, 0))
@@ -101,7 +103,7 @@ class ClusterTake {
     }
   }
 
-  /** All nodes at the same time, also those that begin to lead meanwhile. */
+  /** Long-polls all leader nodes concurrently, including those that become leaders during the wait. */
   async #wait(ended: AbortSignal): Promise<void> {
     const until = Math.min(this.#waitUntil, this.#call.deadline - DEADLINE_MARGIN_MS)
     for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
@@ -116,11 +118,11 @@ class ClusterTake {
     const [trouble] = this.#nodes().flatMap(node => this.#troubles.get(node) ?? [])
     if (trouble === undefined) return
     const { code, message, details } = trouble
-    // Whatever the node has handed out goes back.
+    // The outcome is `not_stored`, because anything that the failed node handed out is taken back.
     throw new MillraceError(code, message, { cause: trouble, details, outcome: 'not_stored' })
   }
 
-  /** What comes at the end of the wait is the caller's as well. */
+  /** Finishes the outstanding long polls and awaits them, so that last-moment records still reach the caller. */
   async #lastAnswers(): Promise<void> {
     const { stopping, nodeId, isConnected } = this.#context
     const { signal, deadline } = this.#call
@@ -135,7 +137,7 @@ class ClusterTake {
     }
   }
 
-  /** This node, and those that lead partitions as far as it knows. */
+  /** This node, and the nodes that may lead the topic's partitions. */
   #nodes(): readonly number[] {
     const { topics, nodeId } = this.#context
     const { name, id } = this.#place.topic
@@ -149,7 +151,7 @@ class ClusterTake {
     return this.#context.topics.featureLevel >= FINISH_LEVEL
   }
 
-  /** Resolves when the node has answered. */
+  /** Requests records from one node. Resolves when it has responded or failed. */
   #ask(node: number, waitMs: number): Promise<void> {
     const member = randomMember()
     const finish = new AbortController()
@@ -197,7 +199,7 @@ class ClusterTake {
         )
         if (found) return
       } catch {
-        // The question fails as well if the node has gone, and says why.
+        // Ignored: if the node is down, the TakeRecords request fails too and reports the cause.
       }
       await sleep(FINISH_AGAIN_MS)
     }
@@ -223,7 +225,7 @@ class ClusterTake {
   }
 }
 
-/** Only a node with a replica knows the leader. For others, it is one of the replicas. */
+/** The partition's leader if known, which requires a local replica; otherwise all its connected replicas. */
 function possibleLeaders(context: BrokerContext, topic: TopicInfo, partition: number): readonly number[] {
   const leader = context.topics.leaderOf(topic.name, partition)
   if (leader !== 0) return [leader]

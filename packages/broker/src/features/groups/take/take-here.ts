@@ -1,9 +1,9 @@
 /**
- * Takes records in the partitions that this node leads, for one call. The call is a member of the group until it ends, and
- * then keeps what it was given for its lease.
+ * Serves one TakeRecords call from the partitions that this node leads. The call joins the consumer group as a
+ * temporary member, whose records stay leased after it ends.
  *
- * Invariant: what the member was given is in the answer, or free again. Only where a partition got another leader meanwhile
- * this node cannot know, and says so.
+ * Invariant: every record handed to the member is in the response or has been returned. If a leader change makes that
+ * uncertain, the call fails with an unknown outcome.
  */
 import { create, toBinary } from '@bufbuild/protobuf'
 import { type ReadRecord, type TakenRecord, TakenRecordSchema } from '@millrace/proto'
@@ -22,37 +22,40 @@ import { formatReceipt } from '../receipts.ts'
 import { returnRecords } from './return-taken.ts'
 
 export interface TakeHere {
-  /** A random number below 2^53. */
+  /** Random member id below 2^53. */
   readonly member: number
   readonly info: MemberInfo
   readonly recordsMax: number
   readonly waitMs: number
   readonly leaseMs: number
-  /** The caller's share. Undefined: a node itself calls. */
+  /** The caller's memory budget. Undefined for a node's internal call. */
   readonly held: Allowance | undefined
 }
 
-/** How often a call that waits looks for partitions that have been added, or have other leaders. */
+/** How often a long poll checks for added partitions and leader changes. */
 export const LOOK_MS = 1_000
-/** An answer with so many bytes of records is full: many clients of gRPC take 4 MiB. */
+/** Record bytes at which a response is full. Many gRPC clients accept at most 4 MiB. */
 const ANSWER_BYTES = 2_097_152
-/** The leases run while a call waits for room for its answer. Hundreds of calls may get records at the same moment. */
+/**
+ * Maximum wait for response memory, during which the leases are already running. Hundreds of calls may get records
+ * simultaneously.
+ */
 const ROOM_MS = 5_000
 
 export function randomMember(): number {
   return 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
 }
 
-/** The same items, beginning anywhere: what comes first must not keep the others from being served. */
+/** Rotates a list to a random start, so that its first items cannot starve the others. */
 export function fromAnywhere<T>(items: readonly T[]): readonly T[] {
   const start = Math.floor(Math.random() * items.length)
   return [...items.slice(start), ...items.slice(0, start)]
 }
 
 /**
- * @param over fires when no more records are wanted. The answer has what was handed out until then
- * @throws MillraceError GROUP_DELETED; LEADERSHIP_LOST where the member may hold records that this node does not know of; the
- *   error of a read if there are no other records
+ * @param over ends the wait; records handed out until then are returned to the caller
+ * @throws MillraceError GROUP_DELETED; LEADERSHIP_LOST if the member may hold records unknown to this node; a read
+ * error if there are no other records
  */
 export async function takeHere(
   context: BrokerContext,
@@ -65,12 +68,12 @@ export async function takeHere(
     const before = unreadable.size
     const records = await new LocalTake(context, place, { ...request, waitMs }, unreadable).run(over)
     if (records.length > 0 || unreadable.size === 0) return records
-    // The other partitions got no room, and may have records as well.
+    // Retry after each newly unreadable partition: it used up the credit, and the others may have records too.
     if (unreadable.size === before) throw unreadable.values().next().value
   }
 }
 
-/** The member's way to one partition. */
+/** Connects the temporary member to one partition's consumer host. */
 interface Place {
   readonly partition: Partition
   readonly host: ConsumerHost
@@ -86,9 +89,9 @@ class LocalTake {
   readonly #unreadable: Map<number, unknown>
   readonly #credit: Credit
   readonly #places: Place[] = []
-  /** Those of them that this node still leads, by partition. */
+  /** The joined partitions that this node still leads, by partition number. */
   readonly #open = new Map<number, Place>()
-  /** Fires when there is no reason to wait any longer. */
+  /** Ends the long poll: records were handed out, the consumer group was deleted, or credit was lost. */
   readonly #decided = new AbortController()
   #handedOut = 0
   #deleted: MillraceError | undefined
@@ -107,7 +110,7 @@ class LocalTake {
     const leftMs = (): number => until - performance.now()
     try {
       this.#join()
-      // Even without waiting, what is there has to be handed out first.
+      // Even with a zero wait, let the hand-outs of already available records commit.
       await this.#settled()
       while (leftMs() > 0 && !ended.aborted) {
         await sleep(Math.min(leftMs(), LOOK_MS), ended)
@@ -116,12 +119,12 @@ class LocalTake {
       await this.#finish()
       return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithRoom()
     } finally {
-      // A caller that gets no records does not come back.
+      // The caller gets no records from these partitions, so leave permanently instead of holding a lease.
       for (const place of this.#open.values()) this.#leave(place, true)
     }
   }
 
-  /** Takes part in the partitions that this node leads by now. */
+  /** Joins all partitions that this node currently leads and that are not joined yet. */
   #join(): void {
     const { topics } = this.#context
     const { topic, group } = this.#place
@@ -161,24 +164,24 @@ class LocalTake {
       end: reason => {
         this.#open.delete(partition.partition)
         if (reason.code === 'GROUP_DELETED') this.#deleted = reason
-        // Room that was planned in a partition does not come back from there.
+        // Stop waiting if credit was spent: credit reserved in a lost partition is never returned.
         if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
       },
     }
     return { partition, host: partition.groups.host, channel, handOuts }
   }
 
-  /** Resolves when nothing is under way for the group any more that could hand out records. */
+  /** Resolves when the consumer group has no proposals in flight that could hand out records. */
   async #settled(): Promise<void> {
-    // A partition that is led elsewhere by now hands out nothing.
+    // Ignore failures: a partition whose leadership has moved hands out nothing more here.
     await Promise.allSettled(Array.from(this.#open.values(), ({ host }) => host.committed(this.#place.group)))
   }
 
-  /** Makes sure that nothing more is handed out, and that everything is known that was. */
+  /** Withdraws the remaining credit and verifies that every planned hand-out has been received. */
   async #finish(): Promise<void> {
     const credit = this.#credit
     let planned = this.#request.recordsMax
-    // Room that was planned for records which retention took comes back, and others must not get it.
+    // Loop, because credit planned for trimmed records is refunded and must be withdrawn again.
     do {
       planned -= credit.left
       credit.left = 0
@@ -191,7 +194,10 @@ class LocalTake {
     throw new MillraceError('LEADERSHIP_LOST', `${what}: a partition got another leader while it handed out records`)
   }
 
-  /** What the answer needs of the room is kept until the port has counted it. @throws MillraceError THROTTLED */
+  /**
+   * Reads the records under a memory reservation, held until the port has charged the response.
+   * @throws MillraceError THROTTLED
+   */
   async #recordsWithRoom(): Promise<readonly TakenRecord[]> {
     const limits = { ms: Math.min(ROOM_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
     const hold = await this.#request.held?.waitToHold('answer', 2 * ANSWER_BYTES, limits)
@@ -204,7 +210,7 @@ class LocalTake {
     }
   }
 
-  /** As many records as an answer can have. The others go back. */
+  /** Reads as many handed-out records as fit in a response, and returns the rest to the consumer group. */
   async #records(): Promise<readonly TakenRecord[]> {
     const taken: TakenRecord[] = []
     const room = { bytes: ANSWER_BYTES }
@@ -225,7 +231,10 @@ class LocalTake {
     return taken
   }
 
-  /** @param kept those that the caller gets */
+  /**
+   * Returns a partition's surplus records to the consumer group.
+   * @param kept the records that the caller gets
+   */
   #giveBack(place: Place, kept: readonly TakenRecord[]): void {
     const isOpen = this.#open.get(place.partition.partition) === place
     if (isOpen) this.#leave(place, kept.length === 0)
@@ -239,7 +248,7 @@ class LocalTake {
     void returnRecords(this.#context, { topic: topic.name, group: group.name }, others)
   }
 
-  /** @param hasLeft what it holds is free at once, and not after its lease */
+  /** @param hasLeft whether to free the member's records immediately instead of at lease expiry */
   #leave({ partition, host, channel }: Place, hasLeft: boolean): void {
     this.#open.delete(partition.partition)
     host.leave(this.#place.group.id, channel, hasLeft)

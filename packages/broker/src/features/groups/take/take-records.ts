@@ -1,6 +1,6 @@
 /**
- * Takes records of a consumer group for callers without a stream. Each call is a member of its own, which keeps what it
- * was given for `leaseMs`. Any node takes the call, and asks those that lead partitions.
+ * TakeRecords: leases a consumer group's records to callers without a stream. Each call is a separate member that holds
+ * its records for `leaseMs`. Any node accepts the call and queries the partition leaders.
  */
 import type { GroupService, TakenRecord, TakeRecordsRequest } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
@@ -22,7 +22,7 @@ const LEASE_DEFAULT_MS = 60_000
 /** @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, UNSUPPORTED, GROUP_DELETED */
 export const takeRecords: Run<Calls['takeRecords']> = async (context, request, call) => {
   const { recordsMax, leaseMs, waitMs } = request
-  // 0 stands for the default, as in all messages.
+  // A protobuf field of 0 selects the default.
   if (recordsMax !== 0) checkNumber('takeMax', recordsMax, 'max')
   if (leaseMs !== 0) checkNumber('leaseMs', leaseMs)
   checkNumber('waitMs', waitMs)
@@ -41,7 +41,7 @@ export const takeRecords: Run<Calls['takeRecords']> = async (context, request, c
   return { records: [...records] }
 }
 
-/** Creates the group if necessary, also where this node has not heard of its deletion. */
+/** Creates the consumer group if necessary, retrying once if this node had missed its deletion. */
 async function takeForClient(
   context: BrokerContext,
   topic: TopicInfo,
@@ -64,10 +64,10 @@ async function takeForNode(
   asked: TakeRecordsRequest,
   { signal, access }: HandledCall,
 ): Promise<readonly TakenRecord[]> {
-  // The other node has made sure that the group exists. This one may not have heard of it yet.
+  // The forwarding node has ensured that the consumer group exists, but the local catalogue may need to catch up.
   const place = await findGroup(context, asked)
   const { recordsMax, waitMs, leaseMs, info } = asked
-  // Older nodes do not name the member.
+  // Older nodes send no member id.
   const member = Number(asked.member) || randomMember()
   const calls = context.features.groups.forwardedTakes
   const finish = new AbortController()

@@ -1,6 +1,6 @@
 /**
- * Serves the console: the page at `/`, and what belongs to it below `/console/`. Neither needs an identity, since they hold
- * nothing secret: the calls of the page do.
+ * Serves the console's page at `/` and its assets under `/console/`. They hold no secrets and need no authentication;
+ * the page's API calls do.
  */
 import { gunzipSync } from 'node:zlib'
 import type { ConsoleFile } from '@millrace/console'
@@ -10,7 +10,7 @@ import { RouteError } from '../http-error.ts'
 import type { RouteCall } from '../route-call.ts'
 import { frontPage } from './front-page.ts'
 
-/** Nothing but files of this node; no page may show this one in a frame. */
+/** Content Security Policy: only this node's own files, and no framing by other pages. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -22,7 +22,7 @@ const POLICY = [
   "require-trusted-types-for 'script'",
 ].join('; ')
 
-/** For browsers; the text for people with curl where the console is turned off. */
+/** Serves the console to browsers, or the plain-text route list if the console is disabled. */
 export async function consolePage(call: RouteCall): Promise<void> {
   const { access, context, request, response } = call
   if (!context.settings.console.enabled) {
@@ -35,24 +35,27 @@ export async function consolePage(call: RouteCall): Promise<void> {
   send(request, response, page, { 'content-security-policy': `${POLICY}; ${connect}`, 'cache-control': 'no-cache' })
 }
 
-/** @throws RouteError */
+/** @throws RouteError 404 for an unknown asset or a disabled console */
 export async function consoleFile({ context, id: name, request, response }: RouteCall): Promise<void> {
   const { files } = await consoleFiles()
   const file = files.get(name)
   if (file === undefined || !context.settings.console.enabled)
     throw new RouteError(404, `there is no file ${JSON.stringify(name)} of the console`)
-  // The name changes with the content.
+  // Assets can be cached indefinitely, because their names change with their content.
   send(request, response, file, { 'cache-control': 'public, max-age=31536000, immutable' })
 }
 
-/** Loaded with the first visit: most brokers in unit tests have none. */
+/** Loads the console's files lazily, since most brokers in unit tests never serve them. */
 async function consoleFiles(): ReturnType<typeof import('@millrace/console').consoleFiles> {
   return (await import('@millrace/console')).consoleFiles()
 }
 
 const UNPACKED = new WeakMap<Uint8Array, Uint8Array>()
 
-/** Once for all calls: anybody may ask for these files, and need not take them. */
+/**
+ * Decompresses an asset once and shares it, because unauthenticated callers could request many copies and never read
+ * them.
+ */
 function unpacked(gzip: Uint8Array): Uint8Array {
   const bytes = UNPACKED.get(gzip) ?? gunzipSync(gzip)
   UNPACKED.set(gzip, bytes)

@@ -1,15 +1,15 @@
-/** Errors for people who open an address in their browser. */
+/** HTML error pages for requests from a browser's address bar. */
 import { ERRORS, type MillraceError } from '@millrace/record'
 import { shownText } from '../../../base/support/connect-error.ts'
 import { header, type NodeRequest, type NodeResponse } from '../../../base/support/node-http.ts'
 import { accepts } from '../records/event-stream.ts'
 
-/** Whether somebody has opened an address, or followed a link. */
+/** Whether the request is a browser navigation. */
 export function isNavigation(request: NodeRequest): boolean {
   return request.method === 'GET' && accepts(header(request, 'accept'), 'text/html')
 }
 
-/** @param againSeconds after which the browser tries again; absent: never */
+/** @param againSeconds delay after which the browser reloads the page; default: no reload */
 export function sendErrorPage(
   response: NodeResponse,
   error: MillraceError,

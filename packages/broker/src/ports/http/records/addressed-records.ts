@@ -15,14 +15,14 @@ export interface PartitionRecords {
   readonly topic: TopicInfo
   readonly partition: number
   readonly records: RecordInput[]
-  /** Where each of them is in the request. */
+  /** Each record's index in the request. */
   readonly indexes: number[]
 }
 
 /**
- * The permission comes first: a caller without it must not learn whether the topic exists.
+ * Checks the permission before the lookup, so that an unauthorised caller cannot learn whether the topic exists.
  *
- * @throws MillraceError PERMISSION_DENIED, and as `findTopic`
+ * @throws MillraceError PERMISSION_DENIED and the errors of `findTopic`
  */
 export function topicToAppendTo(
   { context, access }: Pick<RouteCall, 'context' | 'access'>,
@@ -35,18 +35,19 @@ export function topicToAppendTo(
 }
 
 /**
- * Records without key and partition stay together in one partition of their topic.
+ * Assigns records to partitions. Those without key and partition stay together in one partition of their topic.
  *
- * @param where the place of the list in the body, for messages
- * @returns the partitions in the order in which they first appear
- * @throws MillraceError as {@link topicToAppendTo} and `recordInputOf`; UNKNOWN_PARTITION
+ * @param where the list's path in the body, for error messages
+ * @returns the partitions in order of first appearance
+ * @throws MillraceError UNKNOWN_PARTITION and the errors of {@link topicToAppendTo} and `recordInputOf`
  */
 export async function placeRecords(
   route: Pick<RouteCall, 'context' | 'access' | 'roundRobin'>,
   given: readonly JsonRecord[],
   where: string,
 ): Promise<readonly PartitionRecords[]> {
-  // One turn for all topics: with a turn for each, two topics of two partitions would always get the same ones.
+  // Advance the round-robin once per request. Advancing per topic would pin two 2-partition topics to the same
+  // partitions.
   const turn = route.roundRobin.next(Number.MAX_SAFE_INTEGER)
   const createTime = Date.now()
   const topics = new Map<string, TopicInfo>()
@@ -55,7 +56,7 @@ export async function placeRecords(
     const known = topics.get(name)
     const isCurrent = known !== undefined && partition < known.partitions.length
     const topic = isCurrent ? known : await topicToAppendTo(route, name, partition)
-    // The first one stays, or a key would go to two partitions of a topic that has just grown.
+    // Keep the first lookup, or one key could map to two partitions of a topic that has just grown.
     if (known === undefined) topics.set(name, topic)
     return topic
   }

@@ -1,7 +1,7 @@
 /**
- * Decides where an event stream begins. EventSource would request a position that no longer exists again and again,
- * since it cannot choose another one. So the page gets an event about the missing records, and the stream continues
- * with the next ones.
+ * Decides where a server-sent event stream begins. EventSource would retry a position that no longer exists
+ * indefinitely, since it cannot choose another. So the client gets an error event about the missing records, and the
+ * stream continues after them.
  */
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
@@ -11,7 +11,7 @@ import type { StartPosition } from '../../../core/read/start-position.ts'
 import { type ReadQuery, readQuery } from '../read-request.ts'
 
 export interface EventQuery extends ReadQuery {
-  /** Errors that are sent to the page before the first record. */
+  /** Errors that are sent to the client as events before the first record. */
   readonly notices: readonly MillraceError[]
 }
 
@@ -27,8 +27,8 @@ export function eventQuery(
   lastEventId: string | undefined,
   replaced: MillraceError | undefined,
 ): EventQuery {
-  // The limit is for the whole stream, also where the page has connected again. A request without one is another stream
-  // that begins where the first ended.
+  // `max` spans reconnects, so the event id carries the remaining count. A request without `max` is a new, unlimited
+  // stream.
   const left = parsePositions(lastEventId ?? '')?.left ?? Number.POSITIVE_INFINITY
   const beginning = (position: string | undefined, notices: readonly MillraceError[]): EventQuery => {
     const asked = readQuery(topic, query, position)
@@ -44,7 +44,10 @@ export function eventQuery(
   }
 }
 
-/** @param signal ends this read before the others */
+/**
+ * Opens a read of one partition.
+ * @param signal cancels that read without ending the request
+ */
 export type OpenPartition = (partition: number, from: StartPosition, signal?: AbortSignal) => Promise<OpenRead>
 
 /**
@@ -84,7 +87,7 @@ function isOutOfRange(error: unknown): error is MillraceError {
   return error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE'
 }
 
-/** Details of errors from other nodes are strings. */
+/** Whether the error is for an offset below the log start. Details from other nodes are strings and need converting. */
 function isRemoved(error: unknown): error is MillraceError {
   return isOutOfRange(error) && Number(error.details.offset) < Number(error.details.logStartOffset)
 }

@@ -13,14 +13,14 @@ export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   'content-type': 'text/event-stream; charset=utf-8',
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
-  // Otherwise nginx would delay events until its buffer is full.
+  // Disable nginx buffering, which would delay events.
   'x-accel-buffering': 'no',
 }
 
 /** Many proxies close connections that were silent for 50 or 60 s. The standard recommends a comment every 15 s. */
 const SILENCE_MS_MAX = 15_000
 
-/** EventSource reconnects after this time and up to as much again, so that not all pages reconnect at once. */
+/** Minimum EventSource reconnect delay. Jitter of up to the same amount keeps clients from reconnecting together. */
 const RETRY_MS = 2_000
 
 /** Whether the client accepts events, as EventSource does. */
@@ -66,7 +66,7 @@ export function answerError(request: NodeRequest, response: NodeResponse, reason
 export class EventStream {
   readonly #response: NodeResponse
   readonly #timer: NodeJS.Timeout
-  /** Number of writes that wait until the client can take more. */
+  /** Number of writes blocked on backpressure. */
   #waiting = 0
 
   /** @param idleMs silence after which a comment is sent; at most 15 s */
@@ -75,7 +75,7 @@ export class EventStream {
     this.#timer = setInterval(() => this.#comment(), Math.min(idleMs, SILENCE_MS_MAX))
   }
 
-  /** Resolves when the client can take more, to false if it has disconnected. */
+  /** Writes with backpressure. Resolves to false if the client has disconnected. */
   async write(text: string | Uint8Array): Promise<boolean> {
     this.#timer.refresh()
     this.#waiting++
@@ -86,7 +86,7 @@ export class EventStream {
     }
   }
 
-  /** Stops the comments. */
+  /** Stops the keep-alive comments. */
   [Symbol.dispose](): void {
     clearInterval(this.#timer)
   }

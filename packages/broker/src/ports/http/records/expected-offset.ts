@@ -1,11 +1,11 @@
-/** What the query of an append says about the records that its key may have. */
+/** Parses an append's `expect` parameter, a condition on the key's newest record. */
 import { MillraceError } from '@millrace/record'
 import { NO_RECORD } from '../../../core/append/key-conditions.ts'
 import type { Query } from '../query.ts'
 import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
 
 /**
- * The offset behind which the key must have no record; undefined without `expect`.
+ * The offset after which the key must have no record; undefined without `expect`.
  *
  * @throws MillraceError INVALID_ARGUMENT
  */

@@ -1,4 +1,4 @@
-/** What the query of an append says about flows. */
+/** Parses the flow parameters of an append's query. */
 import { type FlowName, MillraceError } from '@millrace/record'
 import {
   type AfterCondition,
@@ -12,15 +12,18 @@ import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
 
 export const FLOW_PARAMETERS = ['partOf', 'after', 'onParked'] as const
 
-/** The last record of a flow. */
+/** A flow's last record, which is appended once the conditions on its jobs hold. */
 export interface LastRecord {
   readonly id: string
   readonly after: readonly AfterCondition[]
-  /** Applies to all conditions. */
+  /** Whether parked jobs count as finished, in all of the flow's conditions. */
   readonly countsParked: boolean
 }
 
-/** The flow of which the records are jobs; undefined without `partOf`. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * The flow that the appended jobs belong to; undefined without `partOf`.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function flowOfJobs(query: Query): FlowName | undefined {
   const { partOf } = query
   if (partOf === undefined) return undefined
@@ -31,7 +34,10 @@ export function flowOfJobs(query: Query): FlowName | undefined {
   return flow
 }
 
-/** Undefined without `after`. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Parses the parameters of a flow's last record; undefined without `after`.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function lastRecordOf(query: Query): LastRecord | undefined {
   const { id, onParked = 'wait' } = query
   if (query.after === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Records as objects in a JSON body, each with its topic. Pure. The members are those with which a read shows a record, and
- * `value` is the JSON text that was sent (see `quoteMembers`).
+ * Parses records given as JSON objects, each with its topic. Pure. The members match those that reads return, and
+ * `value` is kept as the original JSON text (see `quoteMembers`).
  */
 import { checkRecordBytes, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import * as v from 'valibot'
@@ -17,7 +17,7 @@ const members = {
   encoding: v.optional(v.picklist(['text', 'base64'], 'must be "text" or "base64"')),
   tombstone: v.optional(v.boolean('must be true or false')),
   contentType: v.optional(text),
-  // Not `v.record`, which leaves out names such as "constructor".
+  // Avoids `v.record`, which silently drops keys such as "constructor".
   headers: v.optional(
     v.custom<Readonly<Record<string, unknown>>>(isObject, 'must be an object such as {"name":"text"}'),
   ),
@@ -31,18 +31,18 @@ export interface JsonRecord {
   readonly partition?: number | undefined
   readonly key?: string | null | undefined
   readonly keyEncoding?: 'base64' | undefined
-  /** JSON text, which was not checked yet. */
+  /** The value as JSON text, not yet validated. */
   readonly value?: string | undefined
   readonly encoding?: 'text' | 'base64' | undefined
   readonly tombstone?: boolean | undefined
   readonly contentType?: string | undefined
   readonly headers?: Readonly<Record<string, unknown>> | undefined
   readonly partOf?: RecordInput['partOf']
-  /** The offset behind which the key must have no record. */
+  /** The offset after which the key must have no record. */
   readonly expect?: number | 'none' | undefined
 }
 
-/** Parameters of an ordinary append, which somebody may try here. */
+/** Options of an ordinary append that atomic appends and results do not support. They get a specific error. */
 const NOT_TOGETHER = ['id', 'idWindowMs', 'delayMs', 'at', 'cron', 'everyMs']
 
 function recordSchema(schema: v.GenericSchema<unknown, JsonRecord>): v.GenericSchema<unknown, JsonRecord> {
@@ -53,16 +53,16 @@ function recordSchema(schema: v.GenericSchema<unknown, JsonRecord>): v.GenericSc
   })
 }
 
-/** A result of a job. */
+/** Schema of a job's result record. */
 export const resultSchema: v.GenericSchema<unknown, JsonRecord> = recordSchema(closedObject(members, EXAMPLE))
 
-/** A record that may have a condition. */
+/** Schema of a record with an optional key condition. */
 export const conditionalSchema: v.GenericSchema<unknown, JsonRecord> = recordSchema(
   closedObject({ ...members, expect }, EXAMPLE),
 )
 
 /**
- * @param where the place of the record in the body, for messages
+ * @param where the record's path in the body, for error messages
  * @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE
  */
 export function recordInputOf(record: JsonRecord, where: string, createTime: number): RecordInput {
@@ -88,7 +88,7 @@ function contentOf(
   }
   if (value === undefined) throw invalid(`${where}.value`, 'is missing')
   if (encoding === undefined) {
-    // Before it is parsed, which takes long.
+    // Check the size before the expensive JSON parse.
     checkRecordBytes(Buffer.byteLength(value))
     parsed(value, where)
     return { value, contentType: 'application/json' }
@@ -114,7 +114,7 @@ function headerOf(name: string, given: unknown, where: string): RecordHeader {
   throw invalid(where, 'each must be text, or {"base64":"…"}')
 }
 
-/** `Buffer.from` would skip what it does not know. */
+/** Decodes base64 strictly; `Buffer.from` alone would skip invalid characters. */
 function fromBase64(base64: string, where: string): Uint8Array {
   const bytes = Buffer.from(base64, 'base64')
   const padded = base64.padEnd(4 * Math.ceil(base64.length / 4), '=')

@@ -53,14 +53,14 @@ export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }
 }
 
 /**
- * Ends a read at an offset, so that it has no records that were appended after the newest ones were determined. A fold that
- * overtakes the read moves that offset, as it does for any read.
+ * Ends a read at an offset, excluding records appended after the newest N were determined. As in any read, a fold that
+ * overtakes it extends that offset.
  */
 export function endingAt(read: OpenRead, end: number): OpenRead {
   return { ...read, highWatermark: end, events: until(read, end) }
 }
 
-/** `firstEnd` was a high watermark, so it is also the end of a batch. */
+/** Yields a read's events up to `firstEnd`, a former high watermark and therefore a batch boundary. */
 async function* until({ events, startOffset }: OpenRead, firstEnd: number): AsyncGenerator<ReadEvent> {
   let end = firstEnd
   for await (const event of events) {
@@ -68,7 +68,7 @@ async function* until({ events, startOffset }: OpenRead, firstEnd: number): Asyn
       yield event
       continue
     }
-    // A partition that has none of the newest records cannot lose any to a fold.
+    // Do not extend an empty range: a partition with none of the newest records cannot lose any to a fold.
     if (startOffset < firstEnd) end = endAfter(event, end)
     const wanted = cutAt(event, end)
     if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted

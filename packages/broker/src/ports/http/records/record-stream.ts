@@ -1,6 +1,6 @@
 /**
- * Sends the records of open reads, as lines of JSON or as events. Renders more records only as the client takes them.
- * An error after the headers is sent at the end of the body.
+ * Streams the records of open reads as JSON lines or server-sent events, with backpressure. An error after the headers
+ * is sent at the end of the body.
  */
 import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader, recordBytes } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -18,22 +18,24 @@ import type { BatchEvent, FramesEvent, OpenRead, ReadEvent, RecordsEvent } from 
 export interface RecordFormat {
   /** @param positions the next offset of every partition after this record */
   record(line: string, positions: PositionVector): string
-  /** Tells the client positions that have moved without a record, past other keys or control records. Absent: it keeps none. */
+  /**
+   * Renders a position update after skipping other keys or control records. Absent if the format carries no positions.
+   */
   position?(positions: PositionVector): string
   error(error: MillraceError, positions: PositionVector): string
-  /** Resolves when the client can take more, to false if it has disconnected. */
+  /** Writes with backpressure. Resolves to false if the client has disconnected. */
   write(text: string | Uint8Array): Promise<boolean>
 }
 
 export interface RecordStream {
-  /** Checked for each batch. */
+  /** The caller's access, which is rechecked for each batch. */
   readonly access: CallAccess
   readonly topic: string
   readonly reads: readonly OpenRead[]
   readonly live: boolean
   /** Records of partitions that are added to the topic meanwhile. */
   readonly added?: AsyncIterator<MergedEvent> | undefined
-  /** Records after which the stream ends. */
+  /** Maximum number of records to send. */
   readonly max: number
   /** Whether control records of streams are sent. */
   readonly withControl: boolean
@@ -52,7 +54,7 @@ export async function sendRecords(context: BrokerContext, stream: RecordStream, 
   const positions = startPositions(stream.reads)
   try {
     const isComplete = await sendBatches(context, stream, format, positions)
-    // Reads end without an error when the node stops.
+    // Reads end without an error when the node stops, so report the shutdown explicitly.
     if (!isComplete && context.stopping.aborted) throw stoppingError(context)
   } catch (error) {
     // While the node stops, reads fail in several ways. The client needs the cause only.
@@ -61,7 +63,7 @@ export async function sendRecords(context: BrokerContext, stream: RecordStream, 
   }
 }
 
-/** Whether the client got everything that it requested, or has disconnected. */
+/** Sends all batches. Returns true if the client got everything that it requested, or has disconnected. */
 async function sendBatches(
   { counters, settings }: BrokerContext,
   stream: RecordStream,
@@ -83,19 +85,22 @@ async function sendBatches(
       counters.recordsRead += records
       counters.bytesRead += bytesOf(event)
       if (left <= 0) return true
-      // Nothing was written, so nothing has slowed this loop down.
+      // Nothing was written, so there was no backpressure: yield to the event loop explicitly.
       if (records === 0) await giveWay()
     }
     const nextOffset = offsetAfter(event)
     if (nextOffset !== undefined) silent.move(partition, nextOffset)
-    // All partitions become idle together, so this is once for each idle time.
+    // All partitions become idle together, so this sends one position update per idle interval.
     if (event.type === 'idle') await silent.tell(settings.readIdleMs / 2)
   }
   await silent.tell(0)
   return !live && reads.every(read => positions.get(read.partition)! >= read.highWatermark)
 }
 
-/** Where a read goes on. Frames decide that themselves: their `nextOffset` may lie behind the end of the read. */
+/**
+ * The offset after an event. For frames it comes from the last frame, since `nextOffset` may lie beyond the end of the
+ * read.
+ */
 function offsetAfter(event: ReadEvent): number | undefined {
   const lastFrame = event.type === 'frames' ? event.frames.at(-1) : undefined
   return lastFrame === undefined ? event.nextOffset : nextOffsetAfter(lastFrame.header)
@@ -118,7 +123,7 @@ async function sendChunks(
   return records
 }
 
-/** Moves positions past records that are not sent, and tells the client now and then. */
+/** Advances positions past skipped records, and periodically reports them to the client. */
 class SilentMoves {
   readonly #positions: Map<number, number>
   readonly #format: RecordFormat
@@ -136,7 +141,10 @@ class SilentMoves {
     this.#hasMoved = true
   }
 
-  /** @param afterMs does nothing if it has told the client more recently */
+  /**
+   * Sends the positions if they have moved.
+   * @param afterMs minimum time since the previous update
+   */
   async tell(afterMs: number): Promise<void> {
     if (!this.#hasMoved || this.#format.position === undefined || performance.now() - this.#toldAtMs < afterMs) return
     this.#hasMoved = false
@@ -157,14 +165,14 @@ function stoppingError({ nodeId }: BrokerContext): MillraceError {
 interface Render {
   readonly topic: string
   readonly partition: number
-  /** Updated with each record. */
+  /** Next offset by partition, updated as each record is rendered. */
   readonly positions: Map<number, number>
   readonly max: number
   readonly withControl: boolean
   readonly format: RecordFormat
 }
 
-/** About {@link CHUNK_CHARS} of the body. */
+/** A slice of the response body, of about {@link CHUNK_CHARS} characters. */
 interface Chunk {
   readonly bytes: Uint8Array
   readonly records: number
@@ -203,7 +211,7 @@ function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
       total++
       if (text.length < CHUNK_CHARS) continue
       const chunk = { bytes: Buffer.from(text), records }
-      // Released before the chunk is written, which takes as long as the client does not read.
+      // Drop the text before yielding, because the write blocks for as long as the client does not read.
       text = ''
       records = 0
       yield chunk

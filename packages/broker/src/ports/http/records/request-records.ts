@@ -32,10 +32,10 @@ const LINE_TYPES: ReadonlySet<string> = new Set([
 
 const LF = 0x0a
 const CR = 0x0d
-/** Text that is split in one step. */
+/** Bytes of text split into lines per step. */
 const PIECE_BYTES = 8_192
 
-/** The size of records is checked when the batch is encoded. */
+/** The splitter needs no size limit: record sizes are checked when the batch is encoded. */
 const WHOLE_BODY = { recordBytesMax: Number.POSITIVE_INFINITY }
 
 /** @throws MillraceError INVALID_ARGUMENT naming the line that is not JSON, or the likely encoding of the text */
@@ -63,7 +63,7 @@ export function* requestRecords(
     }
     case 'multipart/form-data':
       throw new MillraceError('INVALID_ARGUMENT', 'content-type multipart/form-data: send the bytes themselves')
-    // The defaults of curl and browsers for bodies without a known type.
+    // The content types that curl and browsers send by default, treated as untyped bytes.
     case '':
     case 'application/octet-stream':
     case 'application/x-www-form-urlencoded':
@@ -73,7 +73,7 @@ export function* requestRecords(
   }
 }
 
-/** How many records a body may have, before it is split. */
+/** Upper bound on the number of records in a body, known before it is split. */
 export function recordsAtMost(contentType: string | undefined, body: Uint8Array): number {
   return LINE_TYPES.has(mediaType(contentType)) ? Math.min(body.length, LIMITS.recordsPerSetMax) : 1
 }
@@ -101,7 +101,10 @@ function* jsonRecords(body: Uint8Array, contentType: string | undefined): Steps<
   })
 }
 
-/** The splitter would hold them back, and cut all of them at once. */
+/**
+ * Measures leading blank lines so that they can be skipped: the splitter would buffer them and then process all in one
+ * step.
+ */
 function leadingBlankLines(text: Uint8Array): { readonly lines: number; readonly bytes: number } {
   const blank = { lines: 0, bytes: 0 }
   for (let at = 0; text[at] === LF || isBlankByte(text[at]); at++) {
@@ -112,7 +115,7 @@ function leadingBlankLines(text: Uint8Array): { readonly lines: number; readonly
   return blank
 }
 
-/** The same goes for a text whose lines end with CR. */
+/** Converts CR line endings to LF up front: the splitter would buffer such a text and then process it in one step. */
 function withLf(text: Uint8Array): Uint8Array {
   if (text.includes(LF) || !text.includes(CR)) return text
   const copy = new Uint8Array(text)
@@ -121,7 +124,7 @@ function withLf(text: Uint8Array): Uint8Array {
 }
 
 function checkJson(what: string, value: Uint8Array): void {
-  // A larger one is refused for its size.
+  // Skip parsing an oversized record, which is rejected for its size later.
   if (value.length <= LIMITS.recordBytesMax) checked(what, () => parseJson(value))
 }
 
@@ -149,7 +152,7 @@ function* split(
   return records
 }
 
-/** The body in UTF-8. Other bytes without a declared encoding stay as they are. */
+/** Converts the body to UTF-8. Without a declared encoding or byte-order mark, the bytes are unchanged. */
 function utf8Text(body: Uint8Array, contentType: string | undefined): Uint8Array {
   return checked('body', () => toUtf8(body, { encoding: declaredEncoding(body, contentType) }))
 }
@@ -160,7 +163,7 @@ function declaredEncoding(body: Uint8Array, contentType: string | undefined): st
   if (charset === undefined) return undefined
   const encoding = encodingNamed(charset)
   if (encoding === 'utf-8') return undefined
-  // Some clients declare ISO-8859-1 or US-ASCII for everything that they send.
+  // Ignore the label if the body is valid UTF-8: some clients declare ISO-8859-1 or US-ASCII for everything.
   if ((encoding === undefined || encoding === 'windows-1252') && isUtf8(body)) return undefined
   if (encoding !== undefined) return encoding
   throw new MillraceError('INVALID_ARGUMENT', `body: charset ${charset} is not known here: send it as UTF-8`)

@@ -1,4 +1,4 @@
-/** What the query of an append says about ids and times. */
+/** Parses the record id and scheduling parameters of an append's query. */
 import { randomUUID } from 'node:crypto'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ScheduleRules, ScheduleRulesSchema, type ScheduleSchema } from '@millrace/proto'
@@ -9,7 +9,7 @@ import { parseTime } from '../../../base/text/time.ts'
 import type { PlainSchedule } from '../../../core/append/plain-schedule.ts'
 import { numberParameter, type Query, withPlus } from '../query.ts'
 
-/** Four batches. */
+/** Limit on the key and cron bytes that are repeated across all records of one request: four maximum batches. */
 const REPEATED_BYTES_MAX = 4 * LIMITS.recordSetBytesMax
 
 const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
@@ -27,7 +27,10 @@ export const SCHEDULE_PARAMETERS = [
   'atLatest',
 ] as const
 
-/** The records as they wait; undefined: they are to be appended now. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Attaches the query's schedule to each record; undefined for an immediate append.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function* scheduled(query: Query, records: readonly RecordInput[]): Steps<readonly PlainSchedule[] | undefined> {
   const given = WHEN.filter(name => query[name] !== undefined)
   const others = ['timeZone', ...RULES].filter(name => query[name] !== undefined)
@@ -42,7 +45,7 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   if (id !== undefined) checkSingle(records)
   const [cron, timeZone] = [query.cron ?? '', query.timeZone ?? '']
   checkCronLength({ cron, timeZone })
-  // Each record is stored with them.
+  // Key, cron expression and time zone are stored with every record, so bound their total size.
   const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + cron.length + timeZone.length, 0)
   if (bytes > REPEATED_BYTES_MAX)
     throw invalid(`parameters key and cron: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
@@ -51,7 +54,10 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
 }
 
-/** The records with the id that the query gives them. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Attaches the query's deduplication id to the record, if one is given.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function identified(query: Query, records: readonly RecordInput[]): readonly RecordInput[] {
   const { id } = query
   const idWindowMs = numberParameter(query, 'idWindowMs') ?? ID_WINDOW_MS
@@ -75,7 +81,7 @@ function whenOf(query: Query, name: (typeof WHEN)[number]): MessageInitShape<typ
   }
 }
 
-/** The leader checks whether they fit the kind of record. */
+/** Parses `until`, `times`, `overlap` and `atLatest`. The leader checks that they suit the kind of schedule. */
 function rulesOf(query: Query): ScheduleRules {
   const { id, until, overlap } = query
   const times = numberParameter(query, 'times')

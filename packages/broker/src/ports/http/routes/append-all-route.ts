@@ -1,4 +1,4 @@
-/** POST /v1/records: records of several topics and partitions, stored all or none. */
+/** POST /v1/records: appends to several topics and partitions atomically. */
 import { type KeyCondition, ResultService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -20,7 +20,7 @@ import type { RouteCall } from '../route-call.ts'
 const bodySchema = v.object({
   records: v.pipe(v.array(conditionalSchema, 'must be a list of records'), v.nonEmpty('there is none to append')),
 })
-/** `{"records":[{` */
+/** Nesting depth of a record's members in the body: `{"records":[{`. */
 const RECORD_DEPTH = 3
 
 export async function appendAllRoute(route: RouteCall): Promise<void> {
@@ -43,7 +43,10 @@ export async function appendAllRoute(route: RouteCall): Promise<void> {
   sendJson(route.response, 200, { records: places })
 }
 
-/** Only the partition that decides can check conditions. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Collects key conditions, which only the first record's partition can check.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 function conditionsOf(records: readonly JsonRecord[], first: PartitionRecords): KeyCondition[] {
   const positions = new Map(first.indexes.map((index, position) => [index, position]))
   return records.flatMap(({ key, expect }, index) => {
@@ -56,7 +59,7 @@ function conditionsOf(records: readonly JsonRecord[], first: PartitionRecords): 
   })
 }
 
-/** One batch is atomic anyway, and needs no feature level. */
+/** Appends to a single partition: one batch is already atomic, and needs no feature level. */
 async function appendToOne(
   { context, roundRobin, access, response }: RouteCall,
   { topic, partition, records }: PartitionRecords,

@@ -33,7 +33,7 @@ export async function appendRoute(route: RouteCall): Promise<void> {
   const topic = await findTopic(context, topicName, 0n, partition)
   if (partition !== undefined) checkPartition(topic, partition)
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
-  // The body may have taken long.
+  // Recheck the permission, since receiving the body may have taken a long time.
   access.recheck()
   const key = parameters.key === undefined ? null : Buffer.from(parameters.key)
   const [type, signal] = [header(request, 'content-type'), closedSignal(response)]
@@ -63,7 +63,7 @@ export async function appendRoute(route: RouteCall): Promise<void> {
   await sendAnswer(response, storedPlaces(appended, records.length), many, place => ({ partition: chosen, ...place }))
 }
 
-/** @param many the answer is a list, and not its one item */
+/** @param many whether to respond with a list instead of a single object */
 async function sendAnswer<T>(
   response: NodeResponse,
   results: readonly T[],

@@ -8,7 +8,7 @@ import type { RouteCall } from '../route-call.ts'
 
 const { describeCluster, nodeStatus } = ClusterService.method
 
-/** In Protobuf's JSON, where 64-bit numbers are strings. */
+/** Responds in protobuf's JSON mapping, in which 64-bit numbers are strings. */
 export async function clusterRoute({ context, call, query, response }: RouteCall): Promise<void> {
   parseQuery(query, [])
   const options = { alwaysEmitImplicit: true }

@@ -1,4 +1,4 @@
-/** Routes below /v1/topics/{topic}/flows, and the append of a last record that waits for its jobs. */
+/** Routes under /v1/topics/{topic}/flows, and the append that starts a flow. */
 import { type Flow, FlowService, type FlowState } from '@millrace/proto'
 import { FLOW_STATES, plainFlow } from '@millrace/proto/plain-flow'
 import { checkNumber, encodeRecordSet, LIMITS, MillraceError, type RecordInput } from '@millrace/record'
@@ -59,12 +59,12 @@ export async function describeFlowRoute({ call, topic, id, query, response }: Ro
   sendJson(response, 200, plainFlow(found(flow, topic, id)))
 }
 
-/** The last record never comes. */
+/** Cancels a flow, so that its last record is never appended. */
 export function cancelFlowRoute(route: RouteCall): Promise<void> {
   return endFlow(route, { cancelJobs: booleanParameter(parseQuery(route.query, ['jobs']), 'jobs') })
 }
 
-/** The last record comes now. */
+/** Finishes a flow, appending its last record immediately. */
 export function finishFlowRoute(route: RouteCall): Promise<void> {
   parseQuery(route.query, [])
   return endFlow(route, { finish: true })
@@ -74,7 +74,7 @@ async function endFlow(
   { call, topic, id, request, response }: RouteCall,
   how: { readonly finish: true } | { readonly cancelJobs: boolean },
 ): Promise<void> {
-  // Routes of groups take their options in a body. Here, {"jobs":true} must not be overlooked.
+  // Reject a body rather than ignore it: consumer group routes take options there, so callers may send {"jobs":true}.
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   if (!['', '{}'].includes(Buffer.from(body).toString().trim()))
     throw new MillraceError('INVALID_ARGUMENT', 'body: this route takes none; its options are in the query')

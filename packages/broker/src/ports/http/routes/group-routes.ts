@@ -1,4 +1,4 @@
-/** Routes below /v1/topics/{topic}/groups: take records, and manage consumer groups. */
+/** Routes under /v1/topics/{topic}/groups, for taking records and managing consumer groups. */
 import {
   CONSUMER_ORDERS,
   ConsoleService,
@@ -59,14 +59,14 @@ export async function listGroupsRoute({ call, topic, query, response }: RouteCal
 const { order, paused, ...settings } = membersOf(GROUP_FIELDS)
 const createSchema = v.object({
   group: v.optional(v.string('must be text')),
-  /** The older name of `group`. */
+  /** Deprecated alias of the body member `group`. */
   name: v.optional(v.string('must be text')),
   start: v.optional(v.string('must be text'), 'earliest'),
   order,
   ...settings,
 })
 
-/** 201 if the group was created, 200 if it exists: then it stays as it is. */
+/** Responds 201 if the consumer group was created, or 200 if it exists, in which case it is left unchanged. */
 export async function createGroupRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response } = route
   parseQuery(query, [])
@@ -92,7 +92,7 @@ export async function describeGroupRoute({ call, topic, query, response, group }
   })
 }
 
-/** The records that members have, that wait for another attempt, or that are parked, in pages. */
+/** Lists a page of the records that are handed out, awaiting a retry, or parked. */
 export async function openRecordsRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
   const parameters = parseQuery(query, ['state', 'reason', 'member', 'after', 'max'])
   const { state = 'all', reason = '', after = '' } = parameters
@@ -148,7 +148,7 @@ export async function seekRoute(route: RouteCall): Promise<void> {
     groups.seekGroup.input.field.partitions,
   )
   const request = { topic, group, to: positionOf('to', String(to)), partitions: partitions ?? [], dryRun }
-  // To the method, an empty list would mean all.
+  // Skip the call for an empty list, which SeekGroup would read as all partitions.
   const sought = partitions?.length === 0 ? { partitions: [] } : await call(groups.seekGroup, request)
   sendJson(response, 200, {
     dryRun,
@@ -169,7 +169,7 @@ const parked = {
 }
 const parkedSchema = v.object(parked)
 
-/** @returns 0 for an empty list, which would mean all records to the method */
+/** @returns 0 for an empty offset list without calling `act`, which would treat it as all records */
 async function countOf(
   offsets: readonly number[] | undefined,
   act: (offsets: bigint[]) => Promise<number>,
@@ -180,12 +180,12 @@ async function countOf(
 /** Hands out parked records again. */
 export const retryRoute = (call: RouteCall): Promise<void> => releaseRoute(call, false)
 
-/** Gives up parked records. */
+/** Drops parked records. */
 export const dropRoute = (call: RouteCall): Promise<void> => releaseRoute(call, true)
 
 const eitherSchema = v.object({ ...parked, drop: v.optional(v.boolean('must be true or false'), false) })
 
-/** The older route for both. */
+/** Retries or drops parked records. The legacy /release route passes no `drop` and takes it from the body. */
 export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
@@ -217,7 +217,7 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
 
 const takeBackSchema = v.object({ ...some, member: v.optional(numberOf('member'), 0) })
 
-/** Takes records from members that have them for too long. */
+/** Takes records back from members that have held them too long. */
 export async function takeBackRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
@@ -232,7 +232,7 @@ export async function takeBackRoute(route: RouteCall): Promise<void> {
 
 const retryNowSchema = v.object(some)
 
-/** Ends the wait of records that come again later. */
+/** Redelivers delayed records immediately. */
 export async function retryNowRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   const { retryNow } = ConsoleService.method
@@ -247,7 +247,7 @@ export async function retryNowRoute(route: RouteCall): Promise<void> {
 
 const recordSchema = v.object({ partition: numberOf('partition'), offset: numberOf('offset') })
 
-/** Ends a record for the group, wherever it is. */
+/** Cancels one record for the consumer group, whatever its state. */
 export async function cancelRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
@@ -256,7 +256,7 @@ export async function cancelRoute(route: RouteCall): Promise<void> {
   sendJson(response, 200, { partition, offset, cancelled })
 }
 
-/** Where a record is for the group. */
+/** Reports one record's state in the consumer group. */
 export async function findRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
   const parameters = parseQuery(query, ['partition', 'offset'])
   const partition = checkNumber('partition', numberParameter(parameters, 'partition'), 'parameter partition')

@@ -17,8 +17,8 @@ interface HealthCall {
 }
 
 /**
- * 200 if this node is ready for clients, else 503 with the reasons. Partitions that do not work although the node is ready
- * are warnings. Both name only topics that the caller may know.
+ * Responds 200 if this node is ready for clients, else 503 with the reasons. Unavailable partitions on a ready node are
+ * listed as warnings. Only topics that the caller may see are named.
  */
 export function readyzRoute({ context, access, response }: HealthCall): void {
   const { readiness } = context

@@ -168,7 +168,7 @@ describe('stalled readers', () => {
     const before = nodes[0]!.context.counters.bytesRead
     const socket = await openRaw('?from=earliest&partition=0')
     for (let at = 0; at < 20; at++) await post(0, 'later', { query: '?partition=1' })
-    // Of 60 MB, the kernel buffers a few.
+    // The kernel buffers a few of the 60 MB.
     expect(nodes[0]!.context.counters.bytesRead - before).toBeLessThan(20_000_000)
     expect(nodes[0]!.context.counters.readStreams).toBe(1)
     socket.resetAndDestroy()

@@ -1,4 +1,4 @@
-/** GET /v1/topics/{topic}/latest: the newest record of a key, in the form of a line of a read. */
+/** GET /v1/topics/{topic}/latest: the newest record of a key, in the same JSON format as a read. */
 import { LogService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { renderRecord } from '../../../base/text/record-line.ts'
@@ -12,7 +12,7 @@ export async function latestRoute({ context, topic, query, response, call }: Rou
   const parameters = parseQuery(query, ['key', 'partition', 'streams'])
   const key = keyParameter(parameters)
   const named = numberParameter(parameters, 'partition')
-  // A number that is too large for the message could not be passed on.
+  // Validate the partition here: a number too large for its protobuf field could not be forwarded.
   if (named !== undefined) checkPartition(await findTopic(context, topic, 0n, named), named)
   const partitions = named === undefined ? [] : [named]
   const request = { topic, key: Buffer.from(key), partitions, withControl: wantsControl(parameters) }

@@ -30,7 +30,7 @@ const LINES_HEADERS: Readonly<Record<string, string>> = {
   'content-type': 'application/x-ndjson; charset=utf-8',
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
-  // Otherwise nginx would delay the records of a live read.
+  // Disable nginx buffering, which would delay the records of a live read.
   'x-accel-buffering': 'no',
 }
 
@@ -55,7 +55,7 @@ export async function readRoute({
 }: RouteCall): Promise<void> {
   using _read = access.openRead()
   const asEvents = wantsEvents(request)
-  // Some clients send an empty id before their first event.
+  // Some clients send an empty Last-Event-ID before their first event.
   const lastEventId = (asEvents && header(request, 'last-event-id')) || undefined
   const { topic, replaced } = await findRequested(context, topicName, requestedTopic(query, lastEventId), asEvents)
   const stop = new AbortController()
@@ -143,8 +143,8 @@ async function answerEvents(
       write: text => stream.write(text),
     }
     const start = idOf(startPositions(reads))
-    // Sent before the first event, so that a client that loses its connection before it misses nothing. Without a
-    // space, since there are scripts that take the first `id: ` for that of the first record.
+    // Send the start position first, so that a client that disconnects before the first record misses nothing. Omit the
+    // space after `id:`, since some scripts take the first `id: ` to be the first record's.
     await stream.write(
       notices.length === 0 ? `id:${start}\n\n` : notices.map(error => errorEvent(error, start)).join(''),
     )
@@ -157,13 +157,16 @@ async function answerEvents(
   response.end()
 }
 
-/** EventSource reconnects after the end of a read, as after a lost connection. This status stops it. */
+/** Responds 204, which stops EventSource from reconnecting after a finished read. */
 function endEvents(response: NodeResponse): void {
   response.writeHead(204)
   response.end()
 }
 
-/** A live read of all partitions continues with those that are added. A topic with `keys` gets none. */
+/**
+ * Extends a live read of all partitions to those added later. Reads by key are exempt: topics with `keys` never gain
+ * partitions.
+ */
 function addedTo(
   { context, topic, signal }: ReadCall,
   { live, partitions, key }: ReadQuery,
@@ -173,7 +176,7 @@ function addedTo(
   return addedRecords(context.topics, topic, partition => open(partition, { type: 'earliest' }), signal)
 }
 
-/** Then the client continues at the start of the next topic of this name. */
+/** Whether the topic was deleted. The client then resumes at the start of the next topic of this name. */
 function isTopicGone({ code }: MillraceError): boolean {
   return code === 'UNKNOWN_TOPIC' || code === 'TOPIC_REPLACED'
 }
@@ -184,7 +187,7 @@ function atStart(positions: PositionVector): PositionVector {
 
 function begin(response: NodeResponse, headers: Readonly<Record<string, string>>): void {
   response.writeHead(200, { ...headers })
-  // HTTP/2 sends them in writeHead.
+  // Only HTTP/1.1 needs the flush: HTTP/2 sends the headers in writeHead.
   if ('flushHeaders' in response) response.flushHeaders()
 }
 

@@ -1,4 +1,4 @@
-/** The plain HTTP routes of the client port, each with what it needs of its caller. */
+/** The plain HTTP routes of the client port, each with its required permission. */
 
 import { Permission } from '@millrace/proto'
 import { consoleFile, consolePage } from '../pages/console-page.ts'
@@ -40,13 +40,13 @@ import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRou
 export interface Route {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'PATCH' | 'DELETE' | 'OPTIONS'
   readonly path: string
-  /** Only for requests that accept this media type, which others of the same path need not. */
+  /** If set, the route matches only requests whose Accept header lists this media type. */
   readonly accepts?: string
-  /** Undefined: nothing, not even an identity. */
+  /** The required permission. Undefined for a public route. */
   readonly needs: Permission | undefined
-  /** The topic or group is in the body, so the handler checks the permission. */
+  /** The topic or consumer group is named in the body, so the handler checks the permission. */
   readonly isNameInBody?: true
-  /** The method that it calls decides what becomes of callers that are above their limits. */
+  /** Rate limiting is left to the RPC method that the route calls. */
   readonly isCountedByMethod?: true
   readonly handle: (call: RouteCall) => void | Promise<void>
 }
@@ -71,7 +71,7 @@ export const STREAM_ROUTES: readonly Route[] = [
 
 export const STREAM_METHODS: readonly string[] = STREAM_ROUTES.map(({ method }) => method)
 
-/** Preflights of allowed origins are answered before they get here. */
+/** Answers a plain OPTIONS request. CORS preflights of allowed origins are answered earlier. */
 function streamOptionsRoute({ response }: RouteCall): void {
   response.writeHead(204, { allow: STREAM_METHODS.join(', ') })
   response.end()

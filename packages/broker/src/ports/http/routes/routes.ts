@@ -1,4 +1,4 @@
-/** Finds the plain route of a request, checks what it needs, and answers its errors. */
+/** Dispatches plain HTTP requests: finds the route, checks its permission, and sends error responses. */
 
 import { Permission } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
@@ -44,7 +44,7 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
           signal: closedSignal(response),
           whenLost: lost => whenLost(response, lost),
         })
-        // Other routes may read after they have had their effect.
+        // Only GET routes may be rejected at this point: others may already have had their effect.
         return checkedAnswer(access, method, answer, route.method === 'GET')
       }
       const call = { context, roundRobin, access, topic, group, id, query, request, response, call: run }
@@ -56,12 +56,12 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
       else answerError(request, response, error)
     }
     body?.discard()
-    // All calls for a file of the console share its bytes.
+    // Public responses are not charged: all requests for a console asset share one buffer.
     access.holds.answered(isPublic ? 0 : unsentBytes(response))
   }
 }
 
-/** Undefined for methods whose routes read none. */
+/** Starts tracking the request body. For GET and HEAD, discards any body and returns undefined. */
 function bodyOf(request: NodeRequest, access: CallAccess, isTimed: boolean): IncomingBody | undefined {
   const isRead = request.method !== 'GET' && request.method !== 'HEAD'
   if (isRead) return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax, isTimed })
@@ -79,7 +79,7 @@ async function runRoute(route: Route, call: RouteCall): Promise<void> {
   await access.audited(needs, `${method} ${path}`, group === '' ? {} : { group }, async () => handle(call))
 }
 
-/** No act on a stream is an administrative one, so none is audited. */
+/** Runs a stream route without auditing, since no stream operation is administrative. */
 function runStreamRoute({ needs, handle }: Route, call: RouteCall): void | Promise<void> {
   const { access, topic, id: name, response } = call
   if (needs === undefined) return handle(call)
@@ -109,7 +109,7 @@ function findRoute(request: NodeRequest, path: string): FoundRoute {
       throw new RouteError(404, 'metrics are on the admin port (listen.admin, 127.0.0.1:7090 by default)')
     throw new RouteError(404, `no route ${path}; GET / lists them`)
   }
-  // Node sends no body in answer to HEAD.
+  // HEAD uses the GET route; Node omits the body.
   const found = onPath.find(
     ({ route }) =>
       route.method === (method === 'HEAD' ? 'GET' : method) &&
@@ -126,7 +126,7 @@ function findRoute(request: NodeRequest, path: string): FoundRoute {
   return { route: found.route, topic: parameter('{topic}'), group: parameter('{group}'), id: parameter('{id}') }
 }
 
-/** @throws as {@link findRoute} */
+/** @throws RouteError for an unsupported method; MillraceError for a malformed name */
 function findStreamRoute({ method }: NodeRequest, path: string): FoundRoute {
   const route = STREAM_ROUTES.find(route => route.method === method)
   if (route === undefined) {

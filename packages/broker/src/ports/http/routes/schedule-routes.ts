@@ -1,4 +1,4 @@
-/** Routes for the records of a topic that wait: list and cancel them. */
+/** Routes that list and cancel a topic's scheduled records. */
 import {
   type CancelScheduledByPrefixResponse,
   ConsoleService,
@@ -20,7 +20,7 @@ const SIZE = 100
 
 interface Page {
   readonly records: readonly ScheduledRecord[]
-  /** Where more records follow. */
+  /** Cursor of the next page, if there is one. */
   readonly next: string | undefined
 }
 
@@ -87,7 +87,7 @@ export async function cancelSchedulesRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response } = route
   const { prefix = '' } = parseQuery(query, ['prefix'])
   checkIdPrefix(prefix)
-  // A cluster that takes none says so.
+  // Make at least one call, so that a cluster without schedule support reports that.
   const partitions = Math.max(1, await partitionsOf(route))
   let cancelled = 0
   try {

@@ -1,4 +1,4 @@
-/** POST /v1/topics/{topic}/groups/{group}/settle: says what became of records that were taken. */
+/** POST /v1/topics/{topic}/groups/{group}/settle: reports the outcome of records leased with `take`. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { GroupService, type ReceiptSettlementSchema, SettledAs } from '@millrace/proto'
 import * as v from 'valibot'
@@ -18,12 +18,12 @@ const failureObject = v.object(
     receipt,
     delayMs: v.optional(v.pipe(numberOf('delayMs'), v.transform(Math.round))),
     reason: v.optional(v.string('must be text'), ''),
-    // Callers may send whole records, whose keys are no booleans.
+    // Reject only `key: true`: callers may send back whole records, which have a non-boolean `key`.
     key: v.optional(v.custom(key => key !== true, 'can be true only in the list "release"')),
   },
   'must be a receipt, or {"receipt":…,"delayMs":5000,"reason":"…"}',
 )
-/** Not `v.union`, whose message does not say what is wrong in the object. */
+/** Avoids `v.union`, whose error message would not say what is wrong inside the object. */
 const failure = v.lazy(entry => (typeof entry === 'string' ? receipt : failureObject))
 const releaseObject = v.object({ ...failureObject.entries, key: v.optional(v.unknown()) }, failureObject.message)
 const released = v.lazy(entry => (typeof entry === 'string' ? receipt : releaseObject))
@@ -36,7 +36,7 @@ const reportObject = closedObject(
   { receipt, percent: v.optional(numberOf('percent')), note: v.optional(v.string('must be text'), '') },
   '{"receipt":…,"percent":40,"note":"…"}',
 )
-/** `{"ack":[{"append":[{` */
+/** Nesting depth of a result's members in the body: `{"ack":[{"append":[{`. */
 const RESULT_DEPTH = 5
 const settleSchema = v.object({
   ack: v.optional(v.array(done), []),
@@ -47,7 +47,7 @@ const settleSchema = v.object({
   report: v.optional(v.array(reportObject), []),
 })
 
-/** Given back without a delay, a record would come again at once. */
+/** Default delay for a released record, which would otherwise be redelivered immediately. */
 const LATER_MS = 1_000
 
 export async function settleRoute(route: RouteCall): Promise<void> {

@@ -1,8 +1,8 @@
-/** GET /v1/sign-in: tells the console and `millrace login` where people sign in. They have no identity yet. */
+/** GET /v1/sign-in: a public route that tells the console and `millrace login` which OpenID provider to use. */
 import { RouteError, sendJson } from '../http-error.ts'
 import type { RouteCall } from '../route-call.ts'
 
-/** @throws RouteError */
+/** @throws RouteError 404 if no provider has a `clientId` */
 export function signInRoute({ context, response }: RouteCall): void {
   const signIn = context.providers?.signIn
   if (signIn === undefined)

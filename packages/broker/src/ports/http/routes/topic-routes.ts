@@ -39,7 +39,7 @@ export async function createRoute(route: RouteCall): Promise<void> {
   sendJson(response, created ? 201 : 200, { created, ...topicJson(topic!) })
 }
 
-/** Changes what the body names. */
+/** Changes the topic settings that are present in the body. */
 export async function alterRoute(route: RouteCall): Promise<void> {
   const { call, topic: name, query, response } = route
   parseQuery(query, [])
@@ -81,7 +81,7 @@ function configOf(body: TopicSettings): TopicConfig {
 
 /** The JSON form of a topic. */
 function topicJson({ name, id, config, partitions }: Topic): object {
-  // The Raft group of a partition is for the tools of nodes.
+  // Omit each partition's Raft group id, which only operator tools need.
   const shown = partitions.map(({ group: _, ...partition }) => ({
     ...plainFields(partition),
     ...(partition.compaction && { compaction: plainFields(partition.compaction) }),

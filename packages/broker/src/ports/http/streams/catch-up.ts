@@ -1,6 +1,6 @@
 /**
- * A read that is not live. Its answer has all that the stream has, since the protocol's client with `live: false` takes
- * the first answer for everything. A long stream is sent page by page, as the client takes it.
+ * Serves a non-live stream read. The response holds all of the stream's data, because the Durable Streams client with
+ * `live: false` treats the first response as complete. A long stream is sent page by page, with backpressure.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -25,7 +25,8 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
   const page = await pages.read(read.from)
   const isJson = isJsonType(page.contentType)
   const isLong = !page.isUpToDate || chunkBytes(page.chunks) >= GZIP_BYTES_MIN
-  // The length for HTTP/1.0 is counted in a first pass, whose pages may differ from those that are sent.
+  // Do not gzip a multi-page HTTP/1.0 response: its length comes from a first pass, whose pages may compress
+  // differently.
   const isGzip =
     isLong &&
     (page.isUpToDate || call.request.httpVersion !== '1.0') &&
@@ -40,7 +41,8 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
       const pieces = bodyUpTo(read, pages, page, end.offset)
       return isGzip ? gzipped(pieces, onSaved) : pieces
     }
-    // HTTP/1.0, which some proxies speak, has no chunks: without a length, an answer that breaks would pass for a whole one.
+    // HTTP/1.0, which some proxies use, has no chunked encoding: without a length, a truncated response would look
+    // complete.
     const length = call.request.httpVersion === '1.0' ? await lengthHeader(body()) : {}
     if (!beginAnswer(read, end, { ...length, ...(isGzip && { 'content-encoding': 'gzip' }) })) return
     for await (const bytes of body(saved => call.access.count(saved))) if (!(await sendBytes(call, bytes))) break
@@ -48,20 +50,20 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
   call.response.end()
 }
 
-/** The head has to name the end before the pages are read. */
+/** Looks up the stream's end offset, which the response headers must state before the pages are read. */
 async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
   const info = await call.context.features.streams.describe(stream)
   if (info.id !== first.id) throw replaced(stream)
   return { ...info, isUpToDate: true }
 }
 
-/** The pieces of the body. They end early if the client has gone. */
+/** Yields the response body page by page, stopping early if the client disconnects. */
 async function* bodyUpTo({ call, stream }: StreamRead, pages: Pages, first: StreamPage, end: string) {
   const isJson = isJsonType(first.contentType)
   for (let page = first; ; page = await pages.read(page.offset)) {
-    // Another fork of the same source accepts the inherited offsets, too.
+    // Compare stream ids: a replacement fork of the same source would accept the inherited offsets too.
     if (page.id !== first.id) throw replaced(stream)
-    // The protocol orders offsets as texts.
+    // Durable Streams offsets compare lexicographically.
     const chunks = page.chunks.filter(({ offset }) => offset <= end)
     const isLast = page.isUpToDate || page.offset >= end
     const before = page === first ? '[' : chunks.length > 0 ? ',' : ''
@@ -84,11 +86,11 @@ function replaced({ name }: StreamRef): MillraceError {
   return new MillraceError('UNKNOWN_STREAM', `stream ${name} was deleted meanwhile`)
 }
 
-/** Reads pages when the caller has room for one. Each counts until the next is asked for, or the call ends. */
+/** Reads pages within the caller's memory budget. Each is charged until the next is requested or the call ends. */
 class Pages {
   readonly #read: StreamRead
   #hold: Hold | undefined
-  /** Grows to the size of the largest chunk. */
+  /** Memory reserved per page; grows to the size of the largest chunk. */
   #pageBytes = PAGE_BYTES
   #gone: AbortSignal | undefined
 

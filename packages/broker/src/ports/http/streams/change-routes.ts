@@ -20,7 +20,7 @@ export async function createStreamRoute(call: RouteCall): Promise<void> {
   const headers = positionHeaders(info)
   headers['content-type'] = info.contentType
   headers['content-length'] = '0'
-  // Without the query, which may have a token.
+  // Omit the query from Location, since it may contain a token.
   if (isCreated) headers.location = `${schemeOf(request)}://${hostOf(request)}${splitUrl(request.url ?? '').path}`
   response.writeHead(isCreated ? 201 : 200, headers)
   response.end()
@@ -38,7 +38,7 @@ export async function appendToStreamRoute(call: RouteCall): Promise<void> {
     headers['producer-epoch'] = String(producer.epoch)
     headers['producer-seq'] = String(appended.producerSequence ?? producer.sequence)
   }
-  // Producers tell new data from a repetition by the status.
+  // Producers distinguish new data (200) from a duplicate (204) by the status.
   const isNewData = producer !== undefined && !appended.isDuplicate && body.length > 0
   if (isNewData) headers['content-length'] = '0'
   response.writeHead(isNewData ? 200 : 204, headers)
@@ -55,7 +55,7 @@ export async function deleteStreamRoute({ context, topic, id: name, response }: 
 async function takeBody({ access, request, response }: RouteCall): Promise<Uint8Array> {
   checkEncoding(request)
   const body = await readBody(request, LIMITS.streamAppendBytesMax, 'streamAppendBytesMax')
-  // The body may have taken long.
+  // Recheck the permission, since receiving the body may have taken a long time.
   access.recheck()
   if (access.isLimited) await access.paceAppend(body.length, closedSignal(response))
   return body

@@ -1,21 +1,21 @@
-/** Compresses the replay of a stream. Each piece is deflated on its own, so a slow reader holds no state of zlib. */
+/** Gzips a stream's catch-up response. Each page is deflated independently, so a slow reader holds no zlib state. */
 import { constants, crc32, deflateRawSync } from 'node:zlib'
 import { isJsonType, mediaTypeOf } from '@millrace/topics'
 
-/** RFC 1952: deflate, no flags, no time, unknown system. */
+/** The gzip header (RFC 1952): deflate, no flags, no time, unknown OS. */
 const HEAD = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff)
-/** A sync flush ends at a whole byte, and does not end the stream. */
+/** Z_SYNC_FLUSH ends on a byte boundary without ending the deflate stream, so outputs can be concatenated. */
 const PIECE = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH }
 const LAST_BLOCK = deflateRawSync('')
 
-/** Other types of data are often compressed already. */
+/** Whether to gzip the response. Only text and JSON qualify, since other data is often compressed already. */
 export function wantsGzip(acceptEncoding: string | undefined, contentType: string): boolean {
   const isText = isJsonType(contentType) || mediaTypeOf(contentType).startsWith('text/')
   const found = /(?:^|,)\s*gzip\s*(?:;\s*q=([\d.]+)\s*)?(?:,|$)/i.exec(acceptEncoding ?? '')
   return isText && found !== null && Number(found[1] ?? 1) > 0
 }
 
-/** @param onSaved gets the bytes that each piece has lost, because a caller's rate is that of the data */
+/** @param onSaved receives the bytes saved by compression, because rate limits apply to uncompressed data */
 export async function* gzipped(
   pieces: AsyncIterable<Uint8Array>,
   onSaved: (bytes: number) => void,

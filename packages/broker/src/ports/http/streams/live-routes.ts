@@ -1,4 +1,7 @@
-/** Long polls and server-sent events. A reader has no timer: its follower gives a page without chunks when it is idle. */
+/**
+ * Live stream reads by long polling and server-sent events. They need no timers: an idle `StreamFollower` returns an
+ * empty page.
+ */
 
 import { PIECE_BYTES } from '@millrace/connect-stream'
 import { performance, sleep } from '@millrace/record/real-timers'
@@ -16,11 +19,16 @@ import { errorComment } from './stream-error.ts'
 import { type AnswerHeaders, contentHeaders, positionHeaders } from './stream-headers.ts'
 import { checkedOffset } from './stream-request.ts'
 
-/** A long poll ends, and events get a comment, after so many times `readIdleMs` without news. */
+/**
+ * Idle time, in multiples of `readIdleMs`, after which a long poll ends or an event stream gets a keep-alive comment.
+ */
 const IDLE_FACTOR = 3
 const IDLE_MS_MAX = 15_000
 
-/** The protocol's client stops reading, without an error, after three connections in a row that lasted less than 1 s. */
+/**
+ * Minimum connection time: the Durable Streams client silently stops after three consecutive connections shorter than 1
+ * s.
+ */
 const CONNECTION_MS_MIN = 1_100
 
 export async function answerLongPoll(read: StreamRead): Promise<void> {
@@ -47,14 +55,14 @@ export async function answerLongPoll(read: StreamRead): Promise<void> {
   }
 }
 
-/** The answer begins with the first page, so that an error before it has its status. */
+/** Serves server-sent events. Headers wait for the first page, so that an earlier error gets its HTTP status. */
 export async function answerEvents(read: StreamRead): Promise<void> {
   const { call } = read
   const { access, request, response } = call
-  // Some clients send an empty id before their first event.
+  // Some clients send an empty Last-Event-ID before their first event.
   const lastId = header(request, 'last-event-id') || undefined
   if (lastId === CLOSED_ID) {
-    // EventSource connects again after every end. This status stops it.
+    // Status 204 stops EventSource, which otherwise reconnects after every response.
     response.writeHead(204, { 'cache-control': 'no-store' })
     response.end()
     return
@@ -69,7 +77,7 @@ export async function answerEvents(read: StreamRead): Promise<void> {
       access.recheck()
       events ??= beginEvents(read, page)
       const sent = sendEvents(call, events.render(page))
-      // This function would keep the page in memory while it waits for the next one.
+      // Drop the reference, or the page would stay in memory while waiting for the next one.
       page = undefined
       if (!(await sent)) break
       if (access.isLimited) await access.pace(0)
@@ -84,7 +92,7 @@ export async function answerEvents(read: StreamRead): Promise<void> {
   response.end()
 }
 
-/** The follower is closed when the client goes away. */
+/** Opens a live stream read that closes when the client disconnects. */
 function follow({ call, stream }: StreamRead, from: string): StreamFollower {
   const { context, access, response } = call
   const idleMs = Math.min(IDLE_FACTOR * context.settings.readIdleMs, IDLE_MS_MAX)
@@ -98,7 +106,7 @@ function beginEvents({ call, cursor }: StreamRead, { contentType }: StreamPage):
   const events = new PageEvents(contentType, nextCursor(cursor, Date.now()))
   const headers: AnswerHeaders = {
     ...EVENT_STREAM_HEADERS,
-    // The protocol wants exactly this type, and `no-cache`.
+    // The Durable Streams protocol requires exactly this content type, and `no-cache`.
     ...contentHeaders('text/event-stream'),
     'cache-control': 'no-cache, no-store',
   }
@@ -107,15 +115,18 @@ function beginEvents({ call, cursor }: StreamRead, { contentType }: StreamPage):
   return events
 }
 
-/** Resolves when the client can take more, to false if it has gone. */
+/** Writes events with backpressure. Resolves to false if the client has disconnected. */
 function sendEvents(call: RouteCall, text: string): Promise<boolean> {
-  // A unit of a string takes three bytes at most.
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   if (text.length * 3 > PIECE_BYTES) return sendBytes(call, Buffer.from(text))
   if (call.access.isLimited) call.access.count(Buffer.byteLength(text))
   return writePiece(call.response, text)
 }
 
-/** Clients connect again when the answer ends. An error that lasts then gets its status, which stops them. */
+/**
+ * Ends an event stream with an error comment. The client reconnects, and a permanent error then stops it through the
+ * HTTP status.
+ */
 async function sendLastError({ context, response }: RouteCall, reason: unknown, startMs: number): Promise<void> {
   const error = toMillraceError(reason)
   if (error.code === 'INTERNAL') context.log.error({ err: reason }, 'a live read of a stream failed')

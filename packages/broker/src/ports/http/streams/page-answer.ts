@@ -1,4 +1,4 @@
-/** What catch-up reads and long polls share: the head of an answer with data, and how its bytes are sent. */
+/** Response headers and body writing shared by catch-up reads and long polls. */
 import { parseStreamOffset } from '@millrace/topics'
 import { header, isClosed, writeAll } from '../../../base/support/node-http.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
@@ -11,10 +11,13 @@ export interface StreamRead extends StreamQuery {
   readonly stream: StreamRef
 }
 
-/** Where an answer ends. */
+/** The stream position and state at the end of a response. */
 export type AnswerEnd = Omit<StreamPage, 'chunks'>
 
-/** @returns false if the client has this answer already, and was told so */
+/**
+ * Writes the response headers.
+ * @returns false if the response was 304 Not Modified
+ */
 export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeaders): boolean {
   const { request, response } = read.call
   const headers: AnswerHeaders = {
@@ -35,8 +38,8 @@ export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeader
 }
 
 /**
- * A cache must ask again before it says where an open stream ends, and for the beginning, which may be that of another
- * stream by now. An old answer to a long poll does no harm: its reader goes on behind it.
+ * Caches must revalidate the tail of an open stream, and reads from the beginning, since the stream may have been
+ * replaced. A stale long-poll response is harmless: its reader continues after it.
  */
 function cacheControl({ call, from, live }: StreamRead, end: AnswerEnd): string {
   if (from === 'now') return 'no-store'
@@ -45,7 +48,10 @@ function cacheControl({ call, from, live }: StreamRead, end: AnswerEnd): string 
   return `${scope}, ${isLasting ? 'max-age=60' : 'no-cache'}`
 }
 
-/** Counts the bytes until the client has taken them, and for its limits. Resolves to false if it has gone. */
+/**
+ * Writes bytes, charging them to the caller's memory budget and rate limit. Resolves to false if the client has
+ * disconnected.
+ */
 export async function sendBytes({ access, response }: RouteCall, bytes: Uint8Array): Promise<boolean> {
   if (isClosed(response)) return false
   const hold = access.held.count('answer', bytes.length)

@@ -1,14 +1,14 @@
-/** Puts the chunks of a stream together. The messages of a JSON stream become one array, and keep their bytes. */
+/** Joins a stream's chunks into a body. JSON messages become one array, with their bytes unchanged. */
 import type { StreamChunk } from '../../../features/streams/streams.ts'
 
 const COMMA = 0x2c
 
-/** A whole body. */
+/** Builds a complete response body from chunks. */
 export function pageBody(chunks: readonly StreamChunk[], isJson: boolean): Buffer {
   return isJson ? joinMessages('[', chunks, ']') : Buffer.concat(chunks.map(({ data }) => data))
 }
 
-/** Messages with commas between them. `before` and `after` are ASCII. */
+/** Joins JSON messages with commas. `before` and `after` must be ASCII. */
 export function joinMessages(before: string, chunks: readonly StreamChunk[], after: string): Buffer {
   let size = before.length + Math.max(0, chunks.length - 1) + after.length
   for (const { data, isPacked } of chunks) size += isPacked ? data.length - 2 : data.length

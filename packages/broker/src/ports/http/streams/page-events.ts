@@ -1,8 +1,8 @@
 /**
- * The server-sent events of one reader: for each page a `data` event, and a `control` event with the offset behind it.
+ * Renders one reader's server-sent events: per page, a `data` event and a `control` event with the next offset.
  *
- * The id of an event is that offset, too. It stands in the `data` event, so that an EventSource which loses its connection
- * between the two does not get the data again. The protocol's own clients ignore ids.
+ * That offset is also the event id. The id is on the `data` event, so that an EventSource that disconnects between the
+ * two does not receive the data twice. Durable Streams clients ignore ids.
  */
 
 import { isJsonType } from '@millrace/topics'
@@ -13,14 +13,14 @@ import { TextPages } from './text-pages.ts'
 /** The id of the last event of a closed stream. */
 export const CLOSED_ID = 'closed'
 
-/** A comment, which keeps proxies from closing the connection. */
+/** An SSE comment line, which keeps proxies from closing an idle connection. */
 const NO_NEWS = ':\n\n'
 
 export class PageEvents {
   readonly #cursor: string
   readonly #isJson: boolean
   readonly #text: TextPages | undefined
-  /** What the last `control` event has said. */
+  /** The offset and up-to-date flag of the last `control` event. */
   #offset: string | undefined
   #isUpToDate = false
 
@@ -34,7 +34,7 @@ export class PageEvents {
     return !this.#isJson && this.#text === undefined
   }
 
-  /** Whole events only. */
+  /** Renders a page as complete server-sent events. */
   render(page: StreamPage): string {
     if (this.#text !== undefined) {
       const part = this.#text.take(page)
@@ -60,7 +60,10 @@ export class PageEvents {
   }
 }
 
-/** What follows the first `data:`. Readers take one space behind each colon away, so a line that begins with one gets two. */
+/**
+ * Encodes text as SSE data lines, without the first `data:`. Clients strip one space after the colon, so a leading
+ * space is doubled.
+ */
 function dataLines(text: string): string {
   const lines = text.replace(/\r\n?|\n/g, '\ndata:')
   const spaced = lines.length === text.length ? lines : lines.replaceAll('\ndata: ', '\ndata:  ')

@@ -1,6 +1,6 @@
 /**
- * Errors of streams, with the statuses that the protocol's clients act on. They repeat a request after 429 and every 5xx,
- * without end, and give up after any other 4xx. The body is that of the other routes.
+ * Maps stream errors to the HTTP statuses that Durable Streams clients act on: they retry 429 and 5xx indefinitely, and
+ * give up on any other 4xx. The error body is the same as on other routes.
  */
 import { ERRORS, type MillraceError } from '@millrace/record'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
@@ -16,7 +16,7 @@ import { EVENT_STREAM_HEADERS, retryField, wantsEvents } from '../records/event-
 import type { AnswerHeaders } from './stream-headers.ts'
 
 export function answerStreamError(request: NodeRequest, response: NodeResponse, reason: unknown): void {
-  // A body that just ended would be taken for a whole one.
+  // Reset the connection: a body that simply ended would look complete.
   if (response.headersSent) {
     breakOff(request)
     return
@@ -39,7 +39,10 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
   sendJson(response, status, errorBody(error), headers)
 }
 
-/** The last lines of an event stream. The protocol has no event for errors, and strict clients fail at an unknown one. */
+/**
+ * Renders an error as an SSE comment. The Durable Streams protocol has no error event, and strict clients fail on
+ * unknown events.
+ */
 export function errorComment(error: MillraceError): string {
   return `${retryField()}: ${JSON.stringify(errorBody(error))}\n\n`
 }
@@ -54,7 +57,7 @@ function statusOf({ code, retryable, details }: MillraceError, isProducer: boole
     // To a producer 403 means that it is fenced, and one with `autoClaim` would try one epoch after the other.
     case 'PERMISSION_DENIED':
       return isProducer ? 401 : 403
-    // Such as a topic without `keys`, which no repetition changes.
+    // UNSUPPORTED, such as for a topic without `keys`, is permanent and must not be retried.
     case 'UNSUPPORTED':
       return 400
     case 'CANCELLED':
@@ -70,7 +73,8 @@ function protocolHeaders({ code, details }: MillraceError, status: number, seque
   if (code === 'PRODUCER_SEQUENCE_GAP') return sequenceHeaders(String(details.expected), String(details.received))
   return {
     ...(code === 'STREAM_CLOSED' && { 'stream-closed': 'true', 'stream-next-offset': String(details.offset) }),
-    // The protocol's producer takes every 409 for a gap, and sends again at once unless its own number is the expected one.
+    // The Durable Streams producer treats every 409 as a sequence gap, and resends immediately unless its own number is
+    // the expected one.
     ...(status === 409 && sequence !== undefined && sequenceHeaders(sequence, sequence)),
   }
 }

@@ -1,19 +1,19 @@
-/** Headers of answers about streams. */
+/** HTTP headers of stream responses. */
 import type { StreamPage } from '../../../features/streams/streams.ts'
 
 export type AnswerHeaders = Record<string, string>
 
-/** What pages of other origins may send. */
+/** Stream request headers that CORS allows. */
 export const STREAM_REQUEST_HEADERS: string =
   'if-none-match, stream-seq, stream-ttl, stream-expires-at, stream-closed, stream-forked-from, stream-fork-offset, ' +
   'stream-fork-sub-offset, producer-id, producer-epoch, producer-seq'
 
-/** What they may read. */
+/** Stream response headers that CORS exposes. */
 export const STREAM_ANSWER_HEADERS: string =
   'etag, location, stream-next-offset, stream-cursor, stream-up-to-date, stream-closed, stream-ttl, stream-expires-at, ' +
   'stream-abandoned, stream-sse-data-encoding, producer-epoch, producer-seq, producer-expected-seq, producer-received-seq'
 
-/** What every answer about a stream has. */
+/** Headers that report a stream's next offset and closed state. */
 export function positionHeaders({
   offset,
   isClosed,
@@ -25,7 +25,9 @@ export function positionHeaders({
   return headers
 }
 
-/** Writers choose the content type, and the console has the same origin: a stream of HTML must not run as a page. */
+/**
+ * Sandboxes stream content: writers choose the content type, and an HTML stream must not run on the console's origin.
+ */
 export function contentHeaders(contentType: string): AnswerHeaders {
   return {
     'content-type': contentType,

@@ -15,7 +15,10 @@ export interface StreamPath {
   readonly name: string
 }
 
-/** @param path one for which {@link isStreamPath} holds @throws MillraceError INVALID_NAME */
+/**
+ * @param path must satisfy {@link isStreamPath}
+ * @throws MillraceError INVALID_NAME
+ */
 export function parseStreamPath(path: string): StreamPath {
   const rest = path.replace(ANY_STREAM_PREFIX, '')
   const slash = rest.indexOf('/')
@@ -34,9 +37,9 @@ export function parseStreamPath(path: string): StreamPath {
  * @throws MillraceError INVALID_NAME; INVALID_ARGUMENT for a stream of another topic
  */
 export function sourceName(topic: string, source: string): string {
-  // The query may have a token.
+  // Strip the query, which may contain a token.
   const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
-  // `/v1/stream/…` is a path below the topic here: clients whose root is a topic send that.
+  // Treat `/v1/stream/…` as relative to the topic here: clients whose base URL is a topic send that form.
   if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
   const found = parseStreamPath(path)
   if (found.topic === topic) return found.name
@@ -44,7 +47,9 @@ export function sourceName(topic: string, source: string): string {
   throw new MillraceError('INVALID_ARGUMENT', message)
 }
 
-/** The protocol reserves `__ds` below the root of streams, and clients may take any path for that root. */
+/**
+ * Durable Streams reserves `__ds` under the stream root. Clients may use any path as their root, so match any segment.
+ */
 export function isSubscriptionPath(name: string): boolean {
   return /(^|\/)__ds(\/|$)/.test(name)
 }

@@ -1,11 +1,11 @@
-/** What the headers and the query of a request ask for. Errors repeat no value, since one may be a misplaced token. */
+/** Parses the headers and query of stream requests. Errors never echo a value, which might be a misplaced token. */
 import { MillraceError } from '@millrace/record'
 import { header, type NodeRequest } from '../../../base/support/node-http.ts'
 import type { ForkPoint, NewStream, StreamAppend } from '../../../features/streams/streams.ts'
 import { sourceName } from './stream-path.ts'
 
 export interface StreamQuery {
-  /** An offset, `-1` or `now`. */
+  /** Start of the read: a stream offset, `-1` (the beginning) or `now`. */
   readonly from: string
   readonly live: 'long-poll' | 'sse' | undefined
   readonly cursor: string | undefined
@@ -13,7 +13,10 @@ export interface StreamQuery {
 
 const RFC_3339 = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/
 
-/** Other parameters are ignored, as the protocol allows extensions. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Parses a stream read's query, ignoring unknown parameters as the protocol allows.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function streamQuery(query: string): StreamQuery {
   const parameters = new URLSearchParams(query)
   const [offset, second] = parameters.getAll('offset')
@@ -29,13 +32,19 @@ export function streamQuery(query: string): StreamQuery {
   return { from, live, cursor: parameters.get('cursor') ?? undefined }
 }
 
-/** Whether it belongs to the stream is found when it is used. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Checks only an offset's syntax; the read checks that it belongs to the stream.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function checkedOffset(what: string, text: string): string {
   if (/^(-1|now|[0-9_]{1,64})$/.test(text)) return text
   throw invalid(`${what}: must be -1, now, or an offset that an answer for this stream had`)
 }
 
-/** All of a PUT but its body. @throws MillraceError INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Parses a new stream's settings from the PUT headers.
+ * @throws MillraceError INVALID_ARGUMENT, INVALID_NAME
+ */
 export function newStreamOf(request: NodeRequest, topic: string): NewStream {
   const ttlSeconds = wholeNumber('Stream-TTL', header(request, 'stream-ttl'))
   const expireTimeMs = expireTime(header(request, 'stream-expires-at'))
@@ -102,7 +111,7 @@ function wholeNumber(name: string, text: string | undefined): number | undefined
 function expireTime(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const timeMs = RFC_3339.test(text) ? Date.parse(text) : Number.NaN
-  // `Date.parse` takes the 31st of every month.
+  // Round-trip the date, because `Date.parse` accepts the 31st of every month.
   if (Number.isNaN(timeMs) || !new Date(text.slice(0, 10)).toISOString().startsWith(text.slice(0, 10)))
     throw invalid('Stream-Expires-At: must be a time such as 2030-01-31T12:00:00Z (RFC 3339)')
   return timeMs

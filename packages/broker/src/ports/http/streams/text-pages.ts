@@ -1,11 +1,13 @@
 /**
- * Turns the pages of a text stream into text for events. A chunk may end inside a character, which no event can. Such a
- * chunk waits for the next one, so that the offset of an event is exactly where its text ends, and a reader that goes on
- * from there loses nothing.
+ * Decodes a text stream's pages for server-sent events. A chunk may end inside a UTF-8 character, but an event cannot.
+ * Such a chunk is held until the next arrives, so that an event's offset marks exactly the end of its text and a
+ * resuming reader loses nothing.
  */
 import type { StreamPage } from '../../../features/streams/streams.ts'
 
-/** Of chunks that wait. Beyond it, and when the stream is idle, only the bytes of the incomplete character wait. */
+/**
+ * Maximum size of held-back chunks. Beyond it, or when the stream is idle, only the incomplete character is held back.
+ */
 const WAITING_BYTES_MAX = 65_536
 const NOTHING = new Uint8Array(0)
 
@@ -18,21 +20,21 @@ export class TextPages {
   #waiting: Uint8Array = NOTHING
   #endedWithCr = false
 
-  /** @returns undefined if all of the page waits */
+  /** @returns the text to send, or undefined if the whole page is held back */
   take(page: StreamPage): TextPart | undefined {
     const bytes = Buffer.concat([this.#waiting, ...page.chunks.map(({ data }) => data)])
     const { end, offset } = cutOf(page, bytes)
-    // A copy, which does not keep the page in memory.
+    // Copy the remainder, so that it does not pin the page in memory.
     this.#waiting = end === bytes.length ? NOTHING : new Uint8Array(bytes.subarray(end))
     if (offset === undefined) return undefined
-    // CR LF is one line end, also in two events.
+    // Treat CR LF as one line ending, even when it is split across two events.
     const start = this.#endedWithCr && bytes[0] === 0x0a ? 1 : 0
     if (end > 0) this.#endedWithCr = bytes[end - 1] === 0x0d
     return { text: bytes.toString('utf8', start, end), offset }
   }
 }
 
-/** How many of the bytes are sent now, and the offset behind them; no offset if there is nothing to send. */
+/** Returns how many bytes to send now and the stream offset after them; no offset if there is nothing to send. */
 function cutOf({ chunks, offset, isClosed }: StreamPage, bytes: Uint8Array): { end: number; offset?: string } {
   const incomplete = isClosed ? 0 : incompleteBytes(bytes, bytes.length)
   let end = bytes.length
@@ -45,7 +47,7 @@ function cutOf({ chunks, offset, isClosed }: StreamPage, bytes: Uint8Array): { e
   return { end: bytes.length - incomplete, offset }
 }
 
-/** How many bytes before `end` belong to a character of UTF-8 that goes on behind it. */
+/** Number of bytes before `end` that belong to a UTF-8 character continuing past it. */
 function incompleteBytes(bytes: Uint8Array, end: number): number {
   for (let count = 1; count <= Math.min(3, end); count++) {
     const byte = bytes[end - count]!

@@ -1,14 +1,14 @@
-/** The answers of one connection, sent in the order of the requests. Each counts for its caller until it has left. */
+/** Sends a Kafka connection's responses in request order. Each is charged to its caller until it has been flushed. */
 import type { Socket } from 'node:net'
 import { Condition } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { RequestRoom } from '../request-room.ts'
 
 const REQUESTS_MAX = 100
-/** Answers that the client does not take. */
+/** Unsent response bytes at which the connection stops accepting requests. */
 const UNSENT_BYTES_MAX = 1_048_576
 
-/** Of a request to which the protocol has no answer. */
+/** A request failure that the Kafka protocol cannot express, and that therefore closes the connection. */
 interface Failure {
   readonly error: unknown
 }
@@ -16,27 +16,27 @@ interface Failure {
 interface Place {
   readonly requestBytes: number
   readonly room: RequestRoom | undefined
-  /** Undefined: it is not known yet. */
+  /** The encoded response or failure; undefined while the request is being handled. */
   answer: readonly Uint8Array[] | Failure | undefined
 }
 
 export class AnswerQueue {
-  /** Since when no answer has left, although one was written. Undefined: all have left. */
+  /** Time since which written responses have made no progress. Undefined if all are flushed. */
   stalledSinceMs: number | undefined
-  /** A request has failed, or the connection is closed: no other request begins. */
+  /** Set once a request has failed or the connection has closed. No further request is started. */
   isEnding = false
   readonly #socket: Socket
   readonly #requestBytesMax: number
   readonly #failed: (error: unknown) => void
-  /** The oldest first. */
+  /** Requests whose responses are not written yet, oldest first. */
   readonly #waiting: Place[] = []
   readonly #unsent = new Set<Place>()
   readonly #changed = new Condition()
   #requestBytes = 0
 
   /**
-   * @param requestBytesMax of the requests that are not answered yet
-   * @param failed must end the connection; called after the answers before the failure were written
+   * @param requestBytesMax limit on the total size of unanswered requests
+   * @param failed must close the connection; called once the responses preceding a failure are written
    */
   constructor(socket: Socket, requestBytesMax: number, failed: (error: unknown) => void) {
     this.#socket = socket
@@ -48,22 +48,22 @@ export class AnswerQueue {
     })
   }
 
-  /** Whether requests are being worked on. */
+  /** Whether any request is still being handled. */
   get isBusy(): boolean {
     return this.#waiting.length > 0
   }
 
-  /** Whether every answer has left. */
+  /** Whether all responses have been flushed. */
   get isEmpty(): boolean {
     return this.#waiting.length === 0 && this.#unsent.size === 0
   }
 
-  /** @returns undefined if it is empty now; resolves also when the connection ends */
+  /** Waits until all responses are flushed or the connection ends. Returns undefined if no wait is needed. */
   untilEmpty(): Promise<unknown> | undefined {
     return this.#until(() => this.isEmpty)
   }
 
-  /** Until another request may be taken; as {@link untilEmpty}. */
+  /** Waits until another request may be accepted or the connection ends. Returns undefined if no wait is needed. */
   untilNotFull(): Promise<unknown> | undefined {
     return this.#until(
       () =>
@@ -77,7 +77,7 @@ export class AnswerQueue {
     return this.isEnding || holds() ? undefined : this.#changed.until(() => this.isEnding || holds())
   }
 
-  /** Takes the next place in the order, and releases the room when the answer has left or is dropped. */
+  /** Queues a pending response. The request's memory is released when the response is flushed or dropped. */
   add(answer: Promise<readonly Uint8Array[]>, requestBytes: number = 0, room?: RequestRoom): void {
     const place: Place = { requestBytes, room, answer: undefined }
     this.#waiting.push(place)
@@ -88,7 +88,7 @@ export class AnswerQueue {
     )
   }
 
-  /** Ends the connection after the answers so far. */
+  /** Closes the connection after the responses queued so far. */
   fail(error: unknown): void {
     this.isEnding = true
     this.add(Promise.reject(error))
@@ -139,7 +139,7 @@ export class AnswerQueue {
     this.#failed(error)
   }
 
-  /** Requests that are still being worked on release their room when they are done. */
+  /** Drops all queued responses. Requests still being handled release their memory when they finish. */
   #dropWaiting(): void {
     this.isEnding = true
     for (const { answer, room } of this.#waiting.splice(0)) if (answer !== undefined) room?.release()

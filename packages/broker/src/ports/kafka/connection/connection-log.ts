@@ -1,11 +1,14 @@
-/** Logs why Kafka connections were ended. Callers decide how often that happens, and some of the words. */
+/**
+ * Logs why Kafka connections were closed. Rate and size are limited, since clients control the frequency and part of
+ * the text.
+ */
 import { performance } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import { shortened } from '../../../base/support/shortened.ts'
 
 const LINES_MAX = 20
 const PERIOD_MS = 60_000
-/** A line stays below 1 KB. */
+/** Truncates the reason so that a log line stays below 1 KB. */
 const REASON_BYTES_MAX = 720
 
 export class ConnectionLog {

@@ -1,22 +1,22 @@
-/** What a client sends to log in, for each SASL mechanism. */
+/** Parses the client's authentication message for each SASL mechanism. */
 
 export const MECHANISMS: readonly string[] = ['PLAIN', 'OAUTHBEARER']
-/** A token of a provider has up to 16,000 characters. The rest is for the head of the request, and for extensions. */
+/** Maximum size of a SASL request: an OpenID token of 16,000 characters, plus request header and extensions. */
 export const LOGIN_BYTES_MAX = 20_480
 
 export interface LoginMessage {
-  /** '': there is none. */
+  /** The client's token, or '' if it sent none. */
   readonly token: string
-  /** The authorization identity of OAUTHBEARER: as whom the client wants to act. '': as the owner of the token. */
+  /** The OAUTHBEARER authorization identity that the client wants to act as; '' for the token's owner. */
   readonly actsAs: string
 }
 
-/** The GS2 header of RFC 5801, with a name. kafkajs puts a quotation mark before it. */
+/** Matches a GS2 header (RFC 5801) with an authorization identity. kafkajs puts a quotation mark before `a=`. */
 const NAMED_HEADER = /^[ny],"?a=(.*),$/s
 
 /**
- * PLAIN (RFC 4616) has two names, which do not count here, and the password. OAUTHBEARER (RFC 7628) has a header and pairs of
- * keys and values. Pairs other than `auth`, which Kafka calls extensions, must be ignored where they are not known.
+ * PLAIN (RFC 4616) carries two names, which are ignored, and the token as password. OAUTHBEARER (RFC 7628) carries a
+ * header and key-value pairs. Unknown pairs, which Kafka calls extensions, must be ignored.
  */
 export function readLogin(mechanism: string, bytes: Uint8Array): LoginMessage {
   const text = Buffer.from(bytes.subarray(0, LOGIN_BYTES_MAX)).toString()

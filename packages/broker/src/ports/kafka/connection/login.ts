@@ -1,9 +1,9 @@
 /**
- * Who is at the other end of a Kafka connection: by a token as the password, or as a bearer token, or by a client certificate.
- * What it may do is looked up again for each request.
+ * Authenticates a Kafka connection by SASL password, bearer token or client certificate. Permissions are looked up
+ * again for each request.
  *
- * A client may log in again at any time, also after its token has ended, and its earlier token counts until then. An
- * account stays the same one (KIP-368).
+ * A client may re-authenticate at any time, even after its token has expired; the earlier token applies until then. An
+ * OpenID account must stay the same (KIP-368).
  */
 import { APIS, answerTo, KafkaError, type RequestHead } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
@@ -18,23 +18,23 @@ import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { LOGIN_BYTES_MAX, type LoginMessage, MECHANISMS, readLogin } from './login-message.ts'
 import { sessionLifetimeMs } from './session-lifetime.ts'
 
-/** Since when the rest of the login has requests of its own, instead of plain bytes. */
+/** SaslHandshake version from which SASL messages are sent as SaslAuthenticate requests instead of raw bytes. */
 const AUTHENTICATE_VERSION = 1
 /**
- * The version of SaslAuthenticate that kafkajs uses. It gives up for good if the connection ends before the answer, and
- * connects again if it ends afterwards. So a login that may succeed later is answered first.
+ * The SaslAuthenticate version that kafkajs uses. It gives up permanently if the connection closes before the response,
+ * but reconnects if it closes afterwards. So a transient failure is acknowledged first.
  */
 const KAFKAJS_VERSION = 1
 
 const NO_TOKEN = 'the login has no token: PLAIN takes it as the password, and OAUTHBEARER as auth=Bearer TOKEN'
 
-/** What a connection says of its sender by itself. */
+/** Sender information that is available from the connection alone, before SASL. */
 type Connected = Omit<Sender, 'authorization'>
 
 export interface LoginOutcome {
-  /** Undefined: there is none. */
+  /** The response to send, if any. */
   readonly answer: readonly Uint8Array[] | undefined
-  /** Why the connection has to end after the answer. Undefined: it goes on. */
+  /** If set, the connection must be closed after the response, for this reason. */
   readonly failure: MillraceError | undefined
 }
 
@@ -42,13 +42,13 @@ export class Login {
   readonly #control: AccessControl
   readonly #sender: Connected
   #mechanism = ''
-  /** Of the last login. Undefined: there was none. */
+  /** The caller of the last successful SASL login, if any. */
   #session: { readonly caller: Caller; readonly identity: string } | undefined
   readonly #becameKnown: () => void
   #held: Allowance
-  /** Whether the sender has shown who it is, so that it may cost something. */
+  /** Whether the client has authenticated, which lifts the limits for unauthenticated connections. */
   isKnown = false
-  /** Whether the next message is what a mechanism asks for, without a head. */
+  /** Whether the next message is raw SASL bytes without a Kafka request header. */
   isPlain = false
 
   constructor(control: AccessControl, sender: Connected, becameKnown: () => void) {
@@ -61,17 +61,17 @@ export class Login {
     if (access !== undefined && !(access instanceof Promise) && access.may(Permission.KNOWN)) this.#know(access)
   }
 
-  /** The share of the sender's identity, or of its address. */
+  /** Memory budget of the client's identity or, before authentication, of its address. */
   get held(): Allowance {
     return this.#held
   }
 
-  /** Of the next request, while the sender is not known. */
+  /** Maximum size of the next request while the client is unauthenticated. */
   get strangerBytesMax(): number {
     return this.#mechanism === '' ? SMALL_BYTES_MAX : LOGIN_BYTES_MAX
   }
 
-  /** Checks that the sender of a request is known. @throws as `CallRights.require` */
+  /** Requires the request's sender to be authenticated, throwing like `CallRights.require`. */
   require(access: CallAccess): void {
     access.require(Permission.KNOWN)
     if (!this.isKnown) this.#know(access)
@@ -83,7 +83,7 @@ export class Login {
     this.#becameKnown()
   }
 
-  /** What the sender of a request may do. */
+  /** Builds the permissions of the connection's next request. */
   access(): CallAccess | Promise<CallAccess> {
     if (this.#session === undefined) return this.#control.ofSender({ ...this.#sender, authorization: undefined })
     return new CallAccess(this.#control, this.#session.caller, this.#sender.address, this.#sender.connection)
@@ -98,8 +98,9 @@ export class Login {
   }
 
   /**
-   * A refusal is an error code with the cause, without the challenge of RFC 7628 before it, which kafkajs takes for success.
-   * Clients give up after it. So while this node cannot tell, the connection only ends, and they try again.
+   * Handles SaslAuthenticate. A rejection is an error code, without RFC 7628's preceding challenge, which kafkajs
+   * mistakes for success. Clients give up after a rejection, so on a transient failure the connection is just closed
+   * and they retry.
    */
   async authenticate(head: RequestHead, bytes: Uint8Array): Promise<LoginOutcome> {
     const refused = (errorCode: KafkaError, failure: MillraceError): LoginOutcome => {
@@ -129,7 +130,10 @@ export class Login {
     }
   }
 
-  /** @throws where the token does not count: there is no other answer */
+  /**
+   * Handles raw SASL bytes.
+   * @throws if the token is invalid, since this exchange has no error response
+   */
   async authenticatePlain(bytes: Uint8Array): Promise<readonly Uint8Array[]> {
     this.isPlain = false
     const message = readLogin(this.#mechanism, bytes)
@@ -141,7 +145,6 @@ export class Login {
     return this.#control.ofSender({ ...this.#sender, authorization: `Bearer ${token}` })
   }
 
-  /** @throws as `CallRights.require` */
   #logIn({ token, actsAs }: LoginMessage, access: CallAccess): void {
     const { caller, identity } = access
     if (token === '' && caller.type === 'unknown') throw refusal(NO_TOKEN)
@@ -160,12 +163,12 @@ function refusal(message: string): MillraceError {
   return new MillraceError('UNAUTHENTICATED', message)
 }
 
-/** Whether another attempt would fail as well. A signed token is denied: it is for streams only. */
+/** Whether a login failure is permanent. PERMISSION_DENIED covers signed tokens, which are valid only for streams. */
 function isFinal({ code }: MillraceError): boolean {
   return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED'
 }
 
-/** An account may name itself in any way. Beside other tokens no name counts. */
+/** An account's authorization identity may be its name, subject or user name. For other callers it is ignored. */
 function mayActAs(caller: Caller, name: string): boolean {
   if (name === '' || caller.type !== 'account') return true
   return [caller.name, parseAccountName(caller.name)?.subject, caller.username].includes(name)

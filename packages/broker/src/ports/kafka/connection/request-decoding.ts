@@ -1,4 +1,4 @@
-/** Decodes a request within its caller's share of memory: an item of a list takes far more of it than it has bytes. */
+/** Decodes a Kafka request within its caller's memory budget. A decoded list item is far larger than its encoding. */
 import {
   APIS,
   type Api,
@@ -13,19 +13,22 @@ import { SMALL_BYTES_MAX } from '../../../access/allowance.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import type { RequestRoom } from '../request-room.ts'
 
-/** An item, what its handler keeps about it, and its part of the answer. */
+/** Estimated memory per list item, including handler state and its part of the response. */
 const ITEM_BYTES = 200
-/** So many items need no room, so that small requests are answered whatever else the caller holds. */
+/**
+ * Requests with at most this many items reserve no memory, so that they are served even if the caller's budget is
+ * exhausted.
+ */
 const FREE_ITEMS = 128
-/** About as many as the limits allow in one request. */
+/** Roughly the most list items that the request limits allow. */
 const ITEMS_MAX = 140_000
-/** Above a fetch of all partitions that a cluster can have. */
+/** Largest request whose raw bytes are recharged as decoded memory; more than a Fetch of all possible partitions. */
 const MOVED_BYTES_MAX = 4 * 1_048_576
 
 export interface Received {
   readonly message: Uint8Array
   readonly head: RequestHead
-  /** Of what follows the head. */
+  /** Positioned after the request header. */
   readonly reader: Reader
   readonly room: RequestRoom
 }
@@ -39,7 +42,7 @@ export function decodeShort(api: Api, { message, head, reader, room }: Received)
   if (step.done !== true) return undefined
   const bytes = decodedBytes(reader.items, reader.textBytes)
   if (api === APIS.produce) {
-    // A batch must not wait for the lists of other requests.
+    // Charge without waiting: a Produce must not block on the decoded lists of other requests.
     if (reader.items > FREE_ITEMS) room.countRequest(message.length + bytes)
     return step.value
   }
@@ -51,7 +54,8 @@ export function decodeShort(api: Api, { message, head, reader, room }: Received)
 }
 
 /**
- * Waits for room, and decodes in pieces. Earlier requests of the connection must be answered: they may wait for that room.
+ * Waits for memory and decodes incrementally. The connection's earlier requests must be answered first, since they may
+ * need the same memory.
  *
  * @throws ProtocolError; MillraceError CANCELLED
  */
@@ -68,12 +72,15 @@ export async function decodeLong(api: Api, { message, room }: Received, signal: 
   return request
 }
 
-/** What counts with the lists instead of as received: a fetch or a join may wait for long, and batches would wait with it. */
+/**
+ * Raw request bytes to charge to the `decoded` stage instead of `request`: a long Fetch or JoinGroup would otherwise
+ * block Produce requests.
+ */
 function movedBytes(api: Api, { length }: Uint8Array): number {
   return api === APIS.produce || length > MOVED_BYTES_MAX ? 0 : length
 }
 
-/** A byte of text may become a character of two bytes. */
+/** Estimates a decoded request's memory. Each byte of text may become a two-byte character. */
 function decodedBytes(items: number, textBytes: number): number {
   return items * ITEM_BYTES + 2 * textBytes
 }

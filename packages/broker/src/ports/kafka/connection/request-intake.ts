@@ -1,36 +1,39 @@
-/** Takes requests from a connection. It reads only as far as it is asked to, so the client has to keep the rest. */
+/** Reads Kafka requests from a socket on demand, so that backpressure leaves the rest with the client. */
 import type { Socket } from 'node:net'
 import { MessageSplitter } from '@millrace/kafka'
 import { performance } from '@millrace/record/real-timers'
 
-/** A request goes on when so many more of its bytes have come. */
+/** Bytes of a request that must arrive to count as progress. */
 const PROGRESS_BYTES = 262_144
 
 export class RequestIntake {
-  /** Since when the request that is coming has not gone on. Undefined: none is coming. */
+  /** Time since which the partially received request has made no progress. Undefined if there is none. */
   stalledSinceMs: number | undefined
   readonly #socket: Socket
   #splitter = new MessageSplitter()
-  /** Ends the wait for bytes if there are enough. Undefined: nobody waits. */
+  /** Completes the pending read if enough bytes have arrived. Undefined if no read is pending. */
   #look: (() => void) | undefined
   #newBytes = 0
   #hasEnded = false
 
   constructor(socket: Socket) {
     this.#socket = socket
-    // A sender that expects no answers may end while its last requests still wait here.
+    // A producer that expects no responses (acks=0) may close its side while its last requests are still buffered here.
     socket.allowHalfOpen = true
     socket.on('data', bytes => this.#add(bytes))
     socket.once('end', () => this.#end())
     socket.once('close', () => this.#end())
   }
 
-  /** Of the next request. Undefined: there is none any more. @throws ProtocolError */
+  /**
+   * Length of the next request, or undefined if the connection has ended.
+   * @throws ProtocolError
+   */
   length(): number | Promise<number | undefined> {
     return this.#splitter.nextLength() ?? this.#until(() => this.#splitter.nextLength())
   }
 
-  /** The request whose length is known. Undefined: the connection ended before it was whole. */
+  /** Reads the request whose length is known. Resolves to undefined if the connection ends before it is complete. */
   message(): Uint8Array | Promise<Uint8Array | undefined> {
     const message = this.#splitter.take()
     if (message !== undefined) return message
@@ -38,7 +41,7 @@ export class RequestIntake {
     return this.#until(() => this.#splitter.take())
   }
 
-  /** Reads whatever still comes, and keeps none of it. */
+  /** Reads and discards all further input. */
   discard(): void {
     this.#splitter = new MessageSplitter()
     this.#end()

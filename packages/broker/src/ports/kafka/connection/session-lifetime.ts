@@ -1,15 +1,19 @@
-/** When a client is told to log in again on its connection (KIP-368). Pure. */
+/** Computes when a Kafka client must re-authenticate on its connection (KIP-368). Pure. */
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 
-/** kafkajs logs in before each request during the last 10 s of a session. */
+/**
+ * Remaining token lifetime that counts as nearly expired. kafkajs re-authenticates before every request in a session's
+ * last 10 s.
+ */
 const NEAR_END_MS = 15_000
 
 /**
- * A session lasts until the token expires, so the clock tolerance is left for requests in flight. A client that brings a token
- * near or after that time has a cache or another clock: it gets the tolerance too, instead of asking again and again.
+ * A session lasts until the token expires, leaving the clock tolerance for requests in flight. A client that presents a
+ * nearly expired token has a cache or a skewed clock, so its session includes the tolerance, to avoid a
+ * re-authentication loop.
  *
  * @param token `endMs` includes the tolerance
- * @returns whole milliseconds; never 0, which says that the session does not end, and no more than a client's timer takes
+ * @returns whole milliseconds, at least 1 (0 would mean unlimited) and within a client's timer range
  */
 export function sessionLifetimeMs(
   token: { readonly expireTimeMs: number; readonly endMs: number },

@@ -1,11 +1,11 @@
-/** How long a Kafka connection may cost something without getting on. */
+/** Timeouts for Kafka connections that hold resources without making progress. */
 export const TIME_LIMITS = {
-  /** From the first bytes until the caller is known. Longer than the delay for a wrong token. */
+  /** Time from a connection's first bytes to authentication. Longer than the failed-login delay. */
   loginMs: 10_000,
-  /** A request that does not go on, or an answer that is not taken, while the caller's other calls lack room. */
+  /** How long a request or an unread response may stall while the caller's memory budget is exhausted. */
   stallMs: 20_000,
-  /** From the last answer until a producer whose connection is ended has closed its side. */
+  /** How long a producer has to close its side after the node's last response. */
   closeMs: 5_000,
-  /** How often they are checked. */
+  /** Interval at which the connection timeouts are checked. */
   checkMs: 1_000,
 }

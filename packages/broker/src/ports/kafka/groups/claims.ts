@@ -1,4 +1,6 @@
-/** Reads what a join or a sync asks its group to keep: the topics that it names, and its size in memory. */
+/**
+ * Derives what a JoinGroup or SyncGroup request makes the coordinator retain: the topics it names and its memory size.
+ */
 import {
   addAssignedTopics,
   addSubscribedTopics,
@@ -19,9 +21,9 @@ export interface Claim {
   readonly bytes: number
 }
 
-/** The objects of a member, and of a group that it may have for itself. */
+/** Estimated memory of a member, including a consumer group of which it may be the only member. */
 const MEMBER_BYTES = 4_096
-/** The objects around a text or an array of bytes. */
+/** Estimated object overhead of a string or byte array. */
 const ITEM_BYTES = 128
 
 /** @throws KafkaRefusal INVALID_REQUEST above the limits */
@@ -57,7 +59,7 @@ async function topicsIn(parts: readonly Uint8Array[], add: typeof addAssignedTop
     await giveWay()
     checkLimit(add(topics, part, topicsMax) && topics.size <= topicsMax, 'topicsMax')
   }
-  // No topic has these names, and they have a meaning of their own for permissions.
+  // Drop '' and the ANY wildcard: they are not topic names, and have special meaning in permission checks.
   topics.delete('')
   topics.delete(ANY)
   return topics

@@ -1,7 +1,8 @@
 /**
- * A group on its coordinator, with the callers behind its members: which topics they have named, and what that costs them.
+ * A Kafka consumer group on its coordinator, with each member's caller, topics and memory charge.
  *
- * Invariant: every caller with a member may consume all topics that the members have named. The leader sees all of them.
+ * Invariant: every caller with a member may consume all topics that any member has named, because the group leader sees
+ * all subscriptions.
  */
 import {
   assignedPartitions,
@@ -32,7 +33,10 @@ interface KeptJoin extends KeptClaim {
   readonly shown: ShownMember
 }
 
-/** An identity that has members. An account is several owners where its tokens may consume different topics. */
+/**
+ * An identity with members in the consumer group. An account counts as several owners if its tokens grant different
+ * topics.
+ */
 interface Owner {
   readonly access: CallRights
   readonly ids: Set<string>
@@ -40,12 +44,12 @@ interface Owner {
 
 export class CoordinatedGroup {
   readonly name: string
-  /** Joins and syncs must go through the methods of this class. */
+  /** The rebalance state machine. Joins and syncs must go through `CoordinatedGroup`, not directly to it. */
   readonly classic: ClassicGroup
-  /** By the id of a member, or one that is promised. */
+  /** Retained joins by member id, including pending member ids. */
   readonly #joins = new Map<string, KeptJoin>()
   #assignments: KeptClaim | undefined
-  /** How many claims name each topic. */
+  /** Reference count of each topic named in subscriptions and assignments. */
   readonly #topics = new Map<string, number>()
   readonly #owners = new Map<string, Owner>()
 
@@ -54,12 +58,12 @@ export class CoordinatedGroup {
     this.classic = new ClassicGroup({ ...options, onGone: id => this.#dropMember(id) })
   }
 
-  /** Those that members subscribe to or were assigned. */
+  /** The topics that members subscribe to or were assigned. */
   get topics(): readonly string[] {
     return [...this.#topics.keys()]
   }
 
-  /** Whether the identity has a member that may consume no more than this caller. */
+  /** Whether the caller's identity has a member whose permissions the caller fully covers. */
   hasMemberOf(access: CallRights): boolean {
     if (this.#owners.has(ownerKey(access, this.name))) return true
     return [...this.#owners.values()].some(owner => standsFor(access, owner.access, this.name))
@@ -70,7 +74,9 @@ export class CoordinatedGroup {
     return [...this.#owners.values()].some(({ access }) => mayConsume(access, topic, this.name))
   }
 
-  /** Those that subscribe to the topic. One that names no topic may read any that it may consume. */
+  /**
+   * The members that subscribe to a topic. A member without a subscription counts for every topic that it may consume.
+   */
   membersReading(topic: string): readonly KafkaMember[] {
     return this.classic.members.flatMap(({ id, assignment }) => {
       const { access, topics, shown } = this.#joins.get(id)!
@@ -80,7 +86,7 @@ export class CoordinatedGroup {
   }
 
   /**
-   * The caller must be allowed to use the group.
+   * Handles JoinGroup. The caller must already be authorised for the consumer group.
    *
    * @throws MillraceError PERMISSION_DENIED, THROTTLED; KafkaRefusal above the limits
    */
@@ -89,25 +95,25 @@ export class CoordinatedGroup {
     if (before === undefined && this.#joins.size >= GROUP_LIMITS.membersMax)
       throw new KafkaRefusal(KafkaError.GROUP_MAX_SIZE_REACHED, `a group has ${GROUP_LIMITS.membersMax} members`)
     const kept = this.#keep(claim, before, nowMs)
-    // Copies: a view would keep the memory of the whole request.
+    // Copy the metadata: a view would pin the whole request in memory.
     const protocols = request.protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
     const id = this.classic.join({ ...request, protocols }, nowMs, answer)
     if (id === undefined) this.#release(kept)
     else this.#addMember(id, request.instanceId ?? request.clientId, kept)
   }
 
-  /** As {@link join}. */
+  /** Handles SyncGroup, with the same precondition and errors as {@link join}. */
   sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncAnswer) => void): void {
     if (this.classic.takesAssignments(request)) {
       const kept = this.#keep(claim, this.#assignments, nowMs)
-      // Where members had to go, the others join again first.
+      // Check again: if unauthorised members were just expelled, a new rebalance has begun.
       if (this.classic.takesAssignments(request)) this.#setAssignments(kept)
       else this.#release(kept)
     }
     this.classic.sync(request, nowMs, answer)
   }
 
-  /** A member of the caller's account has the permissions of this token from now on. The caller must be allowed to use the group. */
+  /** Switches a member to its account's new token. The caller must already be authorised for the consumer group. */
   renew(id: string, access: CallRights): void {
     const kept = this.#joins.get(id)
     if (kept === undefined || kept.access.caller === access.caller) return
@@ -117,7 +123,7 @@ export class CoordinatedGroup {
     this.#own(id, access)
   }
 
-  /** Removes the members of identities that were revoked or have ended. */
+  /** Removes the members whose identities were revoked or have expired. */
   expelRevoked(nowMs: number, isRevoked: (account: string) => boolean): void {
     const [topic = ANY] = this.#topics.keys()
     this.#expel(access => isGone(access, topic, this.name, isRevoked), nowMs)
@@ -129,7 +135,10 @@ export class CoordinatedGroup {
     return member && this.#joins.get(member.id)
   }
 
-  /** @param before what the claim is going to replace: a caller at its limit can still say the same again */
+  /**
+   * Authorises and charges a join or assignment.
+   * @param before the one it replaces; only the growth needs capacity, so a caller at its limit can rejoin
+   */
   #keep(claim: Claim, before: KeptClaim | undefined, nowMs: number): KeptClaim {
     const { access, topics, bytes } = claim
     for (const topic of topics) access.require(Permission.CONSUME, topic, this.name)

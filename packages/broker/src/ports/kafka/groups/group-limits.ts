@@ -1,17 +1,20 @@
-/** What members may make their coordinator keep. Kafka stores a whole group in one record, of 1 MiB by default. */
+/**
+ * Limits on the consumer group state that members can make the coordinator hold. Kafka stores a whole group in one
+ * record, of 1 MiB by default.
+ */
 export const GROUP_LIMITS = {
-  /** Of a group, with the ids that were promised to new members. */
+  /** Members per consumer group, including pending member ids. */
   membersMax: 4_096,
-  /** That the members of a group name: as many as a cluster can have. */
+  /** Distinct topics named by a consumer group's members; as many as a cluster can have. */
   topicsMax: 10_000,
-  /** Ways to divide partitions that one member knows. */
+  /** Assignment strategies per member. */
   protocolsMax: 16,
-  /** Of the ids of a member, and of the type and the names of its protocols. */
+  /** Length of a member id, instance id, protocol type or protocol name. */
   nameCharactersMax: 1_024,
-  /** A longer `client.id` is cut. */
+  /** A longer `client.id` is truncated. */
   clientIdCharactersMax: 255,
-  /** Of all protocols of one member. */
+  /** Total size of one member's protocol metadata. */
   metadataBytesMax: 2_097_152,
-  /** For all members of a group. */
+  /** Total size of a consumer group's assignments. */
   assignmentBytesMax: 16_777_216,
 } as const

@@ -1,4 +1,7 @@
-/** Records in the catalogue which consumer groups Kafka clients use. Unused ones make room for new ones at a topic's limit. */
+/**
+ * Records in the catalogue which consumer groups Kafka clients use. At a topic's limit, unused groups are evicted for
+ * new ones.
+ */
 import { KafkaError } from '@millrace/kafka'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { findTopic, knownTopic } from '../../../core/catalogue/topic-lookup.ts'
@@ -7,7 +10,8 @@ import type { KafkaNode } from '../kafka-call.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 
 /**
- * Records a commit for a group, and creates the group in the topic under the name that it has in Kafka. This node must coordinate.
+ * Records a consumer group's use on an offset commit, creating it in the topic if needed. This node must be the
+ * coordinator.
  *
  * @throws KafkaRefusal POLICY_VIOLATION at the topic's limit; MillraceError UNKNOWN_TOPIC, NOT_LEADER
  */
@@ -20,7 +24,7 @@ export async function useGroup({ context, logWaiting }: KafkaNode, topic: string
     await consumers.createForKafka({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS })
   } catch (error) {
     const { code, message } = toMillraceError(error)
-    // The answer to a commit has no room for a message.
+    // Log the reason, because an OffsetCommit response has no error message field.
     if (code === 'THROTTLED') logWaiting(`group ${name} cannot be created in ${topic}: ${message}`)
     if (code !== 'INVALID_ARGUMENT') throw error
     logWaiting(`${message}; delete groups of ${topic} that are no longer needed`)
@@ -28,13 +32,13 @@ export async function useGroup({ context, logWaiting }: KafkaNode, topic: string
   }
 }
 
-/** Records the use of the groups that have members, since a member of an idle topic may never commit. */
+/** Marks consumer groups with members as used, since a member of an idle topic may never commit. */
 export function recordMembers({ context: { topics, log }, coordinator }: KafkaNode): void {
   for (const { name, topics: subscribed } of coordinator.list()) {
     for (const topic of subscribed) {
       const group = topics.consumers.find(knownTopic(topics, topic)?.id ?? 0, name)
       if (group === undefined) continue
-      // The next call, on this node or on the next coordinator, tries again.
+      // A failure is harmless: the next periodic call retries, here or on the next coordinator.
       topics.consumers.recordKafkaUse(group).catch((error: unknown) => {
         log.debug(`the use of group ${name} was not recorded: ${toMillraceError(error).message}`)
       })

@@ -1,4 +1,7 @@
-/** Counts an answer about groups while it is put together. It may be far larger than its request. */
+/**
+ * Charges a consumer group response to the memory budget while it is built, since it may be far larger than its
+ * request.
+ */
 import type { KafkaCall } from '../kafka-call.ts'
 import { SMALL_ANSWER_BYTES } from '../request-room.ts'
 
@@ -11,7 +14,7 @@ export class GrowingAnswer {
     this.#call = call
   }
 
-  /** @returns false if there is no room: the client has to ask for this part again */
+  /** @returns false if the memory budget is exhausted, in which case the client must request this part again */
   add(moreBytes: number): boolean {
     const { access, room } = this.#call
     const bytes = this.#bytes + moreBytes

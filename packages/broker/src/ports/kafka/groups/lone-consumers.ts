@@ -1,24 +1,24 @@
 /**
- * Consumers that choose their partitions themselves (`assign`), and only commit for a group without joining it. Without them
- * such a group would look as if nobody worked for it.
+ * Tracks standalone Kafka consumers, which `assign` their own partitions and commit for a consumer group without
+ * joining it. The group would otherwise appear to have no workers.
  *
- * A tool commits in the same way, but once. So a connection counts from its second commit for a partition on, until it ends
- * or has not committed for a while.
+ * Admin tools commit the same way, but only once. So a connection counts from its second commit for a partition until
+ * it closes or stops committing.
  */
 import type { KafkaMember } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import type { CallRights } from '../../../access/call-rights.ts'
 import { type ShownMember, shownMember } from './shown-member.ts'
 
-/** Who commits. */
+/** The client behind an offset commit. */
 export interface Committer {
   readonly access: Pick<CallRights, 'address' | 'identity' | 'held'>
   readonly clientId: string
-  /** The same for all requests of a connection, and fires at its end. */
+  /** Identifies the connection, and fires when it closes. */
   readonly signal: AbortSignal
 }
 
-/** One connection, for one group in one topic. */
+/** A standalone consumer: one connection committing for one consumer group in one topic. */
 interface LoneConsumer {
   readonly shown: ShownMember
   readonly partitions: Set<number>
@@ -32,10 +32,13 @@ const CONSUMER_BYTES = 2_048
 const PARTITION_BYTES = 32
 
 export class LoneConsumers {
-  /** By topic and group, then by connection. */
+  /** Standalone consumers by topic and consumer group, then by connection. */
   readonly #consumers = new Map<string, Map<AbortSignal, LoneConsumer>>()
 
-  /** A caller without room is not remembered. @param kept the positions of one commit */
+  /**
+   * Tracks the committing connection, unless its memory budget is exhausted.
+   * @param kept the partitions whose offsets were stored
+   */
   noteCommit(
     { access, clientId, signal }: Committer,
     group: string,
@@ -68,7 +71,7 @@ export class LoneConsumers {
     })
   }
 
-  /** Forgets those that are gone by then. */
+  /** Removes standalone consumers that have disconnected or timed out by `nowMs`. */
   expire(nowMs: number): void {
     for (const [key, connections] of this.#consumers) {
       for (const [signal, { hold, untilMs }] of connections) {
@@ -81,7 +84,7 @@ export class LoneConsumers {
   }
 }
 
-/** Names of topics have no slash. */
+/** The map key is unambiguous, because topic names contain no slash. */
 function keyOf(topic: string, group: string): string {
   return `${topic}/${group}`
 }

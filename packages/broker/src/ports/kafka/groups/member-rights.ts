@@ -1,8 +1,8 @@
 /**
- * What the caller behind a member may do, between its requests.
+ * Evaluates a Kafka consumer group member's permissions between its requests.
  *
- * A member of an account outlasts its token: the client has its session timeout to come back with the next one, and can do
- * nothing until then. So such a member is judged by the permissions of its last token, whether or not that still counts.
+ * An OpenID account's member outlives its token: the client has its session timeout to return with a new one, and can
+ * do nothing until then. So the member is judged by its last token's permissions, even if that has expired.
  */
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -10,16 +10,16 @@ import { grantedNames } from '@millrace/topics'
 import type { CallRights } from '../../../access/call-rights.ts'
 import { ANY, isGranted } from '../../../access/permissions.ts'
 
-/** Only a permission for all topics includes this name. */
+/** A pseudo topic name that only a grant for all topics matches. */
 export const ALL_TOPICS = '*'
 
-/** Not the name of a token: another identity may get that of one that was revoked. */
+/** A stable key for the caller's identity. Tokens use their hash, because a revoked identity's name can be reused. */
 export function identityOf({ caller }: CallRights): string {
   if (caller.type === 'token') return `token ${caller.hash}`
   return caller.type === 'certificate' || caller.type === 'account' ? `${caller.type} ${caller.name}` : caller.type
 }
 
-/** The same for callers of one identity that may consume the same topics as this group. */
+/** A key that is equal for callers with the same identity and the same consumable topics in this consumer group. */
 export function ownerKey(access: CallRights, group: string): string {
   return [identityOf(access), ...patternsOf(access, group)].join('\0')
 }
@@ -37,9 +37,10 @@ export function standsFor(access: CallRights, member: CallRights, group: string)
 }
 
 /**
- * Whether the identity was revoked or has ended. False while this node cannot tell, as after it has stood still.
+ * Whether a member's identity was revoked or has expired. False while this node's catalogue may be stale, as after a
+ * pause.
  *
- * @param topic one that the member has to consume, or ANY
+ * @param topic a topic that the member must be allowed to consume, or ANY
  */
 export function isGone(
   member: CallRights,
@@ -57,7 +58,10 @@ export function isGone(
   }
 }
 
-/** The topics that the token of an account may consume as this group, as in `orders.*`. Other callers have their identity's. */
+/**
+ * Topic patterns, such as `orders.*`, that an account's token may consume in this consumer group. Empty for other
+ * callers, whose identity determines them.
+ */
 function patternsOf({ caller }: CallRights, group: string): readonly string[] {
   if (caller.type !== 'account') return []
   return caller.grants

@@ -1,11 +1,11 @@
-/** What commits, fetches and deletions of positions share. */
+/** Helpers shared by OffsetCommit, OffsetFetch and OffsetDelete. */
 import type { GroupPosition } from '@millrace/proto'
 import type { ErrorCode, MillraceError } from '@millrace/record'
 import { positionError } from '../../../features/groups/committed-offsets.ts'
 
-/** A client that hears nothing for longer asks again. */
+/** Timeout for reading or committing offsets. A client that waits longer retries. */
 export const POSITIONS_LIMIT_MS = 5_000
-/** The leaders of partitions are asked for so many positions at once. */
+/** Partitions per batch of offset requests to the leaders. */
 export const PIECE_POSITIONS = 128
 
 export function piecesOf<T>(positions: readonly T[]): readonly (readonly T[])[] {
@@ -23,7 +23,10 @@ const ABSENT: ReadonlySet<ErrorCode> = new Set([
   'GROUP_DELETED',
 ])
 
-/** Why a position is not known. As in Kafka, a group simply has none where it or the partition does not exist. */
+/**
+ * The error of an offset lookup, if any. As in Kafka, a missing consumer group or partition just means no committed
+ * offset.
+ */
 export function lookupError(position: GroupPosition): MillraceError | undefined {
   const error = positionError(position)
   return error === undefined || isAbsent(error) ? undefined : error
@@ -33,7 +36,10 @@ export function isAbsent({ code }: MillraceError): boolean {
   return ABSENT.has(code)
 }
 
-/** Values by topic and partition. Names are not joined to one key: a long one would be copied for each partition. */
+/**
+ * A map keyed by topic and partition. It is nested, because a joined key would copy a long topic name for each
+ * partition.
+ */
 export class ByPlace<T> {
   readonly #topics = new Map<string, Map<number, T>>()
 

@@ -1,7 +1,10 @@
 import { APIS, KafkaError } from '@millrace/kafka'
 import type { HandlerOf } from '../kafka-call.ts'
 
-/** librdkafka sends compressed batches only where the first format of records is offered, which it does not use then. */
+/**
+ * Advertise Produce from version 0: librdkafka compresses only if the oldest record format is offered, although it
+ * never uses it.
+ */
 const OFFERED_FROM: ReadonlyMap<number, number> = new Map([[APIS.produce.key, 0]])
 
 interface ServedApi {
@@ -10,7 +13,7 @@ interface ServedApi {
   readonly maxVersion: number
 }
 
-/** What this node serves. */
+/** The Kafka APIs and version ranges that this node advertises. */
 export const SERVED: readonly ServedApi[] = Object.values(APIS).map(({ key, versions: [minVersion, maxVersion] }) => {
   return { apiKey: key, minVersion: OFFERED_FROM.get(key) ?? minVersion, maxVersion }
 })

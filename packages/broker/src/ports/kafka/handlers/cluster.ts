@@ -1,4 +1,4 @@
-/** The cluster as a whole, and the node that coordinates groups: the one that leads the catalogue. */
+/** DescribeCluster and FindCoordinator. The group coordinator is the catalogue leader. */
 import { type APIS, KafkaError } from '@millrace/kafka'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { brokersOf } from './metadata.ts'
@@ -19,7 +19,7 @@ export const describeCluster: HandlerOf<typeof APIS.describeCluster> = async (ca
 
 const GROUP_KEY = 0
 const TRANSACTION_KEY = 1
-/** Since when one request may have several keys. librdkafka asks with earlier versions. */
+/** FindCoordinator version from which a request may have several keys. librdkafka uses earlier versions. */
 const KEYS_VERSION = 4
 
 export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = async (
@@ -30,7 +30,10 @@ export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = async (
   return { ...found, coordinators: coordinatorKeys.map(name => ({ key: name, ...found })), key }
 }
 
-/** librdkafka asks again indefinitely, unless a permission is missing. Java shows the message for any other code than that. */
+/**
+ * Rejects other coordinator types. librdkafka retries indefinitely unless it gets an authorisation error, while the
+ * Java client shows the message only for other codes.
+ */
 function noCoordinator({ version }: KafkaCall, keyType: number) {
   const refusal = { errorCode: KafkaError.INVALID_REQUEST, nodeId: -1, host: '', port: -1 }
   if (keyType !== TRANSACTION_KEY) return { ...refusal, errorMessage: 'only consumer groups are supported' }

@@ -1,4 +1,4 @@
-/** Shows and changes settings of topics. Those of nodes are in their configuration files. */
+/** Describes and alters topic configs. Node settings come only from configuration files. */
 import { type APIS, type DraftOf, KafkaError } from '@millrace/kafka'
 import { TopicService } from '@millrace/proto'
 import { topicSettings } from '@millrace/record'
@@ -21,7 +21,7 @@ import { ManagedTopics } from './managed-topics.ts'
 
 const TOPIC = 2
 const NODE = 4
-/** Topics of one request that are worked on at a time. */
+/** Topics of one request that are processed concurrently. */
 const AT_A_TIME = 16
 
 export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (call, { resources }) => {
@@ -87,7 +87,10 @@ async function alterTopics<E extends Entry>(
   return { responses: await mapInPieces(call, resources, AT_A_TIME, alter) }
 }
 
-/** @throws KafkaRefusal INVALID_REQUEST; INVALID_CONFIG, so a long list ends at once */
+/**
+ * Validates config entries, failing at the first bad one so that long lists stay cheap.
+ * @throws KafkaRefusal INVALID_REQUEST, INVALID_CONFIG
+ */
 function checkEntries(topic: string, entries: readonly Entry[]): void {
   const seen = new Set<string>()
   for (const { name, value, configOperation } of entries) {

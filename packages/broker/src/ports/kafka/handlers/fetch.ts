@@ -1,4 +1,4 @@
-/** Reads records, or waits for them. Records are read only when the caller has room for them. */
+/** Handles Fetch, including long polling. Records are read only when the caller's memory budget allows. */
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
@@ -15,17 +15,17 @@ import { PartitionFetch, type Wanted } from './partition-fetch.ts'
 
 type Request = MessageOf<typeof APIS.fetch.request>
 
-/** Of the records in one answer: the client asks again. */
+/** Maximum record bytes per Fetch response; the client fetches again for more. */
 const ANSWER_BYTES_MAX = 4_194_304
-/** A read takes a whole frame, however little is wanted. */
+/** Minimum memory reserved for a read, which loads a whole frame however little is requested. */
 const READ_BYTES_MIN = 1_048_576
-/** From this version on topics have ids instead of names. */
+/** Fetch version from which topics are identified by id instead of name. */
 const IDS_VERSION = 13
-/** How often a waiting request looks whether this node still leads, and the token still counts. */
+/** How often a waiting Fetch checks that this node still leads and that the token is still valid. */
 const LEADING_CHECK_MS = 500
-/** A client above its limits, or without room, gets an empty answer after this time, before it gives up the request. */
+/** A throttled or out-of-memory client gets an empty response after this time, before its request times out. */
 const LIMITED_WAIT_MS = 5_000
-/** A request that waits keeps some of its caller's room. The client asks again. */
+/** Cap on a Fetch's long-poll time, since a waiting request holds some of its caller's memory. */
 const WAIT_MS_MAX = 60_000
 const UNKNOWN_ID = new KafkaRefusal(KafkaError.UNKNOWN_TOPIC_ID, 'there is no topic with this id')
 
@@ -50,12 +50,12 @@ export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
 
 interface TopicReads {
   readonly asked: Request['topics'][number]
-  /** Undefined: the caller knows no topic with the id. */
+  /** The topic name; undefined if the id matches no topic that the caller may see. */
   readonly name: string | undefined
   readonly reads: PartitionFetch[]
 }
 
-/** What one request reads. */
+/** The partition reads of one Fetch request. */
 class Reads {
   bytes = 0
   readonly #call: KafkaCall
@@ -63,7 +63,7 @@ class Reads {
   readonly #effort = new Effort()
   readonly #batches: AnswerBatches
   readonly #topics: TopicReads[] = []
-  /** A partition that is named several times is read for the first of them. */
+  /** The active read of each partition. If a request names a partition several times, only the first is read. */
   readonly #open = new Map<Partition, PartitionFetch>()
   #hasError = false
   readonly #confirmed = new Set<Partition>()
@@ -93,7 +93,8 @@ class Reads {
     try {
       if (name === undefined) throw UNKNOWN_ID
       const partition = await this.#named.partition(name, wanted.partition)
-      // A deposed leader lacks its successor's records, and a client resets an offset that is called out of range.
+      // Confirm leadership first: a deposed leader lacks its successor's records, and OFFSET_OUT_OF_RANGE would reset
+      // the client's offset.
       if (wanted.fetchOffset > partition.highWatermark) await this.#confirm(partition)
       await startOffset(partition, { type: 'offset', offset: wanted.fetchOffset })
       const read = new PartitionFetch(wanted, partition)
@@ -105,7 +106,10 @@ class Reads {
     }
   }
 
-  /** Confirms each partition once. After a failure all others fail too, so a request waits for at most one timeout. */
+  /**
+   * Confirms leadership once per partition. After one failure all others fail too, so a request waits for at most one
+   * timeout.
+   */
   #confirm(partition: Partition): Promise<void> {
     if (!this.#confirmed.has(partition))
       this.#confirmation = this.#confirmation.then(() => confirmLeadership(partition))
@@ -113,12 +117,15 @@ class Reads {
     return this.#confirmation
   }
 
-  /** Whether the client has to hear something at once, or waiting would add nothing. */
+  /** Whether to respond now, because a partition has an error or its read is full. */
   get isComplete(): boolean {
     return this.#hasError || [...this.#open.values()].some(read => read.isOver || read.isFull)
   }
 
-  /** Reads what has come since. @returns false if the caller has no room for it */
+  /**
+   * Reads newly available records.
+   * @returns false if the caller's memory budget is exhausted
+   */
   async more(bytesMax: number): Promise<boolean> {
     const { room, signal } = this.#call
     let wantedBytes = 0
@@ -128,7 +135,7 @@ class Reads {
       if (!(await room.forAnswer(this.bytes, moreBytes, { ms: LIMITED_WAIT_MS, signal }))) return false
     }
     for (const read of this.#open.values()) {
-      // Records that have come just now get their room in the next round.
+      // Skip records that arrived after the reservation: the next pass reserves memory for them.
       if (wantedBytes === 0 && read.wantedBytes > 0) continue
       this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
       const pause = this.#effort.spend(ITEM_COST_BYTES / 8)
@@ -143,7 +150,7 @@ class Reads {
     await newRecords(places, { ms, signal: this.#call.signal })
   }
 
-  /** With what the caller may read now: the request may have waited for long. */
+  /** Builds the response, rechecking read permissions since the request may have waited a long time. */
   async answers() {
     const responses = []
     for (const { asked, name, reads } of this.#topics) {

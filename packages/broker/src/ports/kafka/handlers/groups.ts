@@ -1,4 +1,4 @@
-/** Groups as tools see them. The node that coordinates them answers; the others know none. */
+/** DescribeGroups, ListGroups and DeleteGroups. Only the coordinator knows any consumer groups. */
 import { type APIS, type ClassicGroup, CONSUMER_PROTOCOL, KafkaError } from '@millrace/kafka'
 import { GroupService, Permission } from '@millrace/proto'
 import { ANY } from '../../../access/permissions.ts'
@@ -9,7 +9,7 @@ import { coordinatorError, errorAnswer } from '../kafka-error.ts'
 import { mapInPieces } from './in-pieces.ts'
 
 const { KNOW_TOPIC, MANAGE } = Permission
-/** Groups without members are of no other kind here. */
+/** How a consumer group with committed offsets but no members is reported. */
 const STORED = { groupState: 'Empty', protocolType: CONSUMER_PROTOCOL } as const
 
 export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call, { groups }) => {
@@ -31,7 +31,10 @@ export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call
   return { groups: await mapInPieces(call, [...new Set(groups)], 1, describe) }
 }
 
-/** As in Kafka, only a stable group says what its members read: until then that is of the generation before. */
+/**
+ * As in Kafka, assignments are reported only for a Stable consumer group; otherwise they belong to the previous
+ * generation.
+ */
 function described({ state, protocolType, protocol, members }: ClassicGroup) {
   const isStable = state === 'Stable'
   return {
@@ -59,7 +62,8 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   const { access, node } = call
   const { coordinator, context } = node
   const [states, types] = [filterOf(statesFilter), filterOf(typesFilter)]
-  // Tools ask every node, and would take the silence of all of them for a cluster without groups.
+  // Report an error while there is no coordinator: tools query every node, and would conclude that there are no
+  // consumer groups.
   if (coordinator.term === 0 && [0, context.nodeId].includes(context.topics.catalogue.leaderNode))
     return { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }
   if (coordinator.term === 0 || !types(CLASSIC)) return { errorCode: KafkaError.NONE, groups: [] }
@@ -79,7 +83,7 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   return { errorCode: KafkaError.NONE, groups }
 }
 
-/** As in Kafka, capitals and spaces around a word do not count, and an empty filter lets everything pass. */
+/** As in Kafka, a filter ignores case and surrounding spaces, and an empty filter matches everything. */
 function filterOf(words: readonly string[]): (word: string) => boolean {
   const wanted = new Set(words.map(word => word.trim().toLowerCase()))
   return word => wanted.size === 0 || wanted.has(word.toLowerCase())
@@ -87,7 +91,7 @@ function filterOf(words: readonly string[]): (word: string) => boolean {
 
 const DELETIONS_AT_A_TIME = 16
 
-/** Deletes the positions of a group in all topics. */
+/** Deletes consumer groups' committed offsets in all topics. */
 export const deleteGroups: HandlerOf<typeof APIS.deleteGroups> = async (call, { groupsNames }) => ({
   results: await mapInPieces(call, [...new Set(groupsNames)], DELETIONS_AT_A_TIME, async groupId => {
     return { groupId, errorCode: await deleteGroup(call, groupId) }
@@ -106,7 +110,7 @@ async function deleteGroup(call: KafkaCall, group: string): Promise<KafkaError> 
     requireGroup(call, MANAGE, coordinated)
     if (!coordinated.classic.isEmpty) return KafkaError.NON_EMPTY_GROUP
     const topics = storedTopics(call, group)
-    // All or none.
+    // Check every topic's permission first, so that a denial deletes nothing.
     for (const { name } of topics) access.require(MANAGE, name, group)
     for (const { name: topic } of topics)
       await context.call(GroupService.method.deleteGroup, { topic, group }, { access })

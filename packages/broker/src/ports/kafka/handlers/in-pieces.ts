@@ -1,14 +1,14 @@
-/** Works through a list of a request, so that other calls get their turns. */
+/** Processes a Kafka request's list with bounded concurrency, yielding to the event loop between items. */
 import { giveWay } from '../../../base/support/give-way.ts'
 import { ConnectionEnd, type KafkaCall } from '../kafka-call.ts'
 
-/** A client may send a request and close its connection. Only a longer list is given up then. */
+/** Items still processed after the client has disconnected, since it may send a request and close immediately. */
 const UNATTENDED_ITEMS_MAX = 1_024
 
 /**
- * @param width how many items are worked on at a time
- * @returns the results in the order of the items
- * @throws ConnectionEnd; what `work` throws
+ * @param width number of items processed concurrently
+ * @returns the results in input order
+ * @throws ConnectionEnd, or the error of `work`
  */
 export async function mapInPieces<T, R>(
   { signal }: Pick<KafkaCall, 'signal'>,
@@ -30,7 +30,7 @@ export async function mapInPieces<T, R>(
   return results
 }
 
-/** For look-ups of one request, which may repeat a name. */
+/** Memoises a lookup for one request, which may repeat a name. */
 export function onceForEach<R>(find: (name: string) => Promise<R>): (name: string) => Promise<R> {
   const found = new Map<string, Promise<R>>()
   return name => {

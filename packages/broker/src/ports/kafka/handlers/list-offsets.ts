@@ -1,4 +1,4 @@
-/** Where a partition begins and ends, and the first record from a time on. */
+/** Handles ListOffsets: earliest, latest, and the first record at or after a timestamp. */
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -27,13 +27,13 @@ interface Question {
 const END = -1
 const BEGINNING = -2
 const ROOM_WAIT_MS = 5_000
-/** To confirm the leadership of a partition, all replicas of the node are looked through. */
+/** Work charged per leadership confirmation, which scans all replicas of the node. */
 const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
 const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
-/** Such as −3 for the record with the latest time. Kafka refuses them in the same way in the versions that are served here. */
+/** Rejects special timestamps such as -3 (max timestamp), as Kafka does in the API versions served here. */
 const SPECIAL_TIME = new KafkaRefusal(KafkaError.UNSUPPORTED_VERSION, 'times below -2 belong to later versions')
 
-/** Leaderships are confirmed together, and logs are searched one after the other. */
+/** Confirms all leaderships concurrently, then searches the logs sequentially. */
 export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, request) => {
   const named = new NamedTopics(call, Permission.READ)
   const effort = new Effort()

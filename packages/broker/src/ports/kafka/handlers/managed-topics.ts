@@ -1,4 +1,4 @@
-/** The topics that one request creates or changes, as they were when it began: it catches up with the catalogue once. */
+/** Looks up the topics that one admin request creates or alters, catching up with the catalogue only once. */
 import { KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError, validateTopicName } from '@millrace/record'
@@ -12,7 +12,7 @@ export class ManagedTopics {
   readonly #repeated = new Set<string>()
   #caughtUp: Promise<void> | undefined
 
-  /** @param names all that the request has */
+  /** @param names all topic names in the request, to detect duplicates */
   constructor(call: KafkaCall, names: readonly string[]) {
     this.#call = call
     const seen = new Set<string>()
@@ -35,7 +35,7 @@ export class ManagedTopics {
     return knownTopic(node.context.topics, name)
   }
 
-  /** @throws as {@link find}; MillraceError UNKNOWN_TOPIC */
+  /** @throws MillraceError UNKNOWN_TOPIC, and the errors of {@link find} */
   async get(name: string): Promise<TopicInfo> {
     const topic = await this.find(name)
     if (topic === undefined) throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${name}`)

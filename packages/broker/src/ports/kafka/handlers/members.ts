@@ -1,4 +1,4 @@
-/** Members of groups: they join, agree on what each of them reads, and say that they are alive. */
+/** Kafka consumer group membership: JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
 import { type APIS, type JoinAnswer, type JoinRequest, KafkaError, type SyncAnswer } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -11,11 +11,11 @@ import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
 import { SMALL_ANSWER_BYTES } from '../request-room.ts'
 import { mapInPieces } from './in-pieces.ts'
 
-/** Since when a new member is told its id before it joins. */
+/** JoinGroup version from which a new member must first be assigned an id (MEMBER_ID_REQUIRED). */
 const ID_VERSION = 4
-/** Since when the protocol's type is said, and null where there is none. */
+/** JoinGroup version from which the response has the protocol type, and the protocol name is nullable. */
 const TYPE_VERSION = 7
-/** Since when a leader can be told that the partitions are divided already. */
+/** JoinGroup version from which the group leader can be told to skip the assignment. */
 const SKIP_VERSION = 9
 const SESSION_MS = { min: 100, max: 1_800_000 } as const
 
@@ -30,7 +30,7 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   const answer = await join(call, groupId, {
     memberId,
     instanceId: request.groupInstanceId,
-    // A copy: a slice would keep the whole text.
+    // Copy the prefix: a string slice would pin the whole client id in memory.
     clientId: Buffer.from(call.clientId.slice(0, GROUP_LIMITS.clientIdCharactersMax)).toString(),
     address: call.access.address,
     sessionTimeoutMs,
@@ -76,7 +76,7 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
   const { protocolType, protocolName: protocol } = request
   const syncing = { memberId, instanceId, generation, protocolType, protocol, assignments }
   try {
-    // A generation has one type, and the request counts only for its own generation.
+    // Reading the protocol type early is safe: it is fixed per generation, and the request is valid only in its own.
     const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
     const claim = await claimOfSync(call.access, classic.protocolType, syncing)
     const answer = await askGroup<SyncAnswer>(call, groupId, tell =>
@@ -91,7 +91,10 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
   }
 }
 
-/** For an answer that a small request can ask for again and again. Spare room, so that fetches cannot keep a group from forming. */
+/**
+ * Charges a large response that a small request can trigger repeatedly. Uses the overdraft, so that fetches cannot
+ * block a rebalance.
+ */
 function takesRoom({ access, room }: KafkaCall, bytes: number): boolean {
   if (bytes <= SMALL_ANSWER_BYTES) return true
   if (!access.held.hasSpareRoom('answer', bytes)) return false
@@ -99,7 +102,9 @@ function takesRoom({ access, room }: KafkaCall, bytes: number): boolean {
   return true
 }
 
-/** Waits for an answer of the group. The identity may be revoked meanwhile, or another node may coordinate. */
+/**
+ * Awaits a JoinGroup or SyncGroup result, then rechecks permission and coordinator, which may have changed meanwhile.
+ */
 async function askGroup<A>(
   call: KafkaCall,
   group: string,
@@ -109,7 +114,7 @@ async function askGroup<A>(
   const refusal = refusalOf(call, group) ?? (signal.aborted ? KafkaError.NOT_COORDINATOR : undefined)
   if (refusal !== undefined) return refusal
   const { promise, resolve } = Promise.withResolvers<A | KafkaError>()
-  // The group may wait for days, and the request must not stay in memory for so long after its client has gone.
+  // Stop waiting on disconnect: a rebalance may last days, and the request must not stay in memory that long.
   const giveUp = (): void => resolve(KafkaError.NOT_COORDINATOR)
   signal.addEventListener('abort', giveUp)
   try {
@@ -121,7 +126,7 @@ async function askGroup<A>(
   }
 }
 
-/** These answers have no room for a message, so the log says which limit was reached. */
+/** Maps an error to a Kafka code. These responses have no message field, so an exceeded limit is logged. */
 function codeOf({ node }: KafkaCall, group: string, error: unknown): KafkaError {
   if (!(error instanceof KafkaRefusal || error instanceof MillraceError)) throw error
   if (error instanceof KafkaRefusal || error.code === 'THROTTLED') node.logWaiting(`group ${group}: ${error.message}`)
@@ -138,7 +143,7 @@ export const heartbeat: HandlerOf<typeof APIS.heartbeat> = (
   return { errorCode: classic.heartbeat({ memberId, instanceId, generation }, performance.now()) }
 }
 
-/** Since when several members leave with one request. */
+/** LeaveGroup version from which one request can remove several members. */
 const SEVERAL_VERSION = 3
 
 export const leaveGroup: HandlerOf<typeof APIS.leaveGroup> = async (call, { groupId, memberId, members }) => {

@@ -1,4 +1,4 @@
-/** Where the nodes and the leaders of partitions are. */
+/** Handles Metadata: node addresses and partition leaders. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission, type Topic, TopicService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -17,14 +17,14 @@ type Answer = DraftOf<typeof APIS.metadata.answer>
 type TopicAnswer = NonNullable<Answer['topics']>[number]
 type Asked = NonNullable<MessageOf<typeof APIS.metadata.request>['topics']>[number]
 
-/** Since when an empty list means no topic. */
+/** Metadata version from which an empty topic list means no topics instead of all. */
 const NO_TOPICS_VERSION = 1
-/** Topics that one request creates. A client asks again for the others. */
+/** Maximum topics auto-created by one request. The client retries for the others. */
 const CREATED_TOPICS_MAX = 100
 /** Memory for a topic and for a partition while the answer is prepared. */
 const TOPIC_BYTES = 1_000
 const PARTITION_BYTES = 600
-/** Topics that other nodes are asked about at a time. */
+/** Topics described or created concurrently. */
 const AT_A_TIME = 16
 const ROOM_WAIT_MS = 10_000
 
@@ -43,7 +43,7 @@ export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, 
   }
 }
 
-/** Clients wait while a node of the cluster could not read what they store. */
+/** Makes Kafka clients wait with LEADER_NOT_AVAILABLE until the feature level lets all nodes read their records. */
 async function levelProblem({ node, signal }: KafkaCall): Promise<{ errorCode: KafkaError } | undefined> {
   await levelHasRisen(node.context, signal)
   try {
@@ -79,7 +79,7 @@ async function describeAll(call: KafkaCall): Promise<TopicAnswer[]> {
   return await mapInPieces(call, topics, 1, topic => described(call, topic))
 }
 
-/** What is to be done for a name. */
+/** How to handle one requested topic. */
 type Plan =
   | { readonly type: 'describe'; readonly asked: Asked; readonly name: string; readonly topic: TopicInfo }
   | { readonly type: 'create'; readonly asked: Asked; readonly name: string }

@@ -1,6 +1,6 @@
 /**
- * Looks up the topics and partitions that one request names. However many they are, it catches up with the catalogue at
- * most once. The permission is checked first, so a refusal does not tell whether a topic exists.
+ * Looks up the topics and partitions of one Kafka request, catching up with the catalogue at most once. The permission
+ * is checked first, so a denial does not reveal whether a topic exists.
  */
 import { KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
@@ -14,7 +14,7 @@ import type { KafkaCall } from '../kafka-call.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 import { topicIdIn } from './topic-ids.ts'
 
-/** So long a request waits for replicas that are not open yet. */
+/** How long a request waits for replicas that are not open yet. */
 const OPEN_WAIT_MS = 2_000
 
 type Need = typeof Permission.KNOW_TOPIC | typeof Permission.READ | typeof Permission.APPEND
@@ -25,7 +25,7 @@ export class NamedTopics {
   #caughtUp: Promise<void> | undefined
   #waitsUntilMs: number | undefined
   #namesById: ReadonlyMap<number, string> | undefined
-  /** A request names the partitions of a topic together. */
+  /** Caches the last topic lookup, since a request lists a topic's partitions together. */
   #last: { readonly name: string; readonly topic: Promise<TopicInfo> } | undefined
 
   constructor(call: KafkaCall, need: Need) {
@@ -33,7 +33,7 @@ export class NamedTopics {
     this.#need = need
   }
 
-  /** Undefined: there is no such topic, or the caller may not see it. */
+  /** Resolves a topic id to its name; undefined if the topic does not exist or the caller may not see it. */
   nameWithId(uuid: string): string | undefined {
     const { node, access } = this.#call
     this.#namesById ??= new Map(node.context.topics.list().map(({ id, name }) => [id, name]))
@@ -41,14 +41,16 @@ export class NamedTopics {
     return name !== undefined && access.may(Permission.KNOW_TOPIC, name) ? name : undefined
   }
 
-  /** Members read with the permission of their group, which a request does not name. @throws as `CallRights.require` */
+  /**
+   * Requires the topic permission. For reads, CONSUME with any consumer group suffices, because a Fetch names no group.
+   */
   require(name: string): void {
     const { access } = this.#call
     if (this.#need !== Permission.READ) access.require(this.#need, name)
     else if (!access.may(Permission.READ, name)) access.require(Permission.CONSUME, name, ANY)
   }
 
-  /** @throws MillraceError as {@link require}; INVALID_NAME, UNKNOWN_TOPIC, NO_LEADER */
+  /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC, NO_LEADER, and permission errors */
   topic(name: string): Promise<TopicInfo> {
     if (this.#last?.name !== name) this.#last = { name, topic: this.#findTopic(name) }
     return this.#last.topic
@@ -68,7 +70,10 @@ export class NamedTopics {
     }
   }
 
-  /** One that this node serves. @throws as {@link topic} and {@link servedPartition} */
+  /**
+   * Returns a partition that this node serves.
+   * @throws the errors of {@link topic} and {@link servedPartition}
+   */
   async partition(name: string, index: number): Promise<Partition> {
     const { context } = this.#call.node
     const topic = await this.topic(name)

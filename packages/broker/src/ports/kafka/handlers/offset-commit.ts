@@ -1,6 +1,6 @@
 /**
- * Keeps how far groups are. Positions stand in the partitions, where a group of Millrace has the same name: workers of the SDK go on
- * where the members of a Kafka group have stopped, and the reverse.
+ * Handles OffsetCommit. Offsets are stored in the partitions, under the Millrace consumer group of the same name, so
+ * SDK workers resume where Kafka consumers stopped, and vice versa.
  */
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { type GroupPosition, Permission } from '@millrace/proto'
@@ -40,7 +40,7 @@ function memberRefusal(call: KafkaCall, request: CommitRequest): KafkaError | un
   return classic.checkCommit({ memberId, instanceId, generation }, performance.now()) || undefined
 }
 
-/** Must be called in the order of the requests, which are those of one member. */
+/** Stores a commit. Must be called in request order, which is preserved per member. */
 async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<KafkaError>> {
   const { groupId: group, memberId, generationIdOrMemberEpoch: own, topics } = request
   const { coordinator, context } = call.node
@@ -69,10 +69,10 @@ async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<Ka
 }
 
 /**
- * Makes the group in a topic.
+ * Authorises a commit and creates the consumer group in the topic.
  *
- * @param closed another topic of the group, which the caller may not consume
- * @returns why nothing can be kept there
+ * @param closed another topic of the group that the caller may not consume
+ * @returns an error code if no offset can be committed in this topic
  */
 async function prepare(
   { access, node }: KafkaCall,
@@ -92,7 +92,7 @@ async function prepare(
   }
 }
 
-/** What can be kept: the last position of each partition. The others get their codes here. */
+/** Collects the last valid offset of each partition, and records error codes for the rejected ones. */
 async function positionsIn(
   topics: readonly CommittedTopic[],
   refusals: readonly (KafkaError | undefined)[],
@@ -112,7 +112,7 @@ async function positionsIn(
   return positions.values()
 }
 
-/** Numbers are not exact above 2^53, and the largest offset would be rounded to one that does not fit. */
+/** Clamps an offset to 2^53 - 1: as a JavaScript number, the largest int64 rounds up and would overflow. */
 function storable(offset: number): bigint {
   return BigInt(Math.min(offset, Number.MAX_SAFE_INTEGER))
 }

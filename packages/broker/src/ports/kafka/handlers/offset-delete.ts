@@ -1,6 +1,6 @@
 /**
- * Deletes positions of a group in topics that it no longer reads. With its last position in a topic the group of Millrace goes
- * there, too: it would count all records as not done.
+ * Handles OffsetDelete. Deleting a consumer group's last offset in a topic also deletes the Millrace group there, which
+ * would otherwise count all records as lag.
  */
 import { type APIS, CONSUMER_PROTOCOL, KafkaError } from '@millrace/kafka'
 import { type GroupPosition, GroupService, Permission } from '@millrace/proto'
@@ -24,7 +24,7 @@ interface Deletion {
   readonly deadline: number
 }
 
-/** What has become of a partition. */
+/** Returns the result code of one partition. */
 type CodeOf = (partition: number) => KafkaError
 
 export const offsetDelete: HandlerOf<typeof APIS.offsetDelete> = async (call, { groupId: group, topics }) => {
@@ -39,7 +39,7 @@ export const offsetDelete: HandlerOf<typeof APIS.offsetDelete> = async (call, { 
     const partitions = Array.from(asked, partitionIndex => ({ partitionIndex, errorCode: codeOf(partitionIndex) }))
     return { name, partitions }
   })
-  // Clients try again only for an error of the group.
+  // Report transient failures at the top level: clients retry only group-level errors.
   const { COORDINATOR_NOT_AVAILABLE: later } = KafkaError
   const hasToWait = answers.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === later))
   return hasToWait ? { errorCode: later } : { errorCode: KafkaError.NONE, topics: answers }
@@ -48,7 +48,7 @@ export const offsetDelete: HandlerOf<typeof APIS.offsetDelete> = async (call, { 
 function groupRefusal(call: KafkaCall, group: string): KafkaError | undefined {
   const { classic } = visibleGroup(call, KNOW_TOPIC, group)
   if (classic.isEmpty) return isStored(call, group) ? undefined : KafkaError.GROUP_ID_NOT_FOUND
-  // Nobody knows what members of another kind read.
+  // The subscriptions of members with a non-consumer protocol are unknown, so refuse the deletion.
   const isUnknown = classic.members.some(({ request }) => request.protocolType !== CONSUMER_PROTOCOL)
   return isUnknown ? KafkaError.NON_EMPTY_GROUP : undefined
 }
@@ -91,7 +91,7 @@ function codeOfDeleted(position: GroupPosition): KafkaError {
   return error === undefined ? KafkaError.NONE : coordinatorError(error, 'topic')
 }
 
-/** A partition that does not answer may have one. */
+/** Whether any partition has a committed offset. An unresponsive partition is assumed to have one. */
 async function hasPosition(
   { call, group, deadline }: Deletion,
   places: readonly { readonly topic: string; readonly partition: number }[],

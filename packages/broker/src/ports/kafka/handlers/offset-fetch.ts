@@ -1,4 +1,4 @@
-/** Says how far groups are. The positions in each topic need the permission for that topic, as for the SDK. */
+/** Handles OffsetFetch. As in the SDK, each topic's offsets require permission for that topic. */
 import { type APIS, KafkaError } from '@millrace/kafka'
 import { type GroupPosition, Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -12,11 +12,11 @@ import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
 import { mapInPieces } from './in-pieces.ts'
 
-/** Since when one request may ask for several groups. */
+/** OffsetFetch version from which one request may cover several consumer groups. */
 const GROUPS_VERSION = 8
-/** Of a group that has no position in a partition: the client decides where it begins. */
+/** Means that no offset is committed, so the client applies its own reset policy. */
 const NO_OFFSET = -1
-/** In memory, without its metadata. */
+/** Estimated memory of one committed offset, excluding its metadata. */
 const POSITION_BYTES = 64
 const TOPICS_AT_A_TIME = 4
 
@@ -30,23 +30,23 @@ interface PositionAnswer {
   readonly committedOffset: number
   readonly metadata: string
   readonly errorCode: KafkaError
-  /** Not sent. The offset does not tell, since −1 can be committed. */
+  /** Whether an offset is committed; not sent to the client. Needed because -1 can itself be committed. */
   readonly isStored?: boolean
 }
 
-/** One group of a request. */
+/** State of the offset lookup for one consumer group. */
 interface Lookup {
   readonly call: KafkaCall
   readonly group: string
   readonly size: GrowingAnswer
-  /** Of the whole group. No more is looked up once it is set. */
+  /** Group-level error. Once it is set, no further offsets are looked up. */
   error: KafkaError | undefined
 }
 
 export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { groupId, topics, groups }) => {
   const size = new GrowingAnswer(call)
   if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
-  // A group that is named again is answered once.
+  // A consumer group that is named several times is answered once.
   const byName = [...Map.groupBy(groups, group => group.groupId)]
   const found = await mapInPieces(call, byName, 1, async ([name, entries]) => {
     const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
@@ -55,7 +55,7 @@ export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { gr
   return { errorCode: KafkaError.NONE, groups: found }
 }
 
-/** @param topics null: all in which the group has a position, and that the caller may consume */
+/** @param topics null selects all topics in which the consumer group has offsets and that the caller may consume */
 async function positionsOf(call: KafkaCall, group: string, topics: readonly AskedTopic[] | null, size: GrowingAnswer) {
   const lookup: Lookup = { call, group, size, error: refusalOf(call, group) }
   const asked = topics === null ? await openTopics(lookup) : merged(topics)
@@ -65,7 +65,7 @@ async function positionsOf(call: KafkaCall, group: string, topics: readonly Aske
     const said = topics === null ? partitions.filter(saysSomething) : partitions
     return topics === null && said.length === 0 ? [] : [{ name: topic.name, partitions: said }]
   })
-  // An error of the group is not repeated for partitions that the request did not name.
+  // A group-level error is not repeated for partitions that the request did not name.
   const isAnswered = topics !== null || lookup.error === undefined
   return { errorCode: lookup.error ?? KafkaError.NONE, topics: isAnswered ? found.flat() : [] }
 }
@@ -74,7 +74,7 @@ function saysSomething({ isStored, errorCode }: PositionAnswer): boolean {
   return isStored === true || errorCode !== KafkaError.NONE
 }
 
-/** Each topic once. */
+/** Merges entries that name the same topic. */
 function merged(topics: readonly AskedTopic[]): readonly AskedTopic[] {
   return Array.from(
     Map.groupBy(topics, ({ name }) => name),
@@ -104,7 +104,8 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
       known === undefined
         ? (await askPositions(call.node.context, group, places, deadline)).map(answerOf)
         : refused(known)
-    // Java ends a consumer for any other error of a partition than a missing permission, so the group has the answer.
+    // Raise the error to group level: the Java consumer treats any partition error except an authorisation failure as
+    // fatal.
     if (answers.some(({ errorCode }) => errorCode === KafkaError.COORDINATOR_NOT_AVAILABLE))
       lookup.error ??= KafkaError.COORDINATOR_LOAD_IN_PROGRESS
     if (size.add(answers.reduce((sum, { metadata }) => sum + POSITION_BYTES + metadata.length, 0))) return answers
@@ -114,7 +115,10 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
   return pieces.flat()
 }
 
-/** Why no leader is asked. `NONE`: the topic does not exist yet, and a consumer may wait for it. */
+/**
+ * Returns a code if the topic's leaders need not be queried. `NONE` means that the topic does not exist yet, so a
+ * consumer may wait for it.
+ */
 async function topicRefusal(
   { access, node }: KafkaCall,
   topic: string,

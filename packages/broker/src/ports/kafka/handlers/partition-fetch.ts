@@ -1,4 +1,4 @@
-/** What one fetch reads of one partition. */
+/** The read of one partition within a Fetch request. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
 import type { Partition } from '@millrace/topics'
 import type { BrokerCounters } from '../../../base/support/counters.ts'
@@ -22,17 +22,17 @@ export class PartitionFetch {
   #offset: number
   #error: KafkaError = KafkaError.NONE
   bytes = 0
-  /** There are records for which the answer has no room: waiting would not add to it. */
+  /** Whether more records exist than fit in the response, so that waiting is pointless. */
   isFull = false
 
-  /** @param partition undefined: {@link fail} has to say why */
+  /** @param partition if undefined, the caller must then call {@link fail} with the reason */
   constructor(wanted: Wanted, partition: Partition | undefined) {
     this.#wanted = wanted
     this.#partition = partition
     this.#offset = wanted.fetchOffset
   }
 
-  /** The client gets this error, and nothing that was read. */
+  /** Fails the partition's read, discarding the records read so far. */
   fail(error: unknown): this {
     this.#error = fetchError(error)
     this.#partition = undefined
@@ -40,20 +40,20 @@ export class PartitionFetch {
     return this
   }
 
-  /** How many more bytes it would take, if there are records. */
+  /** Bytes that this read would still accept; 0 if no records are available. */
   get wantedBytes(): number {
     const hasRecords = this.#partition !== undefined && this.#partition.highWatermark > this.#offset
     return hasRecords ? Math.max(1, this.#wanted.partitionMaxBytes - this.bytes) : 0
   }
 
-  /** Adds what the answer has to the counters of the node. */
+  /** Adds the fetched records and bytes to the node's counters. */
   count(counters: Pick<BrokerCounters, 'recordsRead' | 'bytesRead'>): void {
     if (this.isOver) return
     counters.recordsRead += this.#offset - this.#wanted.fetchOffset
     counters.bytesRead += this.bytes
   }
 
-  /** Whether the client has to hear something at once. */
+  /** Whether the read has failed or leadership has moved, which the client must learn immediately. */
   get isOver(): boolean {
     return this.#error !== KafkaError.NONE || !this.#isServed
   }
@@ -62,16 +62,17 @@ export class PartitionFetch {
     return this.#partition !== undefined && servesReads(this.#partition)
   }
 
-  /** Where it goes on. Undefined: it cannot. */
+  /** The next read position, or undefined after `fail`. */
   get place(): ReadPlace | undefined {
     return this.#partition && { partition: this.#partition, offset: this.#offset }
   }
 
   /**
-   * Reads what has come since.
+   * Reads newly available records.
    *
-   * @param isFirst one batch may be longer than `bytesMax`, or a client would never get it
-   * @returns how many bytes
+   * @param isFirst whether the response is still empty; its first batch may exceed `bytesMax`, or the client could
+   * never get it
+   * @returns the number of bytes added
    */
   async more(bytesMax: number, isFirst: boolean, batches: AnswerBatches): Promise<number> {
     const partition = this.#partition
@@ -79,7 +80,7 @@ export class PartitionFetch {
     const before = this.bytes
     try {
       if (partition.highWatermark <= this.#offset) {
-        // Clients drop the records of an answer with an error.
+        // Report the error only if no records were read: clients discard records that come with an error.
         this.isFull = before > 0 && partition.readRefusal !== undefined
         if (before === 0 && partition.readRefusal !== undefined) throw partition.readRefusal
         return 0
@@ -95,7 +96,7 @@ export class PartitionFetch {
     return this.bytes - before
   }
 
-  /** @returns false if the batch would bring it above `bytesMax` */
+  /** @returns false if adding the batch would exceed `bytesMax` */
   #add({ bytes, nextOffset }: SentBatch, bytesMax: number, isFirst: boolean): boolean {
     if (this.bytes + bytes.length > bytesMax && !(isFirst && this.bytes === 0)) return false
     this.#parts.push(bytes)
@@ -121,7 +122,7 @@ export class PartitionFetch {
   }
 }
 
-/** Java ends a consumer for any other one. */
+/** Fetch error codes that are passed through. The Java consumer treats unexpected codes as fatal. */
 const EXPECTED: ReadonlySet<KafkaError> = new Set([
   KafkaError.OFFSET_OUT_OF_RANGE,
   KafkaError.CORRUPT_MESSAGE,
@@ -132,7 +133,7 @@ const EXPECTED: ReadonlySet<KafkaError> = new Set([
   KafkaError.UNKNOWN_SERVER_ERROR,
 ])
 
-/** What passes is said as one that makes clients look for the leader again. */
+/** Maps transient errors to NOT_LEADER_OR_FOLLOWER, which makes clients refresh their metadata and retry. */
 function fetchError(error: unknown): KafkaError {
   const { errorCode } = errorAnswer(error)
   return EXPECTED.has(errorCode) ? errorCode : KafkaError.NOT_LEADER_OR_FOLLOWER

@@ -1,4 +1,4 @@
-/** Appends records. The node must lead their partition. Every append waits for a majority, whatever the client asks for. */
+/** Handles Produce on the partitions' leader. Every append waits for a majority, regardless of `acks`. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission, RecordSetSchema } from '@millrace/proto'
 import { Condition, MillraceError } from '@millrace/record'
@@ -17,13 +17,13 @@ type Answer = DraftOf<typeof APIS.produce.answer>
 type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitionResponses']>[number]
 type PartitionData = Request['topicData'][number]['partitionData'][number]
 
-/** Where a client names no time. */
+/** Produce timeout if the request specifies none. */
 const TIMEOUT_MS = 30_000
-/** Further errors of a request have their code only. */
+/** Maximum error messages per response. Further errors carry only their code. */
 const MESSAGES_MAX = 100
-/** What an append takes while it waits for its commit, besides its records. */
+/** Estimated memory of an append awaiting its commit, excluding its records. */
 const APPEND_BYTES = 1_024
-/** A batch that is refused may have been unpacked first. */
+/** Work charged for a rejected batch, which may have been decompressed first. */
 const UNPACK_COST_BYTES = 65_536
 
 /** The batches of a connection are unpacked and proposed one after the other, and wait for their commits together. */
@@ -39,7 +39,7 @@ export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => 
   await appends.untilAnswered()
   const { responses, firstError } = appends
   if (request.acks !== 0) return { responses }
-  // Otherwise the client would never look for another leader.
+  // With acks=0, closing the connection is the only way to make the client look for another leader.
   if (firstError !== undefined) throw new ConnectionEnd(`an append with acks=0 has failed: ${firstError.errorMessage}`)
   return undefined
 }
@@ -55,10 +55,13 @@ class Appends {
   readonly #topics: NamedTopics
   readonly #effort: Effort
   readonly #timeoutMs: number
-  /** Waits end while the client still listens, so that it does not send again what is stored later. */
+  /**
+   * Deadline for throttling waits. It precedes the client's timeout, so that a batch is not stored after the client has
+   * resent it.
+   */
   readonly #waitsUntilMs: number
   readonly #changed = new Condition()
-  /** After one batch had no room the others are refused, too: they must not pass it. */
+  /** Once one batch is throttled, the request's later batches are rejected too, so that they cannot overtake it. */
   #throttled: unknown
   #unanswered = 0
   #errors = 0
@@ -94,7 +97,7 @@ class Appends {
     return this.#unanswered === 0 ? undefined : this.#changed.until(() => this.#unanswered === 0)
   }
 
-  /** Without an answer nobody sends a batch again, and its sender may have gone. */
+  /** With acks=0, wait until the node stops: the client never retries, and may already have disconnected. */
   get #waitLimits(): { readonly ms?: number; readonly signal: AbortSignal } {
     const { node, signal } = this.#call
     if (this.#request.acks === 0) return { signal: node.context.stopping }
@@ -123,7 +126,8 @@ class Appends {
       if (partition.halt !== undefined) throw partition.halt.error
       if (this.#throttled !== undefined) throw this.#throttled
       access.count(records.length)
-      // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
+      // Check the feature level even without a producer id: older nodes cannot read null header values or widely spread
+      // timestamps.
       node.context.topics.consumers.assertKafka()
       const received = receivedBatch(records)
       hold = await this.#hold(conversionBytes(received))
@@ -150,7 +154,7 @@ class Appends {
     }
   }
 
-  /** The batch counts as long as the partition has it, which may be longer than the client waits. */
+  /** Proposes a batch. Its memory stays charged until it is stored or fails, even after the client's timeout. */
   #propose(partition: Partition, batch: AppendBatch, hold: Hold | undefined, reply: Reply): void {
     const index = partition.partition
     const late = (): void => reply(this.#refusal(index, LATE))

@@ -1,4 +1,4 @@
-/** Ids of topics as Kafka clients know them: the first half of the cluster's id, and the number of the topic. */
+/** Kafka topic UUIDs: the first half of the cluster id, followed by the numeric topic id. */
 import { hash } from 'node:crypto'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
@@ -11,13 +11,15 @@ export function topicUuid({ clusterId }: Pick<Context, 'clusterId'>, id: number 
   return digitsOf(clusterId) + id.toString(16).padStart(HALF_DIGITS, '0')
 }
 
-/** A generated id begins with a UUID. One that an operator has chosen may be any text, and is hashed. */
+/**
+ * Derives 16 hex digits from a cluster id. Generated ids start with a UUID; arbitrary operator-chosen ones are hashed.
+ */
 function digitsOf(clusterId: string): string {
   const digits = clusterId.replaceAll('-', '').toLowerCase()
   return (/^[0-9a-f]{16}/.test(digits) ? digits : hash('sha256', clusterId)).slice(0, HALF_DIGITS)
 }
 
-/** The number of the topic; −1 for an id of another cluster. */
+/** Extracts the numeric topic id from a Kafka UUID; -1 if it belongs to another cluster. */
 export function topicIdIn(context: Pick<Context, 'clusterId'>, uuid: string): number {
   const id = Number.parseInt(uuid.slice(HALF_DIGITS), 16)
   return topicUuid(context, id) === uuid ? id : -1

@@ -1,4 +1,4 @@
-/** Creates, changes and deletes topics, by the calls that every client of Millrace uses. */
+/** Kafka's topic admin requests, implemented with the ordinary TopicService calls. */
 import { create } from '@bufbuild/protobuf'
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission, TopicConfigSchema, TopicService } from '@millrace/proto'
@@ -16,11 +16,11 @@ import { topicUuid, topicWithUuid } from './topic-ids.ts'
 
 const calls = TopicService.method
 const DONE = { errorCode: KafkaError.NONE, errorMessage: null } as const
-/** Of numbers that a client leaves to the cluster. */
+/** The partition count or replication factor that selects the cluster's default. */
 const DEFAULT = -1
-/** As the offset before which records are deleted: all of them. */
+/** The DeleteRecords offset that means the high watermark. */
 const END = -1
-/** Topics or partitions of one request that are changed at a time. */
+/** Topics or partitions of one request that are changed concurrently. */
 const AT_A_TIME = 32
 const PLACED_BY_HAND = new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
 
@@ -35,7 +35,8 @@ export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { 
   const createOne = async (asked: NewTopic) => {
     const { name } = asked
     try {
-      // As in Kafka, that it exists counts before its settings do: programs create their topics at every start.
+      // As in Kafka, report an existing topic before validating its settings: applications create their topics at every
+      // start.
       if ((await managed.find(name)) !== undefined) throw exists(name)
       const { config, resolved } = checkedConfig(call, asked)
       if (validateOnly) return { name, ...DONE, ...described(resolved) }
@@ -53,7 +54,7 @@ function exists(name: string): KafkaRefusal {
   return new KafkaRefusal(KafkaError.TOPIC_ALREADY_EXISTS, `topic ${name} exists already`)
 }
 
-/** @returns what to ask the catalogue for, and the same with its defaults */
+/** @returns the config to send to the catalogue, and that config with defaults resolved */
 function checkedConfig(
   { node }: KafkaCall,
   { name, numPartitions, replicationFactor, assignments, configs }: NewTopic,
@@ -71,7 +72,9 @@ function checkedConfig(
   return { config, resolved: resolve(config) }
 }
 
-/** A new cluster registers its nodes in the catalogue with its first topic at the latest. */
+/**
+ * Counts nodes from the directory, because a new cluster may not register them in the catalogue until its first topic.
+ */
 function memberCount({ members, directory }: BrokerContext): number {
   const removed = new Set(members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
   return directory.nodes.filter(({ node }) => !removed.has(node)).length
@@ -85,7 +88,7 @@ function described(config: TopicConfig) {
   }
 }
 
-/** 0 in the calls of Millrace stands for the default. */
+/** Validates a count and maps Kafka's default, -1, to Millrace's default, 0. */
 function countOf(count: number, code: KafkaError, what: string): number {
   if (count === DEFAULT) return 0
   if (count > 0) return count
@@ -150,7 +153,7 @@ function checkMorePartitions(topic: TopicInfo, count: number): void {
     const message = `topic ${name} has ${config.partitions} partitions: ask for more than that, up to ${max}, not for ${count}`
     throw new KafkaRefusal(KafkaError.INVALID_PARTITIONS, message)
   }
-  // Not INVALID_PARTITIONS, which Kafka answers when somebody else has added them first.
+  // Avoid INVALID_PARTITIONS here, which in Kafka means that another client has already added the partitions.
   const reason = changeRefusal(topic, { ...config, partitions: count }, false)
   if (reason !== undefined) throw new KafkaRefusal(KafkaError.POLICY_VIOLATION, reason)
 }

@@ -1,4 +1,4 @@
-/** Turns frames into the batches of one answer to a fetch, and bounds the work for that. */
+/** Converts frames into the batches of one Fetch response, with bounded work. */
 import { type Frame, FrameCodec } from '@millrace/record'
 import { giveWay } from '../../../base/support/give-way.ts'
 import type { Effort } from '../effort.ts'
@@ -6,7 +6,10 @@ import type { KafkaCall } from '../kafka-call.ts'
 import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
 import { sentCompression } from './compressed-frames.ts'
 
-/** Of the records that one answer has in compressed batches. A megabyte of those could otherwise be the work of a minute. */
+/**
+ * Limit on the uncompressed size of a response's compressed batches. One compressed megabyte could otherwise cost a
+ * minute of work.
+ */
 const UNPACKED_BYTES_MAX = 16 * 1_048_576
 
 export class AnswerBatches {
@@ -24,17 +27,18 @@ export class AnswerBatches {
   }
 
   /**
-   * Offers the records of the frames from an offset on, batch by batch.
+   * Offers the frames' records from an offset, one Kafka batch at a time.
    *
-   * @param take returns false if the answer has no room for the batch
-   * @returns whether all were taken
+   * @param take returns false if the batch does not fit in the response
+   * @returns whether all batches were accepted
    * @throws MillraceError CORRUPT_BATCH
    */
   async offer(frames: readonly Frame[], from: number, take: (batch: SentBatch) => boolean): Promise<boolean> {
     const effort = this.#effort
     for (const frame of frames) {
       if (this.isFull) return false
-      // A frame is opened as a whole, also for one record. Compressed, it may be far larger than it looks.
+      // A frame is decoded whole even for one record, and a compressed one may expand greatly, so always yield before
+      // those.
       const turn = frame.header.codec === FrameCodec.none ? effort.spend(frame.bytes.length) : giveWay()
       if (turn !== undefined) await turn
       const compression = sentCompression(frame, this.#call.version)

@@ -1,6 +1,6 @@
 /**
- * Records go to Kafka's consumers compressed as their producer had sent them. A frame is compressed once for all its readers:
- * the results that were used last are kept, and readers that come at the same time wait for the same one.
+ * Kafka consumers receive records with their producer's compression. Each frame is compressed once for all readers:
+ * results go into an LRU cache, and concurrent readers share one compression.
  */
 import { COMPRESSIONS, type Compression, compressBatch } from '@millrace/kafka'
 import { type Frame, FrameRecords, kafkaCompressionOf, zstdSupported } from '@millrace/record'
@@ -8,9 +8,9 @@ import { giveWay } from '../../../base/support/give-way.ts'
 import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
 
 const KEPT_BYTES_MAX = 32 * 1_048_576
-/** Memory for an entry, besides the bytes of its batches. */
+/** Estimated overhead of a cache entry, excluding its batches. */
 const ENTRY_BYTES = 768
-/** Starting a compression takes as long as converting so many bytes. */
+/** Fixed cost of starting a compression, as an equivalent number of converted bytes. */
 const START_COST_BYTES = 2_048
 /** Clients that send an earlier version of Fetch do not know zstd. */
 const ZSTD_VERSION = 10
@@ -28,7 +28,7 @@ interface Kept {
 
 export class CompressedFrames {
   readonly #bytesMax: number
-  /** Those that were used last come last. */
+  /** Cached compressed batches, least recently used first. */
   readonly #kept = new Map<string, Kept>()
   readonly #running = new Map<string, Promise<readonly SentBatch[]>>()
   #bytes = 0
@@ -38,13 +38,13 @@ export class CompressedFrames {
   }
 
   /**
-   * All records of a committed frame. Clients skip those before the offset that they have asked for.
+   * Returns all records of a committed frame as compressed batches. Clients skip those before their fetch offset.
    *
-   * @param compression the one that the frame has noted
+   * @param compression the producer's compression, as recorded in the frame
    * @throws MillraceError CORRUPT_BATCH
    */
   async batchesOf(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
-    // Sparse frames have no index, and each fold makes other ones.
+    // The cache key needs offset and checksum, because compacted frames have no log index and change with each fold.
     const { group, index, baseOffset, headerCrc } = frame.header
     const key = `${group}/${index}/${baseOffset}/${headerCrc}`
     const kept = this.#kept.get(key)
@@ -71,7 +71,7 @@ export class CompressedFrames {
     this.#kept.set(key, { batches, bytes })
     this.#bytes += bytes
     if (this.#bytes <= this.#bytesMax) return
-    // An eighth at a time: finding the oldest entry of a Map means passing all that were deleted before it.
+    // Evict an eighth at a time: finding a Map's oldest entry requires skipping all entries deleted before it.
     for (const [oldest, entry] of this.#kept) {
       if (this.#bytes <= this.#bytesMax * (7 / 8)) return
       this.#kept.delete(oldest)

@@ -1,7 +1,7 @@
 /**
- * Finds the first record whose producer gave it a certain time, or a later one. The log has an index only for the times of its
- * leaders, and producers' clocks may be ahead of those. So a short log is searched from its beginning. In a long one, samples
- * show how far producers were ahead, and the search begins that much earlier.
+ * Finds the first record with a producer timestamp at or after a given time. The log indexes only append times, and
+ * producers' clocks may run ahead. A short log is therefore scanned from its start. In a long one, samples estimate the
+ * producers' lead, and the scan starts that much earlier.
  */
 import { FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
@@ -14,19 +14,19 @@ export interface Found {
 
 type Log = Pick<Partition, 'read' | 'offsetAtTime' | 'logBytes' | 'logStartOffset' | 'highWatermark'>
 
-/** What a search holds at a time. */
+/** Bytes that a timestamp search reads at a time. */
 export const SEARCH_PIECE_BYTES = 1_048_576
-/** After so many bytes the record reached counts: rather too early than too late. */
+/** Scan limit, after which the current record is returned: an offset that is too early is safer than one too late. */
 export const SEARCH_BYTES_MAX: number = 64 * 1_048_576
-/** A clock may be so far ahead without a sample that shows it. */
+/** Lead of a producer's clock that is always assumed, even if no sample shows it. */
 const AHEAD_MS = 60_000
 const SAMPLED_MS = 2_048 * AHEAD_MS
 const SAMPLE_BYTES = 65_536
 const RECORD_COST_BYTES = 8
 
 /**
- * @param shortBytes up to this size the log is searched from its beginning
- * @returns −1 where there is none
+ * @param shortBytes logs up to this size are scanned from their start
+ * @returns offset and timestamp -1 if no record matches
  */
 export async function firstSince(log: Log, timeMs: number, shortBytes: number, effort: Effort): Promise<Found> {
   const offsetBefore = (leadMs: number): Promise<number> => log.offsetAtTime(Math.max(0, timeMs - leadMs - AHEAD_MS))
@@ -36,7 +36,7 @@ export async function firstSince(log: Log, timeMs: number, shortBytes: number, e
     return await searchFrom(log, from, timeMs, effort)
   } catch (error) {
     if (!(error instanceof MillraceError && error.code === 'RANGE_DAMAGED')) throw error
-    // Damage long before the time must not keep a reader from going on behind it.
+    // Retry close to the target time: damage long before it must not stop a reader from seeking past the damage.
     return await searchFrom(log, await offsetBefore(0), timeMs, effort)
   }
 }
@@ -44,7 +44,7 @@ export async function firstSince(log: Log, timeMs: number, shortBytes: number, e
 async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort): Promise<Found> {
   let offset = from
   for (let bytes = 0; offset < log.highWatermark; ) {
-    // Retention may have passed the search.
+    // Retention may have trimmed past the scan position.
     offset = Math.max(offset, log.logStartOffset)
     const { frames, nextOffset } = await log.read(offset, SEARCH_PIECE_BYTES)
     for (const frame of frames) {
@@ -62,7 +62,10 @@ async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort
   return { offset: -1, timestamp: -1 }
 }
 
-/** How far producers were ahead of the log before `timeMs`. Looks 1, 2, 4 … minutes back, for a day and a half. */
+/**
+ * Estimates how far producers' clocks led the append times, by sampling 1, 2, 4, … minutes before `timeMs`, up to a day
+ * and a half.
+ */
 async function sampledLeadMs(log: Log, timeMs: number, effort: Effort): Promise<number> {
   let leadMs = 0
   let sampled = log.highWatermark
@@ -74,7 +77,7 @@ async function sampledLeadMs(log: Log, timeMs: number, effort: Effort): Promise<
       const records = new FrameRecords(frame)
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
       const aheadMs = largestLeadIn(records)
-      // A sample speaks only for its neighbourhood: from half its distance to twice its distance.
+      // A sample represents only leads from half to twice its distance from the target time.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
       await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }

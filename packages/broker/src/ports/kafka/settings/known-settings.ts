@@ -1,12 +1,12 @@
 /**
- * Kafka's settings of topics. Five of them change a topic. Of the others, a value that holds anyway is accepted, and any other
- * one is refused. Those that only tune Kafka's files are accepted with every value. docs/concepts/from-kafka.md lists them all.
+ * Kafka's topic configs. Five of them change a topic. For the others, only values that match Millrace's fixed behaviour
+ * are accepted. Configs that merely tune Kafka's files accept any value. docs/concepts/from-kafka.md lists them all.
  */
 import { LIMITS, TOPIC_FIELDS } from '@millrace/record'
 import type { TopicChanges, TopicConfig } from '@millrace/topics'
 import { BOOLEAN, FRACTION, INT, LIST, LONG, LONG_MAX, type SettingType, TEXT } from './setting-types.ts'
 
-/** What a topic of Millrace keeps, as the calls of the TopicService take it. */
+/** Changes of a topic's retention and compaction, in the form that TopicService accepts. */
 export interface SettingChanges {
   readonly retentionMs?: bigint
   readonly retentionBytes?: bigint
@@ -16,7 +16,7 @@ export interface SettingChanges {
   readonly compactionLagMs?: bigint
 }
 
-/** What decides whether a value holds for a topic. */
+/** The topic properties that determine whether a config value is acceptable. */
 export type Judged = Pick<TopicConfig, 'replication' | 'untilConsumed'> & Pick<TopicChanges, 'cleanupPolicy'>
 export type Described = Pick<
   TopicConfig,
@@ -25,16 +25,16 @@ export type Described = Pick<
 
 type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs'
 
-/** What is to be changed of the topic, or why the value is refused. */
+/** The resulting topic changes, or the reason why the config value is rejected. */
 type Verdict = SettingChanges | string
 
 export interface KnownSetting {
-  /** As the protocol numbers it. */
+  /** The config's type id in the Kafka protocol. */
   readonly type: number
   judge(text: string, topic: Judged): Verdict
-  /** The value that clients see. Absent: the setting means nothing here, and is not shown. */
+  /** Renders the value that clients see. Absent for configs that have no meaning here and are not listed. */
   readonly show?: (topic: Described) => string
-  /** The default of a setting that changes the topic. */
+  /** The default value. Set only for configs that actually change a topic. */
   readonly initial?: string
 }
 
@@ -58,12 +58,12 @@ function withoutEffect<T>(type: SettingType<T>, names: readonly string[]): Recor
   return Object.fromEntries(names.map(name => [name, setting(type, () => NO_CHANGE)]))
 }
 
-/** Kafka has −1 for no limit and 0 for "remove at once". Millrace has 0 for no limit. */
+/** Maps a retention config. In Kafka, -1 is unlimited and 0 deletes immediately; in Millrace, 0 is unlimited. */
 function retention(field: 'retentionMs' | 'retentionBytes'): KnownSetting {
   const { fallback, max } = TOPIC_FIELDS[field]
   const judge = (limit: bigint): Verdict => {
     if (limit === 0n) return 'records cannot be removed at once; the least is 1, and -1 sets no limit'
-    // Kafka takes every negative size for no limit, but only one time.
+    // Kafka treats any negative retention.bytes as unlimited, but only -1 for retention.ms.
     if (limit < -1n && field === 'retentionMs') return 'it has to be above 0, or -1 for no limit'
     return { [field]: limit < 0n || limit > max ? 0n : limit }
   }
@@ -84,7 +84,10 @@ function judgePolicy(items: readonly string[]): Verdict {
   return cleanupPolicy === undefined ? 'it has to be delete, compact, or both' : { cleanupPolicy }
 }
 
-/** People set it to be sure that replaced and deleted values are gone in time. */
+/**
+ * Rejects a finite max.compaction.lag.ms on compacted topics: users rely on it for timely deletion, which compaction
+ * does not guarantee.
+ */
 function judgeCompactionDeadline(ms: bigint, { cleanupPolicy = 'delete' }: Judged): Verdict {
   if (ms === LONG_MAX || cleanupPolicy === 'delete') return NO_CHANGE
   return 'compaction has no deadline'
@@ -100,9 +103,12 @@ function judgeReplicasInSync(count: bigint, topic: Judged): Verdict {
   return `an append waits for a majority of the replicas, which is ${majorityOf(topic)} of ${topic.replication}`
 }
 
-/** The defaults that Kafka has had, and the limit of Millrace, lie in this range. */
+/** Accepted range of max.message.bytes, which covers Kafka's past defaults and Millrace's limit. */
 const MESSAGE_BYTES = { min: 1_000_000n, max: 1_048_588n } as const
-/** Kafka's default since 4.0. A client that names it asks for no more than one that does not. */
+/**
+ * Default of message.timestamp.after.max.ms since Kafka 4.0. Setting it is equivalent to omitting it, so it is
+ * accepted.
+ */
 const AHEAD_MS_DEFAULT = 3_600_000n
 
 function anyTimes(...defaults: readonly bigint[]): KnownSetting {
@@ -149,14 +155,14 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   'remote.storage.enable': fixed(BOOLEAN, 'false', is => !is, 'records are stored on the nodes only'),
   'leader.replication.throttled.replicas': NOT_THROTTLED,
   'follower.replication.throttled.replicas': NOT_THROTTLED,
-  // Kafka 4 has dropped it.
+  // This config was removed in Kafka 4.
   'message.timestamp.difference.max.ms': setting(LONG, (ms, topic) => ANY_TIMES.judge(String(ms), topic)),
   ...withoutEffect(INT, ['segment.bytes', 'segment.index.bytes', 'index.interval.bytes']),
   ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),
   ...withoutEffect(BOOLEAN, ['preallocate', 'message.downconversion.enable']),
   ...withoutEffect(TEXT, ['message.format.version']),
   ...withoutEffect(FRACTION, ['min.cleanable.dirty.ratio']),
-  // In Kafka the rest counts only with remote storage or a codec of the topic, which are refused above.
+  // In Kafka, the following configs matter only with remote storage or topic-level compression, both rejected above.
   ...withoutEffect(LONG, ['local.retention.ms', 'local.retention.bytes']),
   ...withoutEffect(BOOLEAN, ['remote.log.copy.disable', 'remote.log.delete.on.disable']),
   ...withoutEffect(INT, ['compression.gzip.level', 'compression.lz4.level', 'compression.zstd.level']),

@@ -1,11 +1,11 @@
-/** The types of Kafka's settings, and how it reads their values: without the spaces around them. */
+/** Kafka's config value types and their parsers, which ignore surrounding spaces as Kafka does. */
 
 export interface SettingType<T> {
-  /** As the protocol numbers it. */
+  /** The config type's id in the Kafka protocol. */
   readonly id: number
-  /** What a value has to be, for messages. */
+  /** Describes the valid values, for error messages. */
   readonly expected: string
-  /** @returns undefined if the text is no such value */
+  /** @returns undefined if the text is not a valid value of this type */
   read(text: string): T | undefined
 }
 

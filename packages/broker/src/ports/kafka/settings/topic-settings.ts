@@ -16,13 +16,16 @@ import { itemsOf, LIST } from './setting-types.ts'
 
 export interface NamedSetting {
   readonly name: string
-  /** Null: the default. */
+  /** The config value; null resets it to the default. */
   readonly value: string | null
 }
 
-/** Of a setting that is named twice, the last value counts. @throws KafkaRefusal INVALID_CONFIG */
+/**
+ * Converts Kafka configs to topic changes. If one is named twice, the last value wins.
+ * @throws KafkaRefusal INVALID_CONFIG
+ */
 export function changesOf(topic: string, config: Judged, settings: readonly NamedSetting[]): SettingChanges {
-  // The policy comes first, since other values are judged by it.
+  // Process cleanup.policy first, since the validity of other values depends on it.
   const last = new Map<string, string | null>([[CLEANUP_POLICY, config.cleanupPolicy ?? null]])
   for (const { name, value } of settings) {
     knownSetting(topic, name)
@@ -37,7 +40,7 @@ export function changesOf(topic: string, config: Judged, settings: readonly Name
     Object.assign(changes, verdict)
   }
   const { cleanupPolicy = 'delete', ...limits } = changes
-  // A policy that stays is not named: an older node may lead the catalogue.
+  // Omit an unchanged cleanup policy: an older node may lead the catalogue.
   if (cleanupPolicy === (config.cleanupPolicy ?? 'delete')) return limits
   if (config.untilConsumed !== true || (limits.retentionMs ?? limits.retentionBytes) !== undefined) return changes
   const reason = 'the topic keeps records until they are consumed; name retention.ms as well to end that'
@@ -45,10 +48,10 @@ export function changesOf(topic: string, config: Judged, settings: readonly Name
 }
 
 /**
- * The changes that the cluster stores. A new policy with `compact` starts compaction. Below its feature level, the topic keeps every
- * record and ignores the times of compaction, as in earlier versions.
+ * Adapts topic changes to the feature level. A new policy with `compact` starts compaction. Below compaction's feature
+ * level, the topic keeps every record and ignores the compaction times, as in earlier versions.
  *
- * Also for a trial. Clients show the message of INVALID_CONFIG, while some take other codes for a reason to try again.
+ * Also runs for `validateOnly`. Clients display the message of INVALID_CONFIG, whereas some retry other codes.
  *
  * @throws KafkaRefusal INVALID_CONFIG until the cluster is upgraded; MillraceError CHANGE_IN_PROGRESS
  */
@@ -63,9 +66,8 @@ export function changesAtLevel(topic: string, changes: SettingChanges, level: To
 }
 
 /**
- * As in Kafka, the settings that are not named return to their defaults. A topic that keeps records until they are consumed
- * goes on doing so: Kafka's clients cannot name that, and the default would remove records that nobody has handled. They
- * cannot name `keys` either, so that stays as well.
+ * Implements AlterConfigs: as in Kafka, omitted configs revert to their defaults. `untilConsumed` and `keys` are
+ * preserved, because Kafka clients cannot set them and the default retention would delete unprocessed records.
  *
  * @throws KafkaRefusal INVALID_CONFIG
  */
@@ -74,7 +76,7 @@ export function replacementOf(topic: string, config: TopicConfig, settings: read
   return changesOf(topic, config, [...defaults, ...settings])
 }
 
-/** As the protocol numbers them. */
+/** Operation codes of IncrementalAlterConfigs. */
 export const OPERATION = { set: 0, remove: 1, append: 2, subtract: 3 } as const
 
 /** The setting after an operation of IncrementalAlterConfigs. @throws KafkaRefusal INVALID_CONFIG, INVALID_REQUEST */
@@ -106,10 +108,10 @@ function invalid(topic: string, problem: string): KafkaRefusal {
   return new KafkaRefusal(KafkaError.INVALID_CONFIG, `topic ${topic}: ${problem}`)
 }
 
-/** Sources of settings, as the protocol numbers them. */
+/** Config source ids of the Kafka protocol. */
 const SOURCE = { topic: 1, initial: 5 } as const
 
-/** As the protocol describes it. */
+/** One config entry of a DescribeConfigs response. */
 interface DescribedSetting {
   readonly name: string
   readonly value: string
@@ -117,7 +119,7 @@ interface DescribedSetting {
   readonly configSource: number
 }
 
-/** @param names null or empty: all */
+/** @param names the configs to describe; null or empty selects all */
 export function describedSettings(topic: Described, names: readonly string[] | null): readonly DescribedSetting[] {
   const isAll = names === null || names.length === 0
   return [...KNOWN_SETTINGS].flatMap(([name, { type, show, initial }]) => {
