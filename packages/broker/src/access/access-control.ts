@@ -28,8 +28,8 @@ import type { Account } from './openid/account.ts'
 import type { Providers } from './openid/providers.ts'
 import { isGranted, isInScope, NO_TARGET, type Target } from './permissions.ts'
 import {
-  accountEnded,
   accountRevoked,
+  accountTokenExpired,
   denied,
   ended,
   invalidSignedToken,
@@ -40,7 +40,7 @@ import {
   outOfScope,
   outOfTouch,
   shownAccount,
-  signedTokenEnded,
+  signedTokenExpired,
   unknownCaller,
   unknownIdentity,
 } from './refusals.ts'
@@ -75,7 +75,7 @@ export interface Sender {
   /** A token that came in the URL. */
   readonly urlToken?: string | undefined
   readonly connection: Connection
-  readonly onWrong?: (() => void) | undefined
+  readonly onInvalid?: (() => void) | undefined
 }
 
 /** Minimum interval between catalogue refreshes triggered by invalid tokens. */
@@ -132,11 +132,11 @@ export class AccessControl {
    * Authenticates an HTTP request. Asynchronous only for unknown credentials or a new JWT. Never throws or rejects: the
    * call fails later, when it requires a permission.
    *
-   * @param onWrong called when the credentials prove invalid, before the failed-login delay
+   * @param onInvalid called when the credentials prove invalid, before the failed-login delay
    */
-  of(request: NodeRequest, onWrong?: () => void): CallAccess | Promise<CallAccess> {
+  of(request: NodeRequest, onInvalid?: () => void): CallAccess | Promise<CallAccess> {
     return this.ofSender({
-      onWrong,
+      onInvalid,
       address: remoteAddressOf(request),
       presented: presentedOn(request),
       authorization: header(request, 'authorization'),
@@ -152,7 +152,7 @@ export class AccessControl {
     authorization,
     urlToken,
     connection,
-    onWrong,
+    onInvalid,
   }: Sender): CallAccess | Promise<CallAccess> {
     if (!this.isEnabled) {
       const isNode = presented.type === 'node' && presented.owner.clusterId === this.#options.clusterId
@@ -160,7 +160,7 @@ export class AccessControl {
     }
     const claimed = callerOf(this.#options.clusterId, presented, authorization, urlToken)
     const caller =
-      claimed.type === 'jwt' ? this.#bearerOf(claimed, address, onWrong) : this.#lookUp(claimed, address, onWrong)
+      claimed.type === 'jwt' ? this.#bearerOf(claimed, address, onInvalid) : this.#lookUp(claimed, address, onInvalid)
     const access = (found: Caller): CallAccess => new CallAccess(this, found, address, connection)
     return caller instanceof Promise ? caller.catch(error => this.#failed(error, address)).then(access) : access(caller)
   }
@@ -174,45 +174,50 @@ export class AccessControl {
     return { type: 'unknown', reason: 'this node has failed to check who calls: its log says why', isAttempt: true }
   }
 
-  #lookUp(caller: Caller, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
-    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong) : caller
+  #lookUp(caller: Caller, address: string, onInvalid: Sender['onInvalid']): Caller | Promise<Caller> {
+    return this.#isWrong(caller) ? this.#recheckUnknown(caller, address, onInvalid) : caller
   }
 
-  #bearerOf({ token, isInUrl }: Jwt, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
+  #bearerOf({ token, isInUrl }: Jwt, address: string, onInvalid: Sender['onInvalid']): Caller | Promise<Caller> {
     const providers = isInUrl ? undefined : this.#options.providers
     const account = providers?.known(token)
-    if (account !== undefined) return this.#lookUp(account, address, onWrong)
+    if (account !== undefined) return this.#lookUp(account, address, onInvalid)
     const known = this.#signed.known(token)
     if (known !== undefined && this.#identityOf(known) !== undefined) return known
-    if (providers !== undefined && !isForStreams(token)) return this.#accountOf(providers, token, address, onWrong)
+    if (providers !== undefined && !isForStreams(token)) return this.#accountOf(providers, token, address, onInvalid)
     const nowMs = wallMs()
     const claims = claimsOf(token, nowMs)
     if (typeof claims === 'string')
-      return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onWrong)
+      return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onInvalid)
     // An expired token is not a guessing attempt, so skip the delay. The error only repeats the token's own claims.
-    return claims.endMs <= nowMs ? unverified(claims) : this.#verify(token, claims, address, onWrong)
+    return claims.endMs <= nowMs ? unverified(claims) : this.#verify(token, claims, address, onInvalid)
   }
 
   /**
    * Verifies a signed token. On a signature mismatch, refreshes the catalogue and retries: the signer or its key may be
    * new.
    */
-  async #verify(token: string, claims: SignedClaims, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
+  async #verify(token: string, claims: SignedClaims, address: string, onInvalid: Sender['onInvalid']): Promise<Caller> {
     const { identities } = this.#options
     const signer = identities.named(claims.signer)
     const caller = await this.#signed.verify(token, claims, signer)
     if (caller !== undefined) return caller
-    return this.#doubt(unverified(claims), address, onWrong, () => {
+    return this.#recheckUnknown(unverified(claims), address, onInvalid, () => {
       const newer = identities.named(claims.signer)
       return newer?.signerKey === signer?.signerKey ? undefined : this.#signed.verify(token, claims, newer)
     })
   }
 
-  async #accountOf(providers: Providers, token: string, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
+  async #accountOf(
+    providers: Providers,
+    token: string,
+    address: string,
+    onInvalid: Sender['onInvalid'],
+  ): Promise<Caller> {
     const beganMs = performance.now()
     const found = await providers.verify(token)
-    if (found.type === 'account') return this.#lookUp(found, address, onWrong)
-    if (found.type === 'invalid') await this.#slowDown(address, onWrong, performance.now() - beganMs)
+    if (found.type === 'account') return this.#lookUp(found, address, onInvalid)
+    if (found.type === 'invalid') await this.#slowDown(address, onInvalid, performance.now() - beganMs)
     return {
       type: 'unknown',
       reason: found.reason,
@@ -239,10 +244,10 @@ export class AccessControl {
    *
    * @param verifyAgain re-verifies the caller against the refreshed catalogue, where a lookup is not enough
    */
-  async #doubt(
+  async #recheckUnknown(
     claimed: Caller,
     address: string,
-    onWrong: Sender['onWrong'],
+    onInvalid: Sender['onInvalid'],
     verifyAgain?: () => Promise<Caller | undefined> | undefined,
   ): Promise<Caller> {
     const { contact, nodeId } = this.#options
@@ -251,7 +256,7 @@ export class AccessControl {
     const isDecided = await (claimed.type === 'unknown' || (contact.isCurrent && this.#refresh()))
     const caller = (await verifyAgain?.()) ?? claimed
     if (!this.#isWrong(caller)) return caller
-    await this.#slowDown(address, onWrong, performance.now() - beganMs)
+    await this.#slowDown(address, onInvalid, performance.now() - beganMs)
     return isDecided ? caller : { type: 'unknown', reason: outOfTouch(nodeId), isAttempt: true, isUndecided: true }
   }
 
@@ -259,8 +264,8 @@ export class AccessControl {
    * Applies the failed-login delay.
    * @param waitedMs time already spent, which is deducted so that the SDK does not time out
    */
-  async #slowDown(address: string, onWrong: Sender['onWrong'], waitedMs: number = 0): Promise<void> {
-    onWrong?.()
+  async #slowDown(address: string, onInvalid: Sender['onInvalid'], waitedMs: number = 0): Promise<void> {
+    onInvalid?.()
     if (this.#options.identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
     this.#delayed++
     await sleep(Math.max(0, this.#logins.note(address) - waitedMs))
@@ -307,8 +312,8 @@ export class AccessControl {
     if (caller.type === 'unknown') throw unknownCaller(caller, this.#options.providers?.signIn !== undefined)
     if (caller.type === 'node') this.#checkNode(caller.node, need)
     if (caller.type === 'anyone' || caller.type === 'node') return
-    if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenEnded(caller)
-    if (caller.type === 'account' && hasExpired(caller)) throw accountEnded(caller, wallMs())
+    if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenExpired(caller)
+    if (caller.type === 'account' && hasExpired(caller)) throw accountTokenExpired(caller, wallMs())
     const { contact, nodeId } = this.#options
     if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller)))
       throw new MillraceError('NO_LEADER', outOfTouch(nodeId))

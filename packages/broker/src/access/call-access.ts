@@ -249,7 +249,7 @@ export class CallAccess implements CallRights {
     const what = shortened(described(need, target), 2 * NAME_BYTES_MAX)
     if (this.#refused.has(what)) return
     if (this.#refused.size >= LOGGED_REFUSALS_MAX) {
-      log.leaveOut(limitedAs)
+      log.countSuppressed(limitedAs)
       return
     }
     this.#refused.add(what)

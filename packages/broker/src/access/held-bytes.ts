@@ -30,7 +30,7 @@ class Waiting {
   dependsOnOthers = false
 }
 
-class Account {
+class Usage {
   bytes = 0
   readonly byStage: Record<Stage, number> = { request: 0, decoded: 0, unpacked: 0, answer: 0, kept: 0 }
 
@@ -40,16 +40,16 @@ class Account {
   }
 }
 
-const EMPTY = new Account()
+const EMPTY = new Usage()
 
 export class HeldBytes {
   readonly bytesMax: number
   readonly callerBytesMax: number
   /** Number of times that a caller had to wait for memory or was rejected, since the node started. */
   limited = 0
-  readonly #node = new Account()
+  readonly #node = new Usage()
   /** Memory usage by caller. Callers that hold nothing are removed. */
-  readonly #callers = new Map<string, Account>()
+  readonly #callers = new Map<string, Usage>()
   /** Waiters grouped by caller, so that one caller's thousands of waiting calls do not slow other callers' releases. */
   readonly #waiting = new Map<string, Waiting>()
 
@@ -169,7 +169,7 @@ export class HeldBytes {
 
   #add(caller: string, stage: Stage, bytes: number): void {
     if (bytes === 0) return
-    const own = this.#callers.get(caller) ?? new Account()
+    const own = this.#callers.get(caller) ?? new Usage()
     own.add(stage, bytes)
     this.#node.add(stage, bytes)
     if (own.bytes === 0) this.#callers.delete(caller)

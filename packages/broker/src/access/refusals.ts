@@ -72,7 +72,7 @@ export function denied(who: string, need: Permission, target: Target): MillraceE
   )
 }
 
-export function signedTokenEnded({ endMs }: SignedCaller): MillraceError {
+export function signedTokenExpired({ endMs }: SignedCaller): MillraceError {
   const message = `the signed token expired at ${new Date(endMs).toISOString()}: get a new one from the application that signed it`
   return new MillraceError('UNAUTHENTICATED', message, { details: { expireTime: endMs } })
 }
@@ -98,7 +98,7 @@ export function shownAccount({ name, username }: Account): string {
   return username === '' ? name : `${name} (${username})`
 }
 
-export function accountEnded({ expireTimeMs }: Account, nowMs: number): MillraceError {
+export function accountTokenExpired({ expireTimeMs }: Account, nowMs: number): MillraceError {
   const [end, now] = [expireTimeMs, nowMs].map(timeMs => new Date(timeMs).toISOString())
   const message = `the token expired at ${end}, and it is ${now} on this node: get a new one from the provider. If it is new, compare the clocks`
   return new MillraceError('UNAUTHENTICATED', message, { details: { expireTime: expireTimeMs } })

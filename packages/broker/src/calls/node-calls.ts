@@ -14,7 +14,7 @@ import { isAct } from '../access/permissions.ts'
 import type { Row } from '../core/calls/row.ts'
 import { retryableIfBehind } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
-import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../core/cluster/node-call.ts'
+import type { AnswerOf, HandledCall, NodeCall, RequestOf, RoutedCall } from '../core/cluster/node-call.ts'
 import type { PeerClients } from '../core/cluster/node-directory.ts'
 import { actOf } from '../features/console/activity.ts'
 import { CALLS } from './call-table.ts'
@@ -41,7 +41,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     const limit = performance.now() + row.limitMs(request)
     const call = { access, signal, forwarded, whenLost, deadline: Math.min(options.deadline ?? limit, limit) }
     const run = async () =>
-      create(method.output, await row.run(context(), request, placed(context(), row, call))) as AnswerOf<typeof method>
+      create(method.output, await row.run(context(), request, routed(context(), row, call))) as AnswerOf<typeof method>
     if (access === undefined) return run()
     checkRequest(access, method, request)
     if (row.aboveLimits === 'waits') await access.untilAllowed(call.deadline, signal)
@@ -100,11 +100,11 @@ function rowOf<M extends DescMethodUnary>(method: M): Row<M> {
   return row as unknown as Row<M>
 }
 
-function placed<M extends DescMethodUnary>(
+function routed<M extends DescMethodUnary>(
   { forwarder }: BrokerContext,
   { method, waits }: Row<M>,
   call: HandledCall,
-): PlacedCall<M> {
+): RoutedCall<M> {
   return {
     ...call,
     pass: (node, request, options = {}) => {

@@ -14,11 +14,11 @@ import type { IdleOptions } from './idle-options.ts'
 const STALLED_MS = 4_000
 const POLL_MS = 5
 /** Timeout of one poll, independent of the overall deadline. */
-const LOOK_MS = 1_000
+const POLL_TIMEOUT_MS = 1_000
 /** Maximum offsets listed per partition in the error message. */
 const OFFSETS_SHOWN = 3
 
-interface Look {
+interface Poll {
   /** Descriptions of the outstanding work; empty if the consumer group is idle. */
   readonly open: readonly string[]
   /** Counter that grows as the consumer group finishes records. */
@@ -49,13 +49,13 @@ export async function untilIdle(
   let deadline = performance.now() + limitMs
   let over = 0
   for (;;) {
-    const look = await lookTwice(context, topic, group)
-    if (look.open.length === 0) return
-    if (timeoutMs === undefined && look.over > over) deadline = performance.now() + limitMs
-    over = Math.max(over, look.over)
+    const poll = await pollTwice(context, topic, group)
+    if (poll.open.length === 0) return
+    if (timeoutMs === undefined && poll.over > over) deadline = performance.now() + limitMs
+    over = Math.max(over, poll.over)
     if (performance.now() >= deadline) {
       const when = timeoutMs === undefined ? `has done no record for ${limitMs} ms` : `is not idle after ${limitMs} ms`
-      const message = `group ${group} of ${topic} ${when}: ${look.open.join('; ')}. If it needs longer, raise timeoutMs`
+      const message = `group ${group} of ${topic} ${when}: ${poll.open.join('; ')}. If it needs longer, raise timeoutMs`
       throw new MillraceError('CANCELLED', message)
     }
     await sleep(POLL_MS, context.stopping)
@@ -66,12 +66,12 @@ export async function untilIdle(
  * A consumer group is idle if it has no work both before and after all in-flight records arrive, and made no progress
  * in between.
  */
-async function lookTwice(context: BrokerContext, topic: string, group: string): Promise<Look> {
-  const before = await lookAt(context, topic, group)
+async function pollTwice(context: BrokerContext, topic: string, group: string): Promise<Poll> {
+  const before = await pollOnce(context, topic, group)
   if (before.open.length > 0) return before
   if (!(await haveArrived(context)))
     return { ...before, open: ['results or last records of flows have not reached their topics'] }
-  const after = await lookAt(context, topic, group)
+  const after = await pollOnce(context, topic, group)
   const hasChanged = after.over !== before.over || after.appended !== before.appended
   return after.open.length === 0 && hasChanged ? { ...after, open: ['records keep coming'] } : after
 }
@@ -82,14 +82,14 @@ async function lookTwice(context: BrokerContext, topic: string, group: string): 
 async function haveArrived({ topics }: BrokerContext): Promise<boolean> {
   const over = new AbortController()
   try {
-    return await isQuick(Promise.all([topics.schedules.allReleased(), topics.results.allSettled(over.signal)]))
+    return await settlesInTime(Promise.all([topics.schedules.allReleased(), topics.results.allSettled(over.signal)]))
   } finally {
     over.abort()
   }
 }
 
-async function lookAt(context: BrokerContext, topicName: string, groupName: string): Promise<Look> {
-  const stuck = (why: string): Look => ({ open: [why], over: 0, appended: 0 })
+async function pollOnce(context: BrokerContext, topicName: string, groupName: string): Promise<Poll> {
+  const stuck = (why: string): Poll => ({ open: [why], over: 0, appended: 0 })
   if (context.stopping.aborted)
     throw new MillraceError('SHUTTING_DOWN', `the broker was closed before group ${groupName} of ${topicName} was idle`)
   const topic = await findTopic(context, topicName)
@@ -98,7 +98,7 @@ async function lookAt(context: BrokerContext, topicName: string, groupName: stri
   if (group === undefined) return stuck('the group does not exist, since no worker has joined it')
   const counters = countersOf(context, topic, group)
   try {
-    if (!(await isQuick(counters))) return stuck('the broker cannot commit what the group has done')
+    if (!(await settlesInTime(counters))) return stuck('the broker cannot commit what the group has done')
   } catch (error) {
     const mayPass = error instanceof MillraceError && (ERRORS[error.code].retryable || error.code === 'GROUP_DELETED')
     if (mayPass) return stuck(error.message)
@@ -124,8 +124,8 @@ function countersOf(
 }
 
 /** Whether the promise settles within the poll timeout. Rethrows a rejection within that time. */
-async function isQuick(promise: Promise<unknown>): Promise<boolean> {
-  const hasEnded = await within(LOOK_MS, Promise.allSettled([promise]))
+async function settlesInTime(promise: Promise<unknown>): Promise<boolean> {
+  const hasEnded = await within(POLL_TIMEOUT_MS, Promise.allSettled([promise]))
   if (hasEnded) await promise
   return hasEnded
 }

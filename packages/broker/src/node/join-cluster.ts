@@ -39,7 +39,7 @@ const CATALOGUE = 0
 const RETRY_MS = 1_000
 const LOG_AGAIN_MS = 30_000
 const ANSWER_TIMEOUT_MS = 12_000
-const LOOK_MS = 3_000
+const PROBE_TIMEOUT_MS = 3_000
 
 /**
  * Resolves when this node has its replica of the catalogue, durably. May be interrupted at any step and repeated.
@@ -123,7 +123,9 @@ export function otherUrls({ node, cluster }: NodeConfig): readonly string[] {
 
 /** The ids of the clusters whose nodes serve at these URLs. Nodes that are down, slow or still starting are left out. */
 export async function runningClusters(urls: readonly string[], tls: NodeTls | undefined): Promise<readonly string[]> {
-  const asked = urls.map(async url => peerClient(url, undefined, tls).describeCluster({}, { timeoutMs: LOOK_MS }))
+  const asked = urls.map(async url =>
+    peerClient(url, undefined, tls).describeCluster({}, { timeoutMs: PROBE_TIMEOUT_MS }),
+  )
   const answers = await Promise.allSettled(asked)
   return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value.clusterId] : []))
 }

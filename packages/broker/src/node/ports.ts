@@ -4,7 +4,7 @@
  */
 import type { Logger } from 'pino'
 import type { AccessControl } from '../access/access-control.ts'
-import { StrangerConnections } from '../access/strangers.ts'
+import { UnauthenticatedConnections } from '../access/unauthenticated-connections.ts'
 import { type Address, formatAddress, isLoopbackHost, parseAddress } from '../base/config/address.ts'
 import type { NodeConfig } from '../base/config/node-config.ts'
 import type { NodeTls } from '../base/config/node-tls.ts'
@@ -60,8 +60,8 @@ async function open(options: PortOptions): Promise<NodePorts> {
   const { config, counters, log, tls } = options
   await using opened = new AsyncDisposableStack()
   const { listen, limits } = config
-  const [clientStrangers, adminStrangers] = config.auth.enabled
-    ? [new StrangerConnections(), new StrangerConnections()]
+  const [clientUnauthenticated, adminUnauthenticated] = config.auth.enabled
+    ? [new UnauthenticatedConnections(), new UnauthenticatedConnections()]
     : []
   const clientHandler = new SwappableHandler()
   const client = await listenHttp({
@@ -70,7 +70,7 @@ async function open(options: PortOptions): Promise<NodePorts> {
     tls,
     connectionsMax: connectionsLimit(limits.connectionsMax, log),
     streamsPerConnectionMax: limits.streamsPerConnectionMax,
-    strangers: clientStrangers,
+    unauthenticated: clientUnauthenticated,
     log,
     handle: clientHandler.handle,
     counters,
@@ -78,7 +78,13 @@ async function open(options: PortOptions): Promise<NodePorts> {
   opened.defer(() => client.close(0))
   const adminHandler = new SwappableHandler()
   const { handle } = adminHandler
-  const adminOptions = { address: addressOf('admin', listen.admin), tls, strangers: adminStrangers, handle, log }
+  const adminOptions = {
+    address: addressOf('admin', listen.admin),
+    tls,
+    unauthenticated: adminUnauthenticated,
+    handle,
+    log,
+  }
   const admin = options.admin ? await listenAdmin(adminOptions) : undefined
   opened.defer(() => admin?.close(0))
   const kafka = await openKafka(options)
@@ -96,10 +102,12 @@ async function open(options: PortOptions): Promise<NodePorts> {
       adminHandler.notReady(reason)
     },
     serve: (context, access, metrics) => {
-      clientHandler.serve(clientPortHandler(context, access, originRules(config, client.address), clientStrangers))
+      clientHandler.serve(
+        clientPortHandler(context, access, originRules(config, client.address), clientUnauthenticated),
+      )
       if (admin !== undefined)
         adminHandler.serve(
-          adminPortHandler(context, access, metrics, originRules(config, admin.address), adminStrangers),
+          adminPortHandler(context, access, metrics, originRules(config, admin.address), adminUnauthenticated),
         )
       kafka?.serve(kafkaNode(context, config, kafka.address.port), access)
     },

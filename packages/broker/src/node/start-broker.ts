@@ -25,9 +25,9 @@ import { checkPlaintext } from '../base/config/plaintext.ts'
 import { BrokerCounters } from '../base/support/counters.ts'
 import { MovableClock } from '../base/support/movable-clock.ts'
 import { StartError } from '../base/support/start-error.ts'
-import { whileLeaderMoves } from '../core/calls/places.ts'
+import { retryOnLeaderChange } from '../core/calls/routing.ts'
 import { waitForLeaders } from '../core/catalogue/leader-wait.ts'
-import { levelHasRisen } from '../core/catalogue/level-rise.ts'
+import { awaitFeatureLevel } from '../core/catalogue/level-rise.ts'
 import { catchUp } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { checkIntent, foundingOf, type NodeIdentity } from '../core/storage/founding.ts'
@@ -241,8 +241,8 @@ async function createTopics(context: BrokerContext, wanted: NonNullable<StartBro
   const { stopping: signal, topics } = context
   const call = { forwarded: false, signal, deadline: performance.now() + CREATE_MS }
   for (const [name, config] of Object.entries(wanted)) {
-    await whileLeaderMoves(context, call, async () => {
-      await levelHasRisen(context, signal)
+    await retryOnLeaderChange(context, call, async () => {
+      await awaitFeatureLevel(context, signal)
       const { topic } = await topics.create({ name, config: topicConfigJson(config), ifNotExists: true })
       const warning = otherTopicSettings(name, config, topicSettings(topic.config))
       if (warning !== undefined) process.emitWarning(warning, 'MillraceWarning')

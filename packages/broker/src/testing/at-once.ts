@@ -1,4 +1,4 @@
-import type { Steps } from '../base/pieces/in-pieces.ts'
+import type { Steps } from '../base/slicing/run-sliced.ts'
 
 /** Runs work in steps without pauses. */
 export function atOnce<T>(steps: Steps<T>): T {

@@ -2,7 +2,7 @@ import { newKey } from '@millrace/test-provider'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { notesInMemory } from '../../core/storage/notes-file.ts'
 import type { Published } from './fetch-keys.ts'
-import { KeptKeys } from './kept-keys.ts'
+import { KeyCache } from './key-cache.ts'
 import { type KeysOptions, ProviderKeys } from './provider-keys.ts'
 import { signingKeysIn } from './signing-key.ts'
 
@@ -19,7 +19,7 @@ const away = async (): Promise<Published> => Promise.reject(new Error('refused')
 
 function open(fetch: KeysOptions['fetch'], file = notesInMemory(''), options: Partial<KeysOptions> = {}) {
   const log = { info: vi.fn(), warn: vi.fn() }
-  const kept = new KeptKeys(file, log)
+  const kept = new KeyCache(file, log)
   const keys = new ProviderKeys({ issuer, renewMs: HOUR_MS, fetch, kept, log, timing: TIMING, ...options })
   onTestFinished(() => keys.close())
   return { keys, kept, log }

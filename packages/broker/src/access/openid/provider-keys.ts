@@ -5,14 +5,14 @@
 import { clearTimeout, performance, setTimeout, sleep, wallMs } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import type { Published } from './fetch-keys.ts'
-import type { KeptKeys } from './kept-keys.ts'
+import type { KeyCache } from './key-cache.ts'
 import type { SigningKey } from './signing-key.ts'
 
 export interface KeysOptions {
   readonly issuer: string
   readonly renewMs: number
   readonly fetch: (signal: AbortSignal) => Promise<Published>
-  readonly kept: Pick<KeptKeys, 'of' | 'keep'>
+  readonly kept: Pick<KeyCache, 'of' | 'keep'>
   readonly log: Pick<Logger, 'info' | 'warn'>
   readonly timing?: KeysTiming
 }

@@ -16,7 +16,7 @@ import { within } from '../../base/support/timing.ts'
 import { VerifiedTokens } from '../../base/support/verified-tokens.ts'
 import type { Account, ProviderState, ProvidersView, SignIn } from './account.ts'
 import { fetchKeys, trustOf } from './fetch-keys.ts'
-import { KeptKeys } from './kept-keys.ts'
+import { KeyCache } from './key-cache.ts'
 import { ProviderKeys } from './provider-keys.ts'
 import type { SigningKey } from './signing-key.ts'
 import { accountOf, headerProblem, shown } from './token-checks.ts'
@@ -51,7 +51,7 @@ export class Providers implements ProvidersView {
   /** Providers by issuer. */
   readonly #providers = new Map<string, Provider>()
   readonly #verified = new VerifiedTokens<Account>()
-  readonly #kept: KeptKeys
+  readonly #kept: KeyCache
 
   /**
    * Begins to fetch keys, and does not wait for them.
@@ -69,7 +69,7 @@ export class Providers implements ProvidersView {
   }
 
   private constructor(configs: readonly ProviderConfig[], file: NotesFile, log: Log) {
-    const kept = new KeptKeys(file, log)
+    const kept = new KeyCache(file, log)
     this.#kept = kept
     for (const config of configs) {
       const { issuer, keysUrl = issuer, renewKeysMs: renewMs } = config

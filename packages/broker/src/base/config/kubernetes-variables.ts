@@ -8,7 +8,7 @@ type Variables = Readonly<Record<string, string | undefined>>
 
 const HOST = '_SERVICE_HOST'
 /** Suffixes that Kubernetes appends to a Service's name to form its environment variables. */
-const OF_SERVICE =
+const SERVICE_SUFFIX =
   /^(?:_SERVICE_HOST|_SERVICE_PORT(?:_[A-Z0-9_]+)?|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)$/
 /** Users also write `_PORT` variables, so only a value such as `tcp://…` marks one as set by Kubernetes. */
 const FIRST_PORT = { suffix: '_PORT', value: /^(?:tcp|udp|sctp):\/\// }
@@ -22,7 +22,7 @@ export function serviceVariables(env: Variables): ReadonlySet<string> {
   const isOf = (service: string, name: string): boolean => {
     if (!name.startsWith(service)) return false
     const rest = name.slice(service.length)
-    return OF_SERVICE.test(rest) || (rest === FIRST_PORT.suffix && FIRST_PORT.value.test(env[name] ?? ''))
+    return SERVICE_SUFFIX.test(rest) || (rest === FIRST_PORT.suffix && FIRST_PORT.value.test(env[name] ?? ''))
   }
   return new Set(Object.keys(env).filter(name => services.some(service => isOf(service, name))))
 }

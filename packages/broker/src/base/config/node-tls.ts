@@ -40,9 +40,9 @@ export class NodeTls {
     this.mode = mode
     this.#owner = owner
     this.#log = log
-    this.#timer = setInterval(() => this.#warnOfEnd(), DAY_MS)
+    this.#timer = setInterval(() => this.#warnOfExpiry(), DAY_MS)
     this.#timer.unref()
-    this.#warnOfEnd()
+    this.#warnOfExpiry()
   }
 
   /**
@@ -85,7 +85,7 @@ export class NodeTls {
     this.files.close()
   }
 
-  #warnOfEnd(): void {
+  #warnOfExpiry(): void {
     const { problem } = this
     if (problem !== undefined) this.#log.warn(problem)
   }

@@ -7,7 +7,7 @@ import { shortenedValues } from './shortened.ts'
 const TEXT_BYTES_MAX = 680
 const PERIOD_MS = 10_000
 /** Maximum warnings per period: for all unauthenticated callers together, and for each identity. */
-const STRANGER_LINES_MAX = 50
+const UNAUTHENTICATED_LINES_MAX = 50
 const IDENTITY_LINES_MAX = 500
 
 type Facts = Readonly<Record<string, unknown>>
@@ -37,7 +37,7 @@ export class CallerLog {
    */
   warn(facts: Facts, message: string, who = ''): void {
     const period = this.#periodOf(who)
-    if (period.written >= (who === '' ? STRANGER_LINES_MAX : IDENTITY_LINES_MAX)) {
+    if (period.written >= (who === '' ? UNAUTHENTICATED_LINES_MAX : IDENTITY_LINES_MAX)) {
       period.leftOut++
       return
     }
@@ -46,7 +46,7 @@ export class CallerLog {
   }
 
   /** Counts a suppressed warning. */
-  leaveOut(who: string): void {
+  countSuppressed(who: string): void {
     this.#periodOf(who).leftOut++
   }
 

@@ -37,7 +37,7 @@ export function unsentBytes(response: NodeResponse): number {
 }
 
 /** Aborts a call without a response and frees its unsent data. The client sees a lost connection. */
-export function breakOff(request: NodeRequest): void {
+export function abortCall(request: NodeRequest): void {
   if ('stream' in request) request.stream.destroy(new Error('the node has ended the call'))
   else request.socket.destroy()
 }

@@ -15,7 +15,7 @@ import { atLeader } from '../calls/leader-call.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { isLeaderMoved, LEADER_WAITS } from '../cluster/not-leader.ts'
+import { isLeaderMoved, LEADER_BACKOFF } from '../cluster/not-leader.ts'
 import { appendedOf } from './appended-message.ts'
 import { conditionMessage } from './key-conditions.ts'
 import { appendCounted, checkSupported, scheduleCounted } from './partition-append.ts'
@@ -76,7 +76,7 @@ async function attempts(
     return !forwarded && !isOver(delayMs)
   }
   try {
-    return await retry(attempt, { ...LEADER_WAITS, signal, mayRetry })
+    return await retry(attempt, { ...LEADER_BACKOFF, signal, mayRetry })
   } catch (cause) {
     if (refusal !== undefined && cause instanceof MillraceError && cause.code === 'APPEND_TIMEOUT')
       throw new MillraceError(cause.code, `${cause.message}; the attempt before: ${refusal.message}`, { cause })

@@ -191,7 +191,7 @@ export class AppendStream {
       if (batch.isCommand === true) await scheduleCounted(this.#context, partition, batch, slot)
       else appendCounted(this.#context, partition, batch, slot)
     } catch (error) {
-      slot.failed(retryableIfTokenEnded(error))
+      slot.failed(retryableIfTokenExpired(error))
     }
   }
 
@@ -239,7 +239,7 @@ export class AppendStream {
  * Marks UNAUTHENTICATED as retryable: the token expired mid-stream, and the client may have a new one for its next
  * stream.
  */
-function retryableIfTokenEnded(error: unknown): unknown {
+function retryableIfTokenExpired(error: unknown): unknown {
   if (!(error instanceof MillraceError && error.code === 'UNAUTHENTICATED')) return error
   return new MillraceError(error.code, error.message, { details: error.details, retryable: true })
 }

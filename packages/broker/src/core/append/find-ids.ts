@@ -2,14 +2,14 @@
 import { LogService } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { IdAnswer, IdQuestion } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { knownMessage, knownOf } from './appended-message.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
-const IDS_AT_ONCE = 4_096
+const IDS_PER_STEP = 4_096
 
 export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
@@ -30,9 +30,9 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
     await findTopic(context, question.topic, 0n, question.from)
     const known = []
     const flows: Record<number, string> = {}
-    for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_AT_ONCE) {
-      if (start > 0) await giveWay()
-      const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_AT_ONCE) })
+    for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_PER_STEP) {
+      if (start > 0) await yieldIfDue()
+      const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_PER_STEP) })
       for (const [at, place] of places.entries()) {
         if (place !== undefined) known.push(knownMessage({ record: start + at, ...place }))
         if (place?.flow !== undefined) flows[start + at] = place.flow

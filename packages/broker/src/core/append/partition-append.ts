@@ -29,8 +29,8 @@ import {
   type Partition,
   type ProducerPosition,
 } from '@millrace/topics'
-import { ValueCounter } from '../../base/pieces/value-counter.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { ValueCounter } from '../../base/slicing/value-counter.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { NodeDirectory } from '../cluster/node-directory.ts'
 import { notLeader } from '../cluster/not-leader.ts'
@@ -220,7 +220,7 @@ export function scheduleCounted(
   done: AppendDone,
 ): Promise<void> {
   const counted = new CountedAppend(context, partition, batch.payload.length, done)
-  return partition.schedules.appendInPieces(batch, counted, giveWay)
+  return partition.schedules.appendInPieces(batch, counted, yieldIfDue)
 }
 
 export function countAppended(

@@ -18,9 +18,9 @@ import {
   routingBytes,
 } from '@millrace/record'
 import { type AppendBatch, type Appended, allowsAnyTimes, type TopicInfo } from '@millrace/topics'
-import { inPieces, isStepEnd, type Steps } from '../../base/pieces/in-pieces.ts'
+import { isStepEnd, runSliced, type Steps } from '../../base/slicing/run-sliced.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { type AppendCall, appendToLeader } from './append-router.ts'
 import { checkBatch } from './partition-append.ts'
@@ -63,7 +63,7 @@ export async function appendPlain(
   request: PlainAppend,
   call: AppendCall,
 ): Promise<readonly PartitionAppended[]> {
-  const byPartition = await inPieces(distribute(roundRobin, topic, request))
+  const byPartition = await runSliced(distribute(roundRobin, topic, request))
   const { producer, expect, keyConditions = [] } = request
   if (byPartition.size > 1 && (producer !== undefined || expect !== undefined || keyConditions.length > 0)) {
     throw new MillraceError(
@@ -73,8 +73,8 @@ export async function appendPlain(
   }
   const batches = new Map<number, AppendBatch>()
   for (const [partition, records] of byPartition) {
-    if (batches.size > 0) await giveWay()
-    const payload = await inPieces(encodeRecords(records, { anyTimes: allowsAnyTimes(context.topics.level) }))
+    if (batches.size > 0) await yieldIfDue()
+    const payload = await runSliced(encodeRecords(records, { anyTimes: allowsAnyTimes(context.topics.level) }))
     batches.set(partition, checkBatch({ payload, producer, expect, keyConditions }))
   }
   return appendBatches(context, topic, batches, call)

@@ -6,8 +6,8 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { PartitionCommandSchema, ScheduleSchema, scheduleCommand } from '@millrace/proto'
 import { MillraceError, NEVER_DUE_MS, type RecordInput, schedulePartitionOf } from '@millrace/record'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
-import { encodeInPieces } from '../../base/pieces/encode-in-pieces.ts'
-import { inPieces, mapped } from '../../base/pieces/in-pieces.ts'
+import { encodeSliced } from '../../base/slicing/encode-sliced.ts'
+import { mapped, runSliced } from '../../base/slicing/run-sliced.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { AppendCall } from './append-router.ts'
@@ -46,7 +46,7 @@ export async function schedulePlain(
   const { schedules } = context.topics
   schedules.assertSupported()
   const partitions = schedules.partitionsOf(topic.name)
-  const places = await inPieces(
+  const places = await runSliced(
     mapped(scheduled, ({ record, schedule }) => schedulePartitionOf(schedule.id, record.key ?? null, partitions)),
   )
   // Encode everything before sending, so that one oversized record rejects the whole call.
@@ -67,7 +67,7 @@ export async function schedulePlain(
       for (const [i, one] of byPartition.get(partition)!.entries())
         due.set(one, dueTimes[i] === NEVER_DUE_MS ? null : dueTimes[i]!)
   }
-  return inPieces(mapped(scheduled, one => ({ id: one.schedule.id, due: due.get(one)! })))
+  return runSliced(mapped(scheduled, one => ({ id: one.schedule.id, due: due.get(one)! })))
 }
 
 function partlyScheduled(error: MillraceError, records: number): MillraceError {
@@ -76,8 +76,8 @@ function partlyScheduled(error: MillraceError, records: number): MillraceError {
 }
 
 async function commandOf(scheduled: readonly PlainSchedule[]): Promise<Uint8Array> {
-  const recordSet = await inPieces(encodeRecords(scheduled.map(({ record }) => record)))
-  const schedules = await inPieces(mapped(scheduled, ({ schedule }) => create(ScheduleSchema, schedule)))
+  const recordSet = await runSliced(encodeRecords(scheduled.map(({ record }) => record)))
+  const schedules = await runSliced(mapped(scheduled, ({ schedule }) => create(ScheduleSchema, schedule)))
   const command = create(PartitionCommandSchema, { command: scheduleCommand({ recordSet, schedules }) })
-  return Buffer.concat((await encodeInPieces(PartitionCommandSchema, command, 'binary')).all())
+  return Buffer.concat((await encodeSliced(PartitionCommandSchema, command, 'binary')).all())
 }

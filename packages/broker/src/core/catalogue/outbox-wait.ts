@@ -9,9 +9,9 @@ import { type OutboxTarget, ResultService, type TopicService } from '@millrace/p
 import { LIMITS, MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
-import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { HandledCall, PlacedCall, Run } from '../cluster/node-call.ts'
+import type { HandledCall, RoutedCall, Run } from '../cluster/node-call.ts'
 import { findTopic, knownTopic } from './topic-lookup.ts'
 
 type DeleteTopic = typeof TopicService.method.deleteTopic
@@ -30,7 +30,7 @@ const ASK_MIN_MS = 250
 const ASK_MAX_MS = 2_000
 const PAUSE_MS = 100
 /** Concurrency when outboxes are queried per partition because some partitions do not respond. */
-const PARTITIONS_AT_ONCE = 64
+const CONCURRENT_PARTITIONS = 64
 
 /**
  * Wraps topic deletion so that the receiving node first waits for the topic's outboxes to drain.
@@ -49,7 +49,7 @@ export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.
 }
 
 /** Shortens the deadline, so that the time allowed for draining outboxes is not spent on a leaderless catalogue. */
-function forDeletion(call: PlacedCall<DeleteTopic>): PlacedCall<DeleteTopic> {
+function forDeletion(call: RoutedCall<DeleteTopic>): RoutedCall<DeleteTopic> {
   const deadline = Math.min(call.deadline, performance.now() + DELETION_MS)
   const timeoutMs = (): number => Math.max(1, Math.floor(deadline - performance.now()))
   return {
@@ -78,7 +78,7 @@ class Outboxes {
     const start = performance.now()
     for (;;) {
       const leftMs = deadline - RESERVE_MS - performance.now()
-      await this.#look(signal, Math.max(ASK_MIN_MS, Math.min(ASK_MAX_MS, leftMs / 2)))
+      await this.#poll(signal, Math.max(ASK_MIN_MS, Math.min(ASK_MAX_MS, leftMs / 2)))
       if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
       if (signal.aborted) throw new MillraceError('CANCELLED', `topic ${name} was not deleted: the caller has left`)
       // Compare ids: the topic may have been deleted and recreated under the same name.
@@ -103,7 +103,7 @@ class Outboxes {
     }
   }
 
-  async #look(signal: AbortSignal, askMs: number): Promise<void> {
+  async #poll(signal: AbortSignal, askMs: number): Promise<void> {
     const all = await this.#ask(undefined, signal, performance.now() + askMs)
     if (all !== undefined) {
       this.#waiting = all
@@ -113,7 +113,9 @@ class Outboxes {
     const end = performance.now() + askMs
     // Query each partition separately, so that a leaderless one does not hide the outboxes of the others.
     const partitions = this.#topic.partitions.map(({ partition }) => partition)
-    const answers = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition => this.#ask(partition, signal, end))
+    const answers = await mapConcurrently(partitions, CONCURRENT_PARTITIONS, partition =>
+      this.#ask(partition, signal, end),
+    )
     const before = Map.groupBy(this.#waiting, ({ fromPartition }) => fromPartition)
     this.#waiting = partitions.flatMap((partition, i) => answers[i] ?? before.get(partition) ?? [])
     this.#silent = partitions.filter((_, i) => answers[i] === undefined)

@@ -6,7 +6,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, Handler, RequestOf } from '../cluster/node-call.ts'
 import { announceChange } from './announce-change.ts'
 import { waitForLeaders } from './leader-wait.ts'
-import { levelHasRisen } from './level-rise.ts'
+import { awaitFeatureLevel } from './level-rise.ts'
 
 type Calls = typeof TopicService.method
 
@@ -33,7 +33,7 @@ export async function checkTopicSettings(
   const names = Object.keys(OMITTED_SETTINGS) as (keyof typeof OMITTED_SETTINGS)[]
   const stored = names.filter(setting => named[setting] !== undefined && named[setting] !== OMITTED_SETTINGS[setting])
   if (stored.length === 0) return
-  await levelHasRisen(context, signal)
+  await awaitFeatureLevel(context, signal)
   for (const setting of stored) context.topics.level.assert(TopicConfigSchema.field[setting])
 }
 

@@ -11,10 +11,10 @@ import {
   type Topic,
   type TopicService,
 } from '@millrace/proto'
-import { giveWay } from '../../base/support/give-way.ts'
 import { within } from '../../base/support/timing.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { SharedMethod } from '../cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../cluster/node-call.ts'
 import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
 
@@ -24,13 +24,13 @@ type Calls = typeof TopicService.method
 const CATCH_UP_MS = 1_000
 
 /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
-export const describeTopic: SharedMethod<Calls['describeTopic']> = {
+export const describeTopic: ScatterGatherMethod<Calls['describeTopic']> = {
   handle: async (context, { name, mayLag }) => {
     const mayBeBehind = !mayLag && !(await within(CATCH_UP_MS, context.topics.waitCatalogue()))
     const topic = topicMessage(context.topics, await findTopic(context, name))
     return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current, mayBeBehind })
   },
-  others: (context, { topic }) => holdersOfOthers(context, [topic!]),
+  others: (context, { topic }) => nodesWithRemotePartitions(context, [topic!]),
   join: (context, _, [own, ...others]) => {
     addPartitions(
       context,
@@ -45,21 +45,21 @@ export const describeTopic: SharedMethod<Calls['describeTopic']> = {
  * Lists, sorted by name, all topics created before the call that the caller may see.
  * @throws MillraceError NO_LEADER
  */
-export const listTopics: SharedMethod<Calls['listTopics']> = {
+export const listTopics: ScatterGatherMethod<Calls['listTopics']> = {
   handle: async (context, _, { access }) => {
     await catchUp(context)
     const infos = context.topics.list().filter(({ name }) => access?.may(Permission.KNOW_TOPIC, name) ?? true)
     const sorted = infos.toSorted((a, b) => (a.name < b.name ? -1 : 1))
     const answer = create(ListTopicsResponseSchema)
     for (const { id, name } of sorted) {
-      await giveWay()
+      await yieldIfDue()
       // The topic may have been deleted while this loop yielded.
       const info = knownTopic(context.topics, name)
       if (info?.id === id) answer.topics.push(topicMessage(context.topics, info))
     }
     return answer
   },
-  others: (context, { topics }) => holdersOfOthers(context, topics),
+  others: (context, { topics }) => nodesWithRemotePartitions(context, topics),
   join: (context, _, [own, ...others]) => {
     addPartitions(
       context,
@@ -71,7 +71,10 @@ export const listTopics: SharedMethod<Calls['listTopics']> = {
 }
 
 /** Selects connected nodes that together cover all partitions without a local replica. */
-function holdersOfOthers({ nodeId, isConnected }: BrokerContext, topics: readonly Topic[]): readonly number[] {
+function nodesWithRemotePartitions(
+  { nodeId, isConnected }: BrokerContext,
+  topics: readonly Topic[],
+): readonly number[] {
   const elsewhere = topics.flatMap(({ partitions }) => partitions.filter(({ nodes }) => !nodes.includes(nodeId)))
   return [...new Set(elsewhere.flatMap(({ nodes }) => nodes.find(isConnected) ?? []))]
 }

@@ -50,7 +50,7 @@ export type Handler<M extends DescMethodUnary> = (
 ) => Promise<MessageInitShape<M['output']>> | MessageInitShape<M['output']>
 
 /** A call that may run on another node. */
-export interface PlacedCall<M extends DescMethodUnary> extends HandledCall {
+export interface RoutedCall<M extends DescMethodUnary> extends HandledCall {
   /** Forwards the call to another node, which serves or rejects it without forwarding again. */
   pass(node: number, request: MessageInitShape<M['input']>, options?: PassOptions): Promise<AnswerOf<M>>
 }
@@ -67,7 +67,7 @@ interface PassOptions {
 export type Run<M extends DescMethodUnary> = (
   context: BrokerContext,
   request: RequestOf<M>,
-  call: PlacedCall<M>,
+  call: RoutedCall<M>,
 ) => Promise<MessageInitShape<M['output']>> | MessageInitShape<M['output']>
 
 /** A method that is split by partition, with each part running on that partition's leader. */
@@ -98,7 +98,7 @@ interface PartitionRequests<M extends DescMethodUnary> {
 }
 
 /** A multi-partition read that sends each node one request for all the partitions it leads. */
-export interface LeaderWiseRead<M extends DescMethodUnary> {
+export interface PerLeaderRead<M extends DescMethodUnary> {
   /** Validates the request and resolves the partitions it refers to: at least one. */
   readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<ReadPartitions<M>>
   /** Answers the request for partitions that this node leads, or that have halted. */
@@ -118,7 +118,7 @@ interface ReadPartitions<M extends DescMethodUnary> {
 }
 
 /** A scatter-gather method: each node knows part of the response. */
-export interface SharedMethod<M extends DescMethodUnary> {
+export interface ScatterGatherMethod<M extends DescMethodUnary> {
   /** Builds this node's part of the response. */
   readonly handle: (context: BrokerContext, request: RequestOf<M>, call: HandledCall) => Promise<AnswerOf<M>>
   /** Selects the nodes to query for the parts that the local response lacks. */

@@ -6,7 +6,7 @@ import type { NodeDirectory } from './node-directory.ts'
  * Backoff while a call searches for the leader. It grows because every attempt to reach a down node opens a connection,
  * and callers keep retrying throughout the outage.
  */
-export const LEADER_WAITS = { firstMs: 20, maxMs: 250 } as const
+export const LEADER_BACKOFF = { firstMs: 20, maxMs: 250 } as const
 
 /** Whether the call should be sent again to the new leader. Nothing was stored, so that is safe. */
 export function isLeaderMoved(error: unknown): boolean {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { NodeDirectory } from './node-directory.ts'
-import { peerHasRoom } from './peer-space.ts'
+import { peerHasDiskSpace } from './peer-space.ts'
 
 test.each([
   ['well above its reserve', { acceptsAppends: true, freeBytes: 125n, reserveBytes: 100n }, true],
@@ -14,5 +14,5 @@ test.each([
   ['without a disk', undefined, true],
 ])('room of a node %s', async (_name, disk, hasRoom) => {
   const directory = { clients: () => ({ cluster: { nodeStatus: async () => ({ disk }) } }) }
-  expect(await peerHasRoom(directory as unknown as NodeDirectory, 2)).toBe(hasRoom)
+  expect(await peerHasDiskSpace(directory as unknown as NodeDirectory, 2)).toBe(hasRoom)
 })

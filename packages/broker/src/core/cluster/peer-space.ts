@@ -7,7 +7,7 @@ const ANSWER_TIMEOUT_MS = 2_000
 const FREE_PER_RESERVE = 1.25
 
 /** @throws MillraceError, ConnectError if the node does not answer within 2 s */
-export async function peerHasRoom(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<boolean> {
+export async function peerHasDiskSpace(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<boolean> {
   const disk = (await directory.clients(node).cluster.nodeStatus({}, { timeoutMs: ANSWER_TIMEOUT_MS })).disk
   // A node in memory has no disk that could fill up.
   if (disk === undefined) return true

@@ -6,7 +6,7 @@
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { Topics } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
-import { NO_LEADER, type PartitionTrouble, StartingReplicas } from './starting-replicas.ts'
+import { NO_LEADER, type PartitionProblem, StartingReplicas } from './starting-replicas.ts'
 
 const CATCH_UP_TIMEOUT_MS = 1_000
 const RETRY_MS = 50
@@ -52,16 +52,16 @@ export class Readiness {
       if (!this.#caughtUp) await sleep(RETRY_MS, stopping)
     }
     const starting = new StartingReplicas(topics, { nodeId, nowMs: this.#startedMs }, failedGroups)
-    starting.look(performance.now())
+    starting.poll(performance.now())
     this.#starting = starting
     void this.#follow(starting)
   }
 
   async #follow(starting: StartingReplicas): Promise<void> {
     const { stopping } = this.#options
-    while (!starting.areLevel && !stopping.aborted) {
+    while (!starting.areCaughtUp && !stopping.aborted) {
       await sleep(starting.waiting(performance.now()).length > 0 ? RETRY_MS : GIVEN_UP_RETRY_MS, stopping)
-      starting.look(performance.now())
+      starting.poll(performance.now())
     }
   }
 
@@ -80,7 +80,7 @@ export class Readiness {
   reasons(mayKnow: (topic: string) => boolean = () => true): readonly string[] {
     const { topics, stopping, unreachable } = this.#options
     if (stopping.aborted) return ['the node is stopping']
-    if (!this.#wasReady) this.#starting?.look(performance.now())
+    if (!this.#wasReady) this.#starting?.poll(performance.now())
     const reasons: string[] = []
     if (topics.catalogue.leaderNode === 0) {
       reasons.push('the catalogue has no leader that this node knows', ...(unreachable?.() ?? []))
@@ -107,9 +107,9 @@ export class Readiness {
   }
 }
 
-function described(troubles: readonly PartitionTrouble[], mayKnow: (topic: string) => boolean): readonly string[] {
-  const known = troubles.filter(({ topic }) => mayKnow(topic))
+function described(problems: readonly PartitionProblem[], mayKnow: (topic: string) => boolean): readonly string[] {
+  const known = problems.filter(({ topic }) => mayKnow(topic))
   const named = known.map(({ topic, partition, what }) => `${topic}/${partition} ${what}`)
-  const others = troubles.length - known.length
+  const others = problems.length - known.length
   return others === 0 ? named : [...named, `partitions of topics that you may not see are not served yet: ${others}`]
 }

@@ -33,10 +33,10 @@ const topics = {
 } as unknown as Topics
 
 /** Two looks, with time for answers in between. */
-async function look(): Promise<void> {
-  starting.look(nowMs)
+async function poll(): Promise<void> {
+  starting.poll(nowMs)
   await new Promise<void>(resolve => setImmediate(resolve))
-  starting.look(nowMs)
+  starting.poll(nowMs)
 }
 
 beforeEach(() => {
@@ -49,35 +49,35 @@ beforeEach(() => {
 
 test('does not wait for replicas that lead', () => {
   for (const replica of replicas.values()) Object.assign(replica, { leaderNode: 1, leading: true })
-  starting.look(nowMs)
-  expect(starting.areLevel).toBe(true)
+  starting.poll(nowMs)
+  expect(starting.areCaughtUp).toBe(true)
 })
 
 test('does not wait for a partition that has halted, and names it', async () => {
   const applyFailure = { isEverywhere: false }
   Object.assign(replicas.get(2)!, { committed: 900, applyFailure })
-  await look()
+  await poll()
   expect(starting.waiting(nowMs)).toHaveLength(1)
   applyFailure.isEverywhere = true
-  await look()
+  await poll()
   expect(starting.waiting(nowMs)).toEqual([])
   expect(starting.givenUp(nowMs)).toEqual([{ topic: 'orders', partition: 1, what: 'has halted' }])
 })
 
 test('waits until each replica has what its leader had committed', async () => {
   replicas.get(2)!.committed = 900
-  await look()
+  await poll()
   expect(starting.waiting(nowMs)).toEqual([{ topic: 'orders', partition: 1, what: 'is not level with its leader yet' }])
   replicas.get(2)!.applied = 900
-  await look()
-  expect(starting.areLevel).toBe(true)
+  await poll()
+  expect(starting.areCaughtUp).toBe(true)
 })
 
 test('a replica is waited for as long as it makes progress, however far it is behind', async () => {
   replicas.get(2)!.committed = 1_000
   for (; nowMs < 200_000; nowMs += 20_000) {
     replicas.get(2)!.applied++
-    await look()
+    await poll()
     expect(starting.waiting(nowMs)).toHaveLength(1)
   }
   nowMs += 45_000
@@ -86,22 +86,22 @@ test('a replica is waited for as long as it makes progress, however far it is be
 
 test('a partition without a leader is given up 45 s after the start, and served as soon as it has one', async () => {
   replicas.get(1)!.leaderNode = 0
-  for (; nowMs < 45_000; nowMs += 1_000) await look()
+  for (; nowMs < 45_000; nowMs += 1_000) await poll()
   expect(starting.waiting(nowMs)).toEqual([])
   expect(starting.givenUp(nowMs)).toEqual([
     { topic: 'orders', partition: 0, what: 'has no leader that this node knows' },
   ])
   replicas.get(1)!.leaderNode = 3
-  await look()
-  expect(starting.areLevel).toBe(true)
+  await poll()
+  expect(starting.areCaughtUp).toBe(true)
 })
 
 test('nobody waits for replicas that cannot run here, or belong elsewhere by now', async () => {
   replicas.clear()
-  await look()
+  await poll()
   expect(starting.waiting(nowMs).map(({ what }) => what)).toEqual(['is not open yet', 'is not open yet'])
   failed = [1]
   placed = [1]
-  await look()
-  expect(starting.areLevel).toBe(true)
+  await poll()
+  expect(starting.areCaughtUp).toBe(true)
 })

@@ -8,17 +8,17 @@ import type { Topics } from '@millrace/topics'
 /** Time without progress after which readiness stops waiting for a replica. */
 const GIVEN_UP_MS = 45_000
 /** Maximum concurrent ReadIndex requests. */
-const QUESTIONS_MAX = 64
+const READ_INDEX_REQUESTS_MAX = 64
 
 /** A partition that this node cannot fully serve, with the reason. */
-export interface PartitionTrouble {
+export interface PartitionProblem {
   readonly topic: string
   readonly partition: number
   readonly what: string
 }
 
 interface StartingReplica {
-  trouble: PartitionTrouble
+  problem: PartitionProblem
   /** Progress counter that grows as the replica catches up with its leader. */
   progress: number
   progressAtMs: number
@@ -46,26 +46,26 @@ export class StartingReplicas {
     for (const { name, partitions } of topics.list())
       for (const { partition, group, replicas } of partitions) {
         if (!replicas.some(({ node }) => node === nodeId)) continue
-        const trouble = { topic: name, partition, what: 'is not open yet' }
-        this.#left.set(group, { trouble, progress: -1, progressAtMs: nowMs, target: undefined, isAsked: false })
+        const problem = { topic: name, partition, what: 'is not open yet' }
+        this.#left.set(group, { problem, progress: -1, progressAtMs: nowMs, target: undefined, isAsked: false })
       }
   }
 
-  get areLevel(): boolean {
+  get areCaughtUp(): boolean {
     return this.#left.size === 0
   }
 
   /** Replicas that are still catching up and have made progress recently. */
-  waiting(nowMs: number): readonly PartitionTrouble[] {
-    return this.#troubles(({ progressAtMs }) => nowMs - progressAtMs < GIVEN_UP_MS)
+  waiting(nowMs: number): readonly PartitionProblem[] {
+    return this.#problems(({ progressAtMs }) => nowMs - progressAtMs < GIVEN_UP_MS)
   }
 
-  givenUp(nowMs: number): readonly PartitionTrouble[] {
-    return this.#troubles(({ progressAtMs }) => nowMs - progressAtMs >= GIVEN_UP_MS)
+  givenUp(nowMs: number): readonly PartitionProblem[] {
+    return this.#problems(({ progressAtMs }) => nowMs - progressAtMs >= GIVEN_UP_MS)
   }
 
   /** Updates the progress of all replicas that are catching up. Must be called periodically. */
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     const open = new Map(this.#topics.replicas().map(({ handle }) => [handle.group, handle]))
     const placed = new Set(this.#topics.list().flatMap(({ partitions }) => partitions.map(({ group }) => group)))
     for (const group of this.#failedGroups()) placed.delete(group)
@@ -86,7 +86,7 @@ export class StartingReplicas {
   }
 
   #ask(replica: StartingReplica, handle: { readIndex(): Promise<number> }): void {
-    if (replica.isAsked || this.#questions >= QUESTIONS_MAX) return
+    if (replica.isAsked || this.#questions >= READ_INDEX_REQUESTS_MAX) return
     replica.isAsked = true
     this.#questions++
     handle
@@ -103,18 +103,18 @@ export class StartingReplicas {
       .finally(() => this.#questions--)
   }
 
-  #troubles(isMeant: (replica: StartingReplica) => boolean): readonly PartitionTrouble[] {
-    return [...this.#left.values()].filter(isMeant).map(({ trouble }) => trouble)
+  #problems(isMeant: (replica: StartingReplica) => boolean): readonly PartitionProblem[] {
+    return [...this.#left.values()].filter(isMeant).map(({ problem }) => problem)
   }
 }
 
 function giveUp(replica: StartingReplica, what: string): void {
-  replica.trouble = { ...replica.trouble, what }
+  replica.problem = { ...replica.problem, what }
   replica.progressAtMs = Number.NEGATIVE_INFINITY
 }
 
 function note(replica: StartingReplica, what: string, progress: number, nowMs: number): void {
-  if (replica.trouble.what !== what) replica.trouble = { ...replica.trouble, what }
+  if (replica.problem.what !== what) replica.problem = { ...replica.problem, what }
   if (progress === replica.progress) return
   replica.progress = progress
   replica.progressAtMs = nowMs

@@ -5,7 +5,7 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import type { StartedGroup } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { PlacedCall, Run } from '../cluster/node-call.ts'
+import type { RoutedCall, Run } from '../cluster/node-call.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 
 type TransferLeadership = typeof ClusterService.method.transferLeadership
@@ -27,7 +27,7 @@ export const transferLeadership: Run<TransferLeadership> = async (context, reque
     return {}
   }
   if (replica?.handle.leading) {
-    await handOverForGood(context, request, replica, target(replica, toNode), call)
+    await handOverAndPin(context, request, replica, target(replica, toNode), call)
     return {}
   }
   const what = topic === '' ? 'the catalogue' : `${topic}/${partition}`
@@ -51,12 +51,12 @@ async function startsLeading(
 }
 
 /** Transfers leadership and pins it on the new leader, so that leader balancing does not undo the operator's choice. */
-async function handOverForGood(
+async function handOverAndPin(
   { log }: BrokerContext,
   { topic, partition }: TransferLeadershipRequest,
   replica: StartedGroup,
   toNode: number,
-  { signal, pass }: PlacedCall<TransferLeadership>,
+  { signal, pass }: RoutedCall<TransferLeadership>,
 ): Promise<void> {
   await handOver(replica, toNode, signal)
   try {

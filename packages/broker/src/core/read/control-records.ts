@@ -3,7 +3,7 @@
  */
 import { type ControlPage, type Frame, FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 
 /** Bytes of frames that one search for control records scans. */
 const SEARCH_BYTES = 1_048_576
@@ -17,7 +17,7 @@ export function isControlAt(frame: Frame, offset: number): boolean {
 
 /** Scans one page of an offset range for control records and gaps. Offsets outside the log are ignored. */
 export async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
-  await giveWay()
+  await yieldIfDue()
   const start = Math.max(from, partition.logStartOffset)
   if (start >= Math.min(end, partition.highWatermark)) return { offsets: [], nextOffset: end }
   const { frames, nextOffset } = await partition.read(start, SEARCH_BYTES)

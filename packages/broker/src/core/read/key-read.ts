@@ -5,7 +5,7 @@
 import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { KeyWatch } from './key-watch.ts'
 import { cutAt, endAfter, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
 import { copyOf } from './record-copy.ts'
@@ -42,7 +42,7 @@ export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<R
   let isAtEnd = start >= end
   while (live || offset < end) {
     // Yield to the event loop, because one batch may wake thousands of readers.
-    await giveWay()
+    await yieldIfDue()
     if (signal.aborted) return
     mayServe()
     if (offset >= partition.highWatermark && partition.readRefusal !== undefined) throw partition.readRefusal
@@ -76,7 +76,7 @@ async function* whileQuiet(
       yield { type: 'idle', highWatermark: partition.highWatermark, nextOffset }
       watch.taken()
     }
-    if (watch.hasNews) return Math.max(nextOffset, watch.clearBelow)
+    if (watch.hasChanged) return Math.max(nextOffset, watch.clearBelow)
   }
 }
 
@@ -92,13 +92,13 @@ async function* batch(
   isAtEnd: boolean,
   watch: KeyWatch | undefined,
 ): AsyncGenerator<ReadEvent, Record<'nextOffset' | 'highWatermark' | 'end', number> | undefined> {
-  const { live, batchBytesMax, turns, room } = options
+  const { live, batchBytesMax, turns, budget } = options
   if (turns !== undefined) await turns.take()
   let hold: Hold | undefined
   try {
-    if (room !== undefined && !isAtEnd) {
+    if (budget !== undefined && !isAtEnd) {
       const idle = (): ReadEvent => ({ type: 'idle', highWatermark: partition.highWatermark, nextOffset: offset })
-      hold = room.reserve() ?? (yield* room.wait(idle))
+      hold = budget.reserve() ?? (yield* budget.wait(idle))
       if (hold === undefined) return undefined
     }
     const found = await readRecords(partition, key, offset, Math.min(batchBytesMax, BATCH_BYTES_MAX))
@@ -106,9 +106,9 @@ async function* batch(
     const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark, end: endAfter(found, end) }
     // Skip empty events only once the reader knows that it has caught up.
     if (event.records.length === 0 && offset >= end) return progress
-    if (room !== undefined) {
-      hold?.resize(room.bytesOf(event))
-      hold ??= room.hold(event)
+    if (budget !== undefined) {
+      hold?.resize(budget.bytesOf(event))
+      hold ??= budget.hold(event)
       if (hold === undefined) return undefined
     }
     yield event

@@ -17,7 +17,7 @@ const tickers = new Map<number, Ticker>()
 
 export class KeyWatch {
   /** Whether, since `begin`, a record of the key may have arrived or the partition's state has changed. */
-  hasNews = false
+  hasChanged = false
   /** Offset that the reader may skip to: no record of the key has arrived below it since `begin`. */
   clearBelow = 0
   readonly #partition: Partition
@@ -55,12 +55,12 @@ export class KeyWatch {
     const partition = this.#partition
     const { leading, term } = partition
     this.#wait?.cancel()
-    this.hasNews = false
+    this.hasChanged = false
     this.#wait = partition.waitForKey(this.#key, () => {
       // A leader only trims what it has applied earlier, so the record that ends the wait is still in the log.
       if (leading && partition.leading && partition.term === term)
         this.clearBelow = Math.max(this.clearBelow, partition.logStartOffset)
-      this.hasNews = true
+      this.hasChanged = true
       this.#wake()
     })
     this.clearBelow = 0
@@ -68,7 +68,7 @@ export class KeyWatch {
 
   /** Resolves when the key may have a new record, a heartbeat is due, or the signal fires. */
   next(): Promise<void> | undefined {
-    if (this.hasNews || this.isIdle || this.#signal.aborted) return undefined
+    if (this.hasChanged || this.isIdle || this.#signal.aborted) return undefined
     return new Promise(resolve => {
       this.#resolve = resolve
     })

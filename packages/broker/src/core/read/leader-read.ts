@@ -12,8 +12,8 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
 import { openPartitionRead } from './partition-read.ts'
 import { cutAt, endAfter, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import { BudgetExhaustedError } from './remote-budget.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
-import { NoRoomError } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
 
 const RETRY_LIMIT_MS = 15_000
@@ -80,8 +80,8 @@ async function* follow(
       }
       return
     } catch (error) {
-      if (error instanceof NoRoomError && signal.aborted) return
-      if (!(error instanceof NoRoomError || isTransient(error)) || signal.aborted) throw error
+      if (error instanceof BudgetExhaustedError && signal.aborted) return
+      if (!(error instanceof BudgetExhaustedError || isTransient(error)) || signal.aborted) throw error
     }
     if (!live && offset >= end) return
     current = await open({ type: 'offset', offset })

@@ -4,13 +4,13 @@ import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 
 /** A partition and the next offset to read from it. */
-export interface ReadPlace {
+export interface ReadCursor {
   readonly partition: Partition
   readonly offset: number
 }
 
 /** Whether a read at this position would return records or an error without waiting. */
-function hasAnswer({ partition, offset }: ReadPlace): boolean {
+function hasAnswer({ partition, offset }: ReadCursor): boolean {
   return partition.highWatermark > offset || partition.readRefusal !== undefined
 }
 
@@ -19,7 +19,7 @@ function hasAnswer({ partition, offset }: ReadPlace): boolean {
  *
  * @throws MillraceError THROTTLED if too many readers wait on a partition
  */
-export async function newRecords(places: readonly ReadPlace[], { ms, signal }: Required<WaitLimits>): Promise<void> {
+export async function newRecords(places: readonly ReadCursor[], { ms, signal }: Required<WaitLimits>): Promise<void> {
   const endMs = performance.now() + ms
   // Loop on spurious wake-ups: a halt wakes waiters even before it is known whether another replica takes over.
   let leftMs = ms
@@ -29,7 +29,7 @@ export async function newRecords(places: readonly ReadPlace[], { ms, signal }: R
   }
 }
 
-async function isWoken(places: readonly ReadPlace[], limits: WaitLimits): Promise<boolean> {
+async function isWoken(places: readonly ReadCursor[], limits: WaitLimits): Promise<boolean> {
   const news = new Condition()
   const waits: { cancel(): void }[] = []
   let woken = false

@@ -117,7 +117,7 @@ async function* events(
   }
 }
 
-interface BatchPlace {
+interface BatchPosition {
   readonly offset: number
   /** End offset of a read that is not live. */
   readonly end: number
@@ -133,14 +133,14 @@ interface BatchPlace {
  */
 async function* batch(
   partition: Partition,
-  { live, batchBytesMax, turns, room }: ReadOptions,
-  { offset, end, isAtEnd }: BatchPlace,
-): AsyncGenerator<ReadEvent, Omit<BatchPlace, 'isAtEnd'> | undefined> {
+  { live, batchBytesMax, turns, budget }: ReadOptions,
+  { offset, end, isAtEnd }: BatchPosition,
+): AsyncGenerator<ReadEvent, Omit<BatchPosition, 'isAtEnd'> | undefined> {
   if (turns !== undefined) await turns.take()
   let hold: Hold | undefined
   try {
-    if (room !== undefined && !isAtEnd) {
-      hold = room.reserve() ?? (yield* room.wait(() => idle(partition)))
+    if (budget !== undefined && !isAtEnd) {
+      hold = budget.reserve() ?? (yield* budget.wait(() => idle(partition)))
       if (hold === undefined) return undefined
     }
     const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
@@ -154,9 +154,9 @@ async function* batch(
     const read: BatchEvent = frames.some(isSparse)
       ? compactedRecords(stored, offset, partition.successorsBelow)
       : stored
-    if (room !== undefined) {
-      hold?.resize(room.bytesOf(read))
-      hold ??= room.hold(read)
+    if (budget !== undefined) {
+      hold?.resize(budget.bytesOf(read))
+      hold ??= budget.hold(read)
       if (hold === undefined) return undefined
     }
     const wanted = live ? read : cutAt(read, endAfter(read, end))

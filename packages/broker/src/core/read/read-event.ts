@@ -1,7 +1,7 @@
 /** Options and events of a single-partition read, local or remote. */
 import type { Frame, Semaphore } from '@millrace/record'
 import type { KeyReadResult } from '@millrace/topics'
-import type { ReadRoom } from './read-room.ts'
+import type { ReadBudget } from './read-budget.ts'
 import type { StartPosition } from './start-position.ts'
 
 export interface ReadOptions {
@@ -21,7 +21,7 @@ export interface ReadOptions {
   /** Limits how many partitions of a merged read hold a batch at the same time. */
   readonly turns?: Semaphore
   /** Memory budget that the read's batches are charged to. Default: they are not counted. */
-  readonly room?: ReadRoom
+  readonly budget?: ReadBudget
 }
 
 /** Frames in order. The first one may begin before the requested offset. */

@@ -24,9 +24,9 @@ import { IdleFilter } from './idle-filter.ts'
 import { openRead } from './leader-read.ts'
 import { mergeSources } from './merged-read.ts'
 import { countReads, readsFor } from './open-reads.ts'
+import { keptRequest, ReadBudget } from './read-budget.ts'
 import { copiedBatchBytesMax, shareBuffer } from './read-buffer.ts'
 import type { ReadOptions } from './read-event.ts'
-import { keptRequest, ReadRoom } from './read-room.ts'
 import { readBatches, readResponse, subscribed } from './read-stream.ts'
 import { checkTimeline, fromWirePosition } from './start-position.ts'
 
@@ -119,7 +119,7 @@ function sharedOptions(
     idleMs: settings.readIdleMs,
     signal,
     turns: shared.turns,
-    room: new ReadRoom({
+    budget: new ReadBudget({
       held,
       sentAs: format === Format.RECORDS ? 'decoded' : 'copied',
       idleMs: settings.readIdleMs,

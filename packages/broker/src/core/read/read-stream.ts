@@ -25,7 +25,7 @@ import {
 } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../../access/allowance.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -34,8 +34,8 @@ import { notLeader } from '../cluster/not-leader.ts'
 import { openRead } from './leader-read.ts'
 import { countReads } from './open-reads.ts'
 import { openPartitionRead } from './partition-read.ts'
+import { keptRequest, ReadBudget, type SentAs } from './read-budget.ts'
 import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from './read-event.ts'
-import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
 import { decodedBytes } from './record-bytes.ts'
 import { checkTimeline, fromWirePosition } from './start-position.ts'
 
@@ -92,7 +92,7 @@ async function open(
     batchBytesMax: request.batchBytesMax === 0 ? batchBytesMax : Math.min(request.batchBytesMax, batchBytesMax),
     idleMs: settings.readIdleMs,
     signal,
-    room: new ReadRoom({
+    budget: new ReadBudget({
       held,
       sentAs: request.format === Format.RECORDS ? 'decoded' : sentAs,
       idleMs: settings.readIdleMs,
@@ -226,7 +226,7 @@ async function* decodedMessages(
         yield recordsMessage(records, highWatermark)
         records = []
         bytes = 0
-        await giveWay()
+        await yieldIfDue()
       }
       const record = set.record(i)
       records.push(recordMessage(record, baseOffset + i, timestamp))

@@ -6,7 +6,7 @@ import { MillraceError, timestampAt } from '@millrace/record'
 import type { Topics } from '@millrace/topics'
 import { isControlAt } from './control-records.ts'
 
-export interface LookedAtRecord {
+export interface PolledRecord {
   readonly topic: string
   readonly partition: number
   readonly offset: number
@@ -34,11 +34,11 @@ export class RecordTimes {
    * @param records keyed by a name that stays the same across polls while the offset advances
    * @returns append times in Unix milliseconds, omitting unreadable records
    */
-  async timesOf(records: ReadonlyMap<string, LookedAtRecord>): Promise<ReadonlyMap<string, number>> {
+  async timesOf(records: ReadonlyMap<string, PolledRecord>): Promise<ReadonlyMap<string, number>> {
     const before = this.#known
     const known = new Map<string, KnownTime>()
     const times = new Map<string, number>()
-    const look = async ([name, record]: readonly [string, LookedAtRecord]): Promise<void> => {
+    const poll = async ([name, record]: readonly [string, PolledRecord]): Promise<void> => {
       const { offset } = record
       let time = before.get(name)
       if (time?.offset !== offset) time = await this.#timeAt(record)
@@ -46,7 +46,7 @@ export class RecordTimes {
       if (time.timeMs !== undefined) times.set(name, time.timeMs)
     }
     const all = [...records]
-    for (let at = 0; at < all.length; at += READS_MAX) await Promise.all(all.slice(at, at + READS_MAX).map(look))
+    for (let at = 0; at < all.length; at += READS_MAX) await Promise.all(all.slice(at, at + READS_MAX).map(poll))
     this.#known = known
     return times
   }
@@ -56,7 +56,7 @@ export class RecordTimes {
     return this.#known.get(name)?.isControl === true
   }
 
-  async #timeAt({ topic, partition, offset }: LookedAtRecord): Promise<KnownTime> {
+  async #timeAt({ topic, partition, offset }: PolledRecord): Promise<KnownTime> {
     try {
       const read = await this.#topics.partition(topic, partition)?.read(offset, 1)
       const frame = read?.frames[0]

@@ -15,7 +15,7 @@ import type { Hold } from '../../access/allowance.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import type { OpenRead, ReadEvent, ReadOptions, RecordsEvent } from './read-event.ts'
-import { whileThereIsRoom } from './remote-room.ts'
+import { withinBudget } from './remote-budget.ts'
 import type { StartPosition } from './start-position.ts'
 
 export interface RemoteReadOptions extends ReadOptions {
@@ -33,7 +33,7 @@ export async function openRemoteRead(
   partition: number,
   options: RemoteReadOptions,
 ): Promise<OpenRead> {
-  const hold = await options.room?.enter()
+  const hold = await options.budget?.enter()
   try {
     return await subscribe(clients, topic, partition, options, hold)
   } catch (error) {
@@ -49,7 +49,7 @@ async function subscribe(
   options: RemoteReadOptions,
   hold: Hold | undefined,
 ): Promise<OpenRead> {
-  const { from, key, live, batchBytesMax, room, isAwaited } = options
+  const { from, key, live, batchBytesMax, budget, isAwaited } = options
   const over = new AbortController()
   const signal = AbortSignal.any([options.signal, over.signal])
   const request = create(ReadRequestSchema, {
@@ -74,7 +74,7 @@ async function subscribe(
     throw new MillraceError('UNSUPPORTED', message)
   }
   const isBehind = startOffset < highWatermark
-  const isPostponed = isBehind && !isAwaited && room?.hasRoom() === false
+  const isPostponed = isBehind && !isAwaited && budget?.hasRoom() === false
   if (!isBehind || isPostponed) hold?.release()
   if (isPostponed) over.abort()
   const arriving = (byKey ? keyEvents : events)(whileOpen(responses, signal), Number(startOffset))
@@ -83,7 +83,7 @@ async function subscribe(
     startOffset: Number(startOffset),
     logStartOffset: Number(logStartOffset),
     highWatermark: Number(highWatermark),
-    events: room === undefined ? arriving : whileThereIsRoom(arriving, room, isBehind ? hold : undefined, over),
+    events: budget === undefined ? arriving : withinBudget(arriving, budget, isBehind ? hold : undefined, over),
   }
 }
 

@@ -6,7 +6,7 @@ import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 
-export interface Happening {
+export interface ActivityEvent {
   readonly timeMs: number
   readonly code: 'CALL' | 'NODE_STARTED' | 'NODE_LOST' | 'NODE_BACK' | 'LEADERS_MOVED'
   readonly message: string
@@ -19,9 +19,9 @@ export interface Happening {
 
 type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topics'>
 
-const HAPPENINGS_MAX = 1_000
+const EVENTS_MAX = 1_000
 /** Estimated memory of one event, including its strings. */
-const HAPPENING_BYTES = 300
+const EVENT_BYTES = 300
 
 /** Request fields that select between two actions of the same method. */
 interface Choices {
@@ -41,24 +41,24 @@ export function actOf(method: string, { drop, undo, settings }: Choices): string
 }
 
 export class Activity {
-  readonly #happenings: Happening[] = []
+  readonly #events: ActivityEvent[] = []
   #reachable: ReadonlySet<number> | undefined
   readonly #lost = new Set<number>()
   #leads = 0
 
   /** Recorded events, oldest first. */
-  get list(): readonly Happening[] {
-    return this.#happenings
+  get list(): readonly ActivityEvent[] {
+    return this.#events
   }
 
   /** Estimated memory of the recorded events. */
   get bytes(): number {
-    return this.#happenings.length * HAPPENING_BYTES
+    return this.#events.length * EVENT_BYTES
   }
 
-  add(happening: Omit<Happening, 'timeMs'>): void {
-    this.#happenings.push({ timeMs: wallMs(), ...happening })
-    if (this.#happenings.length > HAPPENINGS_MAX) this.#happenings.shift()
+  add(event: Omit<ActivityEvent, 'timeMs'>): void {
+    this.#events.push({ timeMs: wallMs(), ...event })
+    if (this.#events.length > EVENTS_MAX) this.#events.shift()
   }
 
   /** Records changes in peer reachability and leaderships since the previous call. Call it every few seconds. */

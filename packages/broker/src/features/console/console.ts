@@ -36,20 +36,20 @@ export class NodeConsole {
     const { settings, stopping } = this.#context
     if (this.#sampler !== undefined || !settings.console.enabled || stopping.aborted) return
     this.#sampler = new Sampler(this.#context, this.groups)
-    const watching = setInterval(() => this.#look(), WATCH_MS)
+    const watching = setInterval(() => this.#sample(), WATCH_MS)
     watching.unref()
     stopping.addEventListener('abort', () => clearInterval(watching), { once: true })
-    this.#look()
+    this.#sample()
   }
 
-  #look(): void {
+  #sample(): void {
     this.activity.watch(this.#context)
     // Align samples to wall-clock intervals, so that sums across nodes stay correct after a leader moves.
     const nowMs = wallMs()
     const step = Math.floor(nowMs / SHORT.stepMs)
     if (step === this.#step || this.#context.settings.console.historyBytesMax === 0) return
     this.#step = step
-    this.#sampler!.look(performance.now()).then(
+    this.#sampler!.sample(performance.now()).then(
       samples => this.history.add(nowMs, samples),
       (error: unknown) => this.#context.log.error({ err: error }, 'the history of this node has a gap'),
     )

@@ -9,14 +9,14 @@ import {
 } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { nodeProblems } from '../../core/cluster/node-problems.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { countLeaderless, countUnderReplicated, seeReplicas } from '../../core/cluster/seen-replicas.ts'
 import { diskFullInMs } from './disk-forecast.ts'
 import { groupsWithoutLeader, lostPartitions } from './lost-partitions.ts'
 
-export const describeNodes: SharedMethod<typeof ConsoleService.method.describeNodes> = {
+export const describeNodes: ScatterGatherMethod<typeof ConsoleService.method.describeNodes> = {
   handle: async context => create(DescribeNodesResponseSchema, { nodes: [rowOf(context)] }),
   others: otherNodes,
   join: (context, _request, answers) => {

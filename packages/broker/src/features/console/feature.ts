@@ -2,7 +2,7 @@
 
 import { ConsoleService } from '@millrace/proto'
 import { PARTITION_ITEMS_MAX } from '../../core/calls/core-limits.ts'
-import { onAllNodes, onPartitionLeaders } from '../../core/calls/places.ts'
+import { onAllNodes, onPartitionLeaders } from '../../core/calls/routing.ts'
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { NodeConsole } from './console.ts'

@@ -10,7 +10,7 @@ import {
   Permission,
 } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { groupMessage } from '../groups/group-message.ts'
 import type { GroupTotals } from '../groups/group-totals.ts'
@@ -28,7 +28,7 @@ const COLUMNS: Columns<GroupRow> = {
 /** Age at which an unsettled record suggests that its consumer group is stuck or slow. */
 const OLD_MS = 45_000
 
-export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupRows> = {
+export const listGroupRows: ScatterGatherMethod<typeof ConsoleService.method.listGroupRows> = {
   handle: async (context, { page, topic: only }, { access }) => {
     const totals = await context.features.console.groups.read()
     const topics = new Map(context.topics.list().map(topic => [topic.id, topic]))
@@ -56,12 +56,12 @@ export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupR
       const known = rows.get(row.group!.id)
       if (known !== undefined) add(known, row, partitions.get(row.group!.topic) ?? 0)
     }
-    const wanted = needsAttention ? own.groups.filter(isInTrouble) : own.groups
+    const wanted = needsAttention ? own.groups.filter(isUnhealthy) : own.groups
     return { groups: cutRows(wanted, page, COLUMNS), total: wanted.length }
   },
 }
 
-function isInTrouble(row: GroupRow): boolean {
+function isUnhealthy(row: GroupRow): boolean {
   const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
   const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
   if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true

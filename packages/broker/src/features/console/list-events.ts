@@ -1,19 +1,19 @@
 /** Merges the recent events of all nodes for the console. */
 import { create } from '@bufbuild/protobuf'
 import { ClusterEventSchema, type ConsoleService, ListEventsResponseSchema } from '@millrace/proto'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
-import type { Happening } from './activity.ts'
+import type { ActivityEvent } from './activity.ts'
 
 const EVENTS_MAX = 1_000
 
-export const listEvents: SharedMethod<typeof ConsoleService.method.listEvents> = {
+export const listEvents: ScatterGatherMethod<typeof ConsoleService.method.listEvents> = {
   handle: async (context, { filter }) => {
     const { nodeId: node } = context
     const wanted = filter.toLowerCase()
     const events = context.features.console.activity.list
-      .filter(happening => textOf(happening).toLowerCase().includes(wanted))
-      .map(({ timeMs, ...happening }) => create(ClusterEventSchema, { time: BigInt(timeMs), node, ...happening }))
+      .filter(event => textOf(event).toLowerCase().includes(wanted))
+      .map(({ timeMs, ...event }) => create(ClusterEventSchema, { time: BigInt(timeMs), node, ...event }))
     return create(ListEventsResponseSchema, { events, nodes: [node] })
   },
   others: otherNodes,
@@ -26,6 +26,6 @@ export const listEvents: SharedMethod<typeof ConsoleService.method.listEvents> =
   }),
 }
 
-function textOf({ message, identity = '', username = '', topic = '', group = '' }: Happening): string {
+function textOf({ message, identity = '', username = '', topic = '', group = '' }: ActivityEvent): string {
   return `${message} ${identity} ${username} ${topic} ${group}`
 }

@@ -14,8 +14,8 @@ import {
 import { type Frame, FrameRecords, keyHash, MillraceError, type RecordSetReader, timestampAt } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { KeyRecord, Partition } from '@millrace/topics'
-import type { Steps } from '../../base/pieces/in-pieces.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import type { Steps } from '../../base/slicing/run-sliced.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { foundRecord, type PlacedData } from './found-record.ts'
 import { newestFirst } from './key-history.ts'
 import { matchAll, parseTerms } from './record-match.ts'
@@ -39,10 +39,10 @@ const OVERHEAD_BYTES = 256
  * Concurrency and time budget for reading the timestamps of search ranges. Ranges beyond the budget are treated as not
  * started.
  */
-const RANGES_AT_ONCE = 8
+const CONCURRENT_RANGES = 8
 const RANGES_MS = 1_500
 
-interface Piece {
+interface SearchRange {
   readonly partition: Partition
   readonly first: number
   readonly end: number
@@ -100,7 +100,7 @@ export class PartitionSearch {
           this.#lookedAt += Math.min(nextOffset, end) - offset
           this.#leftOut += Math.min(nextOffset, end) - offset
           offset = Math.min(nextOffset, end)
-        } else offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
+        } else offset = await this.#pace.run(this.#scan(partition, frames, offset, Math.min(nextOffset, end)))
       }
       left.push(create(OffsetRangeSchema, { partition: partition.partition, first: BigInt(offset) }))
     }
@@ -109,21 +109,23 @@ export class PartitionSearch {
 
   /** Searches from newest to oldest, always advancing the partition whose position has the latest timestamp. */
   async #backwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
-    const left: Piece[] = []
+    const left: SearchRange[] = []
     const timesUntilMs = performance.now() + RANGES_MS
-    for (let at = 0; at < ranges.length; at += RANGES_AT_ONCE) {
-      await giveWay()
+    for (let at = 0; at < ranges.length; at += CONCURRENT_RANGES) {
+      await yieldIfDue()
       const withTime = performance.now() < timesUntilMs
-      const some = ranges.slice(at, at + RANGES_AT_ONCE)
-      left.push(...(await Promise.all(some.map(([partition, range]) => this.#piece(partition, range, withTime)))))
+      const some = ranges.slice(at, at + CONCURRENT_RANGES)
+      left.push(
+        ...(await Promise.all(some.map(([partition, range]) => this.#resolveRange(partition, range, withTime)))),
+      )
     }
-    const open = (): Piece[] => left.filter(({ first, end }) => first < end)
+    const open = (): SearchRange[] => left.filter(({ first, end }) => first < end)
     for (let isFirst = true; isFirst || (!this.#isFull && !this.#pace.isOver); isFirst = false) {
       const [next] = open().sort((a, b) => b.reachedMs - a.reachedMs)
       if (next === undefined) break
       const rest = this.#asksIndex(next.partition)
         ? await this.#lookUpKey(next, left.length)
-        : await this.#lookBack(next, left.length)
+        : await this.#scanBack(next, left.length)
       left.splice(left.indexOf(next), 1, ...rest)
     }
     const rest = open()
@@ -144,7 +146,7 @@ export class PartitionSearch {
     return this.#pace.isOver || (!this.#request.live && this.#foundBytes >= FOUND_BYTES_MAX)
   }
 
-  async #piece(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<Piece> {
+  async #resolveRange(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<SearchRange> {
     const { since, until } = this.#request
     const { highWatermark, logStartOffset } = partition
     const begin = first ?? (since === undefined ? 0 : await partition.offsetAtTime(Number(since)))
@@ -163,7 +165,7 @@ export class PartitionSearch {
    * Scans a slice at the end of a range.
    * @returns the unsearched remainder: two ranges if the scan stopped early
    */
-  async #lookBack(range: Piece, ranges: number): Promise<Piece[]> {
+  async #scanBack(range: SearchRange, ranges: number): Promise<SearchRange[]> {
     const { partition, first, end } = range
     const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
     // Size the slice from the match rate so far. The first slices split the wanted results evenly across partitions.
@@ -178,7 +180,7 @@ export class PartitionSearch {
     while (offset < end && (offset === start || !this.#mustStop)) {
       const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
       reachedMs ??= frames[0] && timestampAt(frames[0], offset)
-      offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
+      offset = await this.#pace.run(this.#scan(partition, frames, offset, Math.min(nextOffset, end)))
     }
     const rest = { ...range, end: start, reachedMs: reachedMs ?? range.reachedMs }
     return offset < end ? [{ ...range, first: offset }, rest] : [rest]
@@ -192,12 +194,12 @@ export class PartitionSearch {
    * Searches a range backwards through the key index.
    * @returns the unsearched remainder
    */
-  async #lookUpKey(range: Piece, ranges: number): Promise<Piece[]> {
+  async #lookUpKey(range: SearchRange, ranges: number): Promise<SearchRange[]> {
     const { partition } = range
     let rest = range
     try {
       for await (const record of newestFirst(partition, this.#request.key!, range, () => this.#pace.isOver)) {
-        await this.#lookAtRecord(partition, record)
+        await this.#matchRecord(partition, record)
         rest = { ...range, end: record.offset, reachedMs: record.timestamp }
         if (this.#isFull || this.#pace.isOver) return [rest]
       }
@@ -209,7 +211,7 @@ export class PartitionSearch {
       this.#lookedAt += range.end - rest.end
     }
     // Scan immediately to guarantee progress: waiting for the index may have used up this call's time.
-    return rest.first < rest.end ? this.#lookBack(rest, ranges) : []
+    return rest.first < rest.end ? this.#scanBack(rest, ranges) : []
   }
 
   /**
@@ -219,7 +221,7 @@ export class PartitionSearch {
   async #followKey(partition: Partition, from: number, end: number): Promise<number> {
     try {
       const { records, nextOffset } = await partition.readKey(this.#request.key!, from, KEY_READ_BYTES)
-      for (const record of records) if (record.offset < end) await this.#lookAtRecord(partition, record)
+      for (const record of records) if (record.offset < end) await this.#matchRecord(partition, record)
       this.#lookedAt += Math.min(nextOffset, end) - from
       return Math.min(nextOffset, end)
     } catch (error) {
@@ -238,7 +240,7 @@ export class PartitionSearch {
     this.#unindexed.add(partition)
   }
 
-  async #lookAtRecord({ partition }: Partition, record: KeyRecord): Promise<void> {
+  async #matchRecord({ partition }: Partition, record: KeyRecord): Promise<void> {
     const { key, value, headers, isControl } = record.data
     if (isControl && !this.#request.withControl) return
     const parts = { key: () => key, value: () => value, headers: () => headers }
@@ -253,7 +255,7 @@ export class PartitionSearch {
    * Scans frames for matches, always at least one record.
    * @returns the offset at which it stopped
    */
-  *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
+  *#scan(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
     for (const frame of frames) {
       const records = new FrameRecords(frame)
       const [first, last] = [records.indexFrom(from), records.indexFrom(end)]

@@ -4,13 +4,13 @@ import { type ConsoleService, Permission, ReadHistoryResponseSchema } from '@mil
 import { MillraceError } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import type { CallRights } from '../../access/call-rights.ts'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { isMaximum } from './history.ts'
 import { LONG, SHORT } from './series.ts'
 
 /** @throws MillraceError INVALID_ARGUMENT, PERMISSION_DENIED */
-export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory> = {
+export const readHistory: ScatterGatherMethod<typeof ConsoleService.method.readHistory> = {
   handle: async (context, { series, from }, { access }) => {
     for (const name of series) checkSeries(name, access)
     const { history } = context.features.console

@@ -1,6 +1,6 @@
 /** Matches a record against search terms. Pure; yields periodically, even within one record. */
 import type { RecordHeader } from '@millrace/record'
-import { isStepEnd, type Steps } from '../../base/pieces/in-pieces.ts'
+import { isStepEnd, type Steps } from '../../base/slicing/run-sliced.ts'
 import { textFinder } from './text-finder.ts'
 
 /** Parts of a record, read when they are needed. */

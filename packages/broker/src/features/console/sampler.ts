@@ -14,7 +14,7 @@ export class Sampler {
   readonly #context: Context
   readonly #groups: GroupTotalsReader
   #totals = new Map<string, number>()
-  #lookedMs: number | undefined
+  #sampledMs: number | undefined
   #appendCounts: Float64Array
   #loop = performance.eventLoopUtilization()
 
@@ -25,10 +25,10 @@ export class Sampler {
   }
 
   /** @param nowMs monotonic time */
-  async look(nowMs: number): Promise<readonly Sample[]> {
+  async sample(nowMs: number): Promise<readonly Sample[]> {
     const before = this.#totals
     const totals = new Map<string, number>()
-    const seconds = (nowMs - (this.#lookedMs ?? nowMs)) / 1_000
+    const seconds = (nowMs - (this.#sampledMs ?? nowMs)) / 1_000
     const samples: Sample[] = []
     const rate = (series: string, total: number): void => {
       totals.set(series, total)
@@ -48,7 +48,7 @@ export class Sampler {
       rate(`${name}/done`, doneHere)
     }
     this.#totals = totals
-    this.#lookedMs = nowMs
+    this.#sampledMs = nowMs
     return samples
   }
 

@@ -4,13 +4,13 @@
  */
 import { MillraceError, Semaphore } from '@millrace/record'
 import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
-import type { Steps } from '../../base/pieces/in-pieces.ts'
+import type { Steps } from '../../base/slicing/run-sliced.ts'
 
 /** Longest time that a search blocks the event loop. */
 const WORK_MS = 4
 /** A search sleeps for this multiple of the time that other work took in one event loop iteration. */
-const REST_FACTOR = 40
-const REST_MS_MAX = 200
+const PAUSE_FACTOR = 40
+const PAUSE_MS_MAX = 200
 /** Maximum concurrent searches on this node. */
 const SEARCHES_MAX = 2
 
@@ -39,18 +39,18 @@ export class SearchPace {
    */
   async run<T>(steps: Steps<T>): Promise<T> {
     for (;;) {
-      if (performance.now() - this.#workSinceMs >= WORK_MS) await this.#rest()
+      if (performance.now() - this.#workSinceMs >= WORK_MS) await this.#pause()
       const step = steps.next()
       if (step.done) return step.value
     }
   }
 
-  async #rest(): Promise<void> {
+  async #pause(): Promise<void> {
     if (this.#signal.aborted) throw new MillraceError('CANCELLED', 'the search was cancelled')
     const nowMs = performance.now()
     await nextTurn()
     const othersMs = performance.now() - nowMs
-    if (othersMs > 0.5) await sleep(Math.min(REST_MS_MAX, othersMs * REST_FACTOR))
+    if (othersMs > 0.5) await sleep(Math.min(PAUSE_MS_MAX, othersMs * PAUSE_FACTOR))
     this.#workSinceMs = performance.now()
   }
 }

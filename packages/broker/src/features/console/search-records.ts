@@ -11,7 +11,7 @@ import { checkNumber, MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { checkPartition, findTopic, isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { PlacedCall, RequestOf, Run } from '../../core/cluster/node-call.ts'
+import type { RequestOf, RoutedCall, Run } from '../../core/cluster/node-call.ts'
 import { FOUND_BYTES_MAX, PartitionSearch } from './partition-search.ts'
 import { searches } from './search-pace.ts'
 
@@ -19,7 +19,7 @@ type Search = typeof ConsoleService.method.searchRecords
 
 /** Timeout of a search step forwarded to another node. */
 const OTHERS_MS = 3_000
-const ROOM_MS = 10_000
+const MEMORY_WAIT_MS = 10_000
 
 /** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, UNKNOWN_PARTITION, INVALID_ARGUMENT */
 export const searchRecords: Run<Search> = async (context, request, call) => {
@@ -27,7 +27,10 @@ export const searchRecords: Run<Search> = async (context, request, call) => {
   checkNumber('pageMax', request.recordsMax, 'recordsMax')
   const ranges = request.ranges.length > 0 ? request.ranges : wholeTopic(topic, request)
   for (const { partition } of ranges) checkPartition(topic, partition)
-  const hold = await call.access?.held.waitToHold('answer', FOUND_BYTES_MAX, { ms: ROOM_MS, signal: call.signal })
+  const hold = await call.access?.held.waitToHold('answer', FOUND_BYTES_MAX, {
+    ms: MEMORY_WAIT_MS,
+    signal: call.signal,
+  })
   try {
     if (call.forwarded) return await searches.run(() => searchHere(context, topic, request, ranges, call.signal))
     return await searchAnywhere(context, topic, request, ranges, call)
@@ -41,7 +44,7 @@ async function searchAnywhere(
   topic: TopicInfo,
   request: RequestOf<Search>,
   ranges: readonly OffsetRange[],
-  call: PlacedCall<Search>,
+  call: RoutedCall<Search>,
 ): Promise<SearchRecordsResponse> {
   const byNode = Map.groupBy(ranges, ({ partition }) => nodeFor(context, topic, partition))
   const answers = await Promise.all(

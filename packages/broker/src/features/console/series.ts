@@ -1,24 +1,24 @@
 /** One time series: three hours at 30 s resolution and a day at 5 min resolution. No clock and no I/O. */
 
-export interface Steps {
+export interface Resolution {
   readonly stepMs: number
   readonly count: number
 }
 
-export const SHORT: Steps = { stepMs: 30_000, count: 360 }
-export const LONG: Steps = { stepMs: 300_000, count: 288 }
+export const SHORT: Resolution = { stepMs: 30_000, count: 360 }
+export const LONG: Resolution = { stepMs: 300_000, count: 288 }
 
 /** Estimated memory of one series, including its name. */
 export const SERIES_BYTES: number = 4 * (SHORT.count + LONG.count) + 300
 
 /** Ring buffer with one value per interval; NaN marks a missing value. */
 class Ring {
-  readonly #steps: Steps
+  readonly #steps: Resolution
   readonly #values: Float32Array
   /** Index of the latest interval with a value, counted from the Unix epoch. */
   #last = Number.NEGATIVE_INFINITY
 
-  constructor(steps: Steps) {
+  constructor(steps: Resolution) {
     this.#steps = steps
     this.#values = new Float32Array(steps.count).fill(Number.NaN)
   }
@@ -68,7 +68,7 @@ export class Series {
   }
 
   /** Returns one value per interval from `fromMs` to `toMs`, inclusive. */
-  read(steps: Steps, fromMs: number, toMs: number): number[] {
+  read(steps: Resolution, fromMs: number, toMs: number): number[] {
     const ring = steps === SHORT ? this.#short : this.#long
     const values: number[] = []
     for (let step = Math.floor(fromMs / steps.stepMs); step <= Math.floor(toMs / steps.stepMs); step++)

@@ -12,9 +12,9 @@ import { recordCount } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import { configMessage, type TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
-import type { LookedAtRecord } from '../../core/read/record-times.ts'
+import type { PolledRecord } from '../../core/read/record-times.ts'
 import { type Columns, cutRows, isWanted } from './row-page.ts'
 
 const COLUMNS: Columns<TopicRow> = {
@@ -27,7 +27,7 @@ const COLUMNS: Columns<TopicRow> = {
   missing: row => row.partitionsMissing,
 }
 
-export const listTopicRows: SharedMethod<typeof ConsoleService.method.listTopicRows> = {
+export const listTopicRows: ScatterGatherMethod<typeof ConsoleService.method.listTopicRows> = {
   handle: async (context, { page, topic: only }, { access }) => {
     const infos = context.topics
       .list()
@@ -68,7 +68,7 @@ function rowOf(context: BrokerContext, { id, name, config, partitions }: TopicIn
 }
 
 async function addNewestTimes(context: BrokerContext, infos: readonly TopicInfo[], rows: readonly TopicRow[]) {
-  const newest = new Map<string, LookedAtRecord>()
+  const newest = new Map<string, PolledRecord>()
   for (const { name: topic, partitions } of infos) {
     for (const { partition } of partitions) {
       const here = context.topics.partition(topic, partition)

@@ -34,7 +34,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
       const { replicas, senders } = await context.call(ErasureService.method.listPurges, question, { signal, deadline })
       const running = new Set(replicas.map(({ partition }) => partition))
       const missing = placed.flatMap(({ partition }) =>
-        running.has(partition) ? [] : inDoubt(partition, 'the replica does not run'),
+        running.has(partition) ? [] : assumedPending(partition, 'the replica does not run'),
       )
       return { node, replicas: [...replicas, ...missing], senders }
     } catch (error) {
@@ -43,7 +43,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
       const isMember = context.members.nodes().some(member => member.node === node && !member.removed)
       return {
         node,
-        replicas: (isMember ? partitions : placed).map(({ partition }) => inDoubt(partition, reason)),
+        replicas: (isMember ? partitions : placed).map(({ partition }) => assumedPending(partition, reason)),
         senders: placed.length > 0 ? [] : [create(SenderLogSchema)],
       }
     }
@@ -75,7 +75,7 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
   const former = partitions
     .filter(({ group, replicas }) => stored.has(group) && !replicas.some(({ node }) => node === context.nodeId))
     .filter(({ partition }) => context.topics.partition(name, partition) === undefined)
-    .map(({ partition }) => inDoubt(partition, 'the files of a former replica are not deleted yet'))
+    .map(({ partition }) => assumedPending(partition, 'the files of a former replica are not deleted yet'))
   return {
     replicas: [...former, ...(await Promise.all(own.map(replica => purgeOf(replica, request.key))))],
     senders: others.flatMap(({ topic, erasures }) => {
@@ -103,7 +103,7 @@ async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurg
     await confirmLeadership(replica)
     if (replica.readRefusal !== undefined) throw replica.readRefusal
   } catch (error) {
-    return inDoubt(partition, toMillraceError(error).message)
+    return assumedPending(partition, toMillraceError(error).message)
   }
   const { pending } = erasures
   return create(ReplicaPurgeSchema, {
@@ -113,6 +113,6 @@ async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurg
   })
 }
 
-function inDoubt(partition: number, reason: string): ReplicaPurge {
+function assumedPending(partition: number, reason: string): ReplicaPurge {
   return create(ReplicaPurgeSchema, { partition, pendingSince: 0n, reason })
 }

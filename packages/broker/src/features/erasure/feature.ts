@@ -2,7 +2,7 @@
 
 import { ERASE_LIMIT_MS, ErasureService, LogService } from '@millrace/proto'
 import { PARTITION_ITEMS_MAX } from '../../core/calls/core-limits.ts'
-import { onNamedNode, onPartitionLeaders } from '../../core/calls/places.ts'
+import { onNamedNode, onPartitionLeaders } from '../../core/calls/routing.ts'
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { describeErasure, listPurges } from './describe-erasure.ts'

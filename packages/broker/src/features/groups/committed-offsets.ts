@@ -15,12 +15,12 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { ledPartition } from '../../core/catalogue/led-partition.ts'
 import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
-import { LEADER_WAITS } from '../../core/cluster/not-leader.ts'
+import { LEADER_BACKOFF } from '../../core/cluster/not-leader.ts'
 import { findGroup } from './group-admin.ts'
 
 type Calls = typeof GroupService.method
@@ -50,7 +50,7 @@ export const committedOffsets: Handler<Calls['committedOffsets']> = async (conte
 
 type Act = (local: Partition, info: ConsumerGroupInfo, position: GroupPosition) => Promise<Position>
 
-const POSITIONS_AT_ONCE = 256
+const CONCURRENT_POSITIONS = 256
 
 async function inPartitions(
   context: BrokerContext,
@@ -59,9 +59,9 @@ async function inPartitions(
   act: Act,
 ): Promise<Position[]> {
   const answers: Position[] = []
-  for (let at = 0; at < positions.length; at += POSITIONS_AT_ONCE) {
-    if (at > 0) await giveWay()
-    const some = positions.slice(at, at + POSITIONS_AT_ONCE)
+  for (let at = 0; at < positions.length; at += CONCURRENT_POSITIONS) {
+    if (at > 0) await yieldIfDue()
+    const some = positions.slice(at, at + CONCURRENT_POSITIONS)
     const found = await Promise.all(some.map(position => inPartition(context, group, position, act)))
     answers.push(...found.map(position => create(GroupPositionSchema, position)))
   }
@@ -93,7 +93,7 @@ type Commit = Pick<MessageInitShape<typeof CommitOffsetsRequestSchema>, 'group' 
  *
  * @returns one result per position, in input order
  */
-export function keepPositions(
+export function commitPositions(
   context: BrokerContext,
   commit: Commit,
   positions: readonly Position[],
@@ -105,7 +105,7 @@ export function keepPositions(
 }
 
 /** Fetches a consumer group's committed offsets. A partition without a commit has no offset in the result. */
-export function askPositions(
+export function fetchPositions(
   context: BrokerContext,
   group: string,
   positions: readonly Position[],
@@ -157,7 +157,7 @@ async function askLeaders(
     }
     await Promise.all([...byNode].map(ask))
     left = left.filter(({ at }) => mayFollowLeader(answers[at]!))
-    const delayMs = Math.min(LEADER_WAITS.firstMs * 2 ** attempt, LEADER_WAITS.maxMs)
+    const delayMs = Math.min(LEADER_BACKOFF.firstMs * 2 ** attempt, LEADER_BACKOFF.maxMs)
     if (left.length === 0 || context.stopping.aborted || performance.now() + delayMs > deadline) return answers
     await sleep(delayMs)
   }

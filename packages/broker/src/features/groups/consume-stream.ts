@@ -34,17 +34,17 @@ import {
   type Settlement,
 } from '@millrace/topics/consumers'
 import type { Allowance, Hold } from '../../access/allowance.ts'
-import { isStepEnd } from '../../base/pieces/in-pieces.ts'
+import { isStepEnd } from '../../base/slicing/run-sliced.ts'
 import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
-import { giveWay } from '../../base/support/give-way.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { inTime } from '../../core/calls/in-time.ts'
 import { catchUp, checkPartition, findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { checkHello, serverHello } from '../../core/cluster/hello.ts'
 import { notLeader } from '../../core/cluster/not-leader.ts'
 import { countReads } from '../../core/read/open-reads.ts'
-import { keptRequest, ReadRoom } from '../../core/read/read-room.ts'
+import { keptRequest, ReadBudget } from '../../core/read/read-budget.ts'
 import { ensureGroup } from './group-admin.ts'
 import { handedOutParts, type Withheld } from './handed-out.ts'
 import { LaterRequests } from './later-requests.ts'
@@ -72,21 +72,21 @@ export async function* consumeStream(
   const later = new LaterRequests(incoming)
   if (first.node !== 0 && first.node !== context.nodeId) {
     if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
-    yield* later.answeredBy(passOn(context, first, later, signal, call.access.held), call.access)
+    yield* later.answeredBy(forward(context, first, later, signal, call.access.held), call.access)
     later.throwIfRefused()
     return
   }
   const topic = await findTopic(context, first.topic, first.topicId)
   const group = await groupOf(context, topic, first)
   // Wait for memory indefinitely: if the stream timed out, the member's records would count as failed.
-  const room = new ReadRoom({
+  const budget = new ReadBudget({
     held: call.access.held,
     sentAs: 'copied',
     idleMs: context.settings.readIdleMs,
     signal,
-    isPatient: true,
+    waitsIndefinitely: true,
   })
-  yield* later.answeredBy(new MemberStream(context, topic, group, first, signal, room).run(first, later), call.access)
+  yield* later.answeredBy(new MemberStream(context, topic, group, first, signal, budget).run(first, later), call.access)
   later.throwIfRefused()
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
@@ -109,7 +109,7 @@ async function groupOf(
   throw new MillraceError('GROUP_DELETED', `consumer group ${name} of ${topic.name} was deleted`)
 }
 
-async function* passOn(
+async function* forward(
   context: BrokerContext,
   first: ConsumeRequest,
   incoming: AsyncIterator<ConsumeRequest>,
@@ -138,7 +138,7 @@ async function* passOn(
 /** Work on a member's stream is measured in offsets. This is the fixed cost of one list item or outgoing message. */
 const MESSAGE_WORK = 32
 /** A member's request with up to this much work is processed without yielding, and so becomes one log entry. */
-const WORK_AT_ONCE = 65_536
+const WORK_PER_STEP = 65_536
 /**
  * Backlog of unsent events, in offsets, above which the member's requests are paused. A few request bytes can name
  * thousands of offsets.
@@ -191,7 +191,7 @@ class MemberStream {
   readonly #topic: TopicInfo
   readonly #group: ConsumerGroupInfo
   readonly #signal: AbortSignal
-  readonly #room: ReadRoom
+  readonly #budget: ReadBudget
   /** Memory reserved for the records of the response that is being built or sent. */
   #hold: Hold | undefined
   readonly #links = new Map<number, PartitionLink>()
@@ -213,7 +213,7 @@ class MemberStream {
     group: ConsumerGroupInfo,
     { member, info, handlers }: ConsumeRequest,
     signal: AbortSignal,
-    room: ReadRoom,
+    budget: ReadBudget,
   ) {
     if (member === 0n || member > BigInt(Number.MAX_SAFE_INTEGER))
       throw new MillraceError('INVALID_ARGUMENT', 'member: must be a number from 1 to 2^53 - 1')
@@ -224,11 +224,11 @@ class MemberStream {
     this.#topic = topic
     this.#group = group
     this.#signal = signal
-    this.#room = room
+    this.#budget = budget
   }
 
   async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
-    const hasWork = (): boolean => this.#hasNews || this.#isOver || this.#signal.aborted
+    const hasWork = (): boolean => this.#hasUnsent || this.#isOver || this.#signal.aborted
     // Register one abort listener for the whole stream: one per wait would cost more than the wait itself.
     this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     try {
@@ -240,7 +240,7 @@ class MemberStream {
       void this.#pump(first, incoming)
       while (!this.#signal.aborted) {
         yield* this.#responses()
-        if (this.#hasNews) continue
+        if (this.#hasUnsent) continue
         if (this.#isOver) break
         // If the wait times out, the next iteration sends a heartbeat.
         await this.#changed.until(hasWork, { ms: this.#context.settings.readIdleMs })
@@ -254,7 +254,7 @@ class MemberStream {
     }
   }
 
-  get #hasNews(): boolean {
+  get #hasUnsent(): boolean {
     return this.#queue.length + this.#withdrawn.length > 0 || this.#pong !== 0n
   }
 
@@ -302,7 +302,7 @@ class MemberStream {
     }
     for (const link of this.#links.values()) link.host.noteActivity(group, this.member)
     this.#keepReports(request)
-    const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_AT_ONCE
+    const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_PER_STEP
     for (const { partition, fence, offsets } of request.begun) {
       if (isLarge) await this.#pause()
       this.#links.get(partition)?.host.begun(group, this.member, Number(fence), offsetsOf(offsets))
@@ -313,7 +313,7 @@ class MemberStream {
     }
     if (this.#unsent > UNSENT_MAX) await this.#pause()
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
-    this.#changeRoom(request)
+    this.#changeCredit(request)
     if (request.ping !== 0n) this.#pong = request.ping
     if (request.leave) {
       this.#hasLeft = true
@@ -330,7 +330,7 @@ class MemberStream {
     }
   }
 
-  #changeRoom({ withdraw, grant }: ConsumeRequest): void {
+  #changeCredit({ withdraw, grant }: ConsumeRequest): void {
     // Withdraw credit before granting: a member short of capacity may send both in one message if another node also has
     // records.
     if (withdraw > 0) {
@@ -357,7 +357,7 @@ class MemberStream {
   async #pause(): Promise<void> {
     const hasRoom = (): boolean => this.#unsent <= UNSENT_MAX || this.#signal.aborted
     if (!hasRoom()) await this.#changed.until(hasRoom)
-    await giveWay()
+    await yieldIfDue()
   }
 
   async #join(number: number, fences: readonly number[]): Promise<void> {
@@ -395,7 +395,7 @@ class MemberStream {
     this.#unsent = 0
     if (wasFull) this.#changed.notify()
     for (const [at, { partition, term, message }] of queue.entries()) {
-      if (isStepEnd(at)) await giveWay()
+      if (isStepEnd(at)) await yieldIfDue()
       if (events.length >= EVENTS_MAX) yield create(ConsumeResponseSchema, { events: events.splice(0) })
       if (message.type === 'waiting') {
         waiting = true
@@ -406,7 +406,7 @@ class MemberStream {
         events.push(create(ConsumeEventSchema, { ...head, event: eventOf(message) }))
         continue
       }
-      if (!(this.#reserve() || (yield* this.#waitForRoom()))) return
+      if (!(this.#reserve() || (yield* this.#waitForMemory()))) return
       for await (const part of this.#records(partition, message.handOut)) {
         this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))
         events.push(create(ConsumeEventSchema, { ...head, event: { case: 'handedOut', value: part } }))
@@ -417,7 +417,7 @@ class MemberStream {
         this.#release()
         events = []
         bytes = 0
-        if (part.more && !(this.#reserve() || (yield* this.#waitForRoom()))) return
+        if (part.more && !(this.#reserve() || (yield* this.#waitForMemory()))) return
       }
     }
     const pong = this.#pong
@@ -435,7 +435,7 @@ class MemberStream {
 
   /** @returns whether memory for the next records is reserved */
   #reserve(): boolean {
-    this.#hold ??= this.#room.reserve()
+    this.#hold ??= this.#budget.reserve()
     return this.#hold !== undefined
   }
 
@@ -443,8 +443,8 @@ class MemberStream {
    * Waits for memory, yielding heartbeats.
    * @returns false if the call has ended
    */
-  async *#waitForRoom(): AsyncGenerator<ConsumeResponse, boolean> {
-    this.#hold = yield* this.#room.wait(() => create(ConsumeResponseSchema))
+  async *#waitForMemory(): AsyncGenerator<ConsumeResponse, boolean> {
+    this.#hold = yield* this.#budget.wait(() => create(ConsumeResponseSchema))
     return this.#hold !== undefined
   }
 

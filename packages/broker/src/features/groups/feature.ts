@@ -3,7 +3,7 @@
 import { ConsoleService, GroupService } from '@millrace/proto'
 import { reconcileGroups } from '@millrace/topics/offline'
 import { PARTITION_ITEMS_MAX } from '../../core/calls/core-limits.ts'
-import { onAllNodes, onCatalogueLeader, onPartitionLeaders } from '../../core/calls/places.ts'
+import { onAllNodes, onCatalogueLeader, onPartitionLeaders } from '../../core/calls/routing.ts'
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { inAllReplicas } from '../contract/replica-bytes.ts'
@@ -27,7 +27,7 @@ import { openKeys } from './open-keys.ts'
 import { retryNow } from './retry-now.ts'
 import { cancelRecord, findRecord } from './single-record.ts'
 import { FirstResults } from './take/first-results.ts'
-import { settleRecords, withRepeats } from './take/settle-records.ts'
+import { settleRecords, withRetries } from './take/settle-records.ts'
 import { finishTake, takeRecords } from './take/take-records.ts'
 
 declare module '../../core/cluster/broker-context.ts' {
@@ -69,7 +69,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
     onPartitionLeaders(groups.openKeys, openKeys),
     onThisNode(groups.commitOffsets, commitOffsets),
     onThisNode(groups.committedOffsets, committedOffsets),
-    onThisNode(groups.settleRecords, withRepeats(onPartitionLeaders(groups.settleRecords, settleRecords).run), {
+    onThisNode(groups.settleRecords, withRetries(onPartitionLeaders(groups.settleRecords, settleRecords).run), {
       aboveLimits: 'allowed',
     }),
     onThisNode(groups.finishTake, finishTake),

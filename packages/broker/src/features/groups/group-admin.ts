@@ -12,7 +12,7 @@ import { MillraceError, validateGroupName, validateNewGroupName } from '@millrac
 import type { TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { announceChange } from '../../core/catalogue/announce-change.ts'
-import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { awaitFeatureLevel } from '../../core/catalogue/level-rise.ts'
 import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { HandledCall, Handler, RequestOf, Run } from '../../core/cluster/node-call.ts'
@@ -90,7 +90,7 @@ export async function checkNewGroup(
   { signal }: HandledCall,
 ): Promise<void> {
   const settings = changedSettings(orderOf(options?.order ?? 0), GROUP_DEFAULTS, options?.settings)
-  await levelHasRisen(context, signal)
+  await awaitFeatureLevel(context, signal)
   context.topics.consumers.assertSupported(settings)
 }
 

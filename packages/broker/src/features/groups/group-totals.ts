@@ -4,7 +4,7 @@
  */
 import type { GroupProgress, Topics } from '@millrace/topics'
 import { hasOnlyControl } from '../../core/read/control-records.ts'
-import { type LookedAtRecord, RecordTimes } from '../../core/read/record-times.ts'
+import { type PolledRecord, RecordTimes } from '../../core/read/record-times.ts'
 
 export interface GroupTotals {
   readonly id: number
@@ -51,7 +51,7 @@ export class GroupTotalsReader {
   async read(): Promise<ReadonlyMap<number, GroupTotals>> {
     const { consumers } = this.#topics
     const progress = consumers.progress()
-    const open = new Map<string, LookedAtRecord>()
+    const open = new Map<string, PolledRecord>()
     for (const one of progress) {
       const { topic, partition, firstOpen: offset } = one
       if (offset !== undefined) open.set(nameOf(one), { topic, partition, offset })
@@ -61,7 +61,7 @@ export class GroupTotalsReader {
     for (const one of progress) {
       let totals = groups.get(one.id)
       if (totals === undefined) {
-        totals = nothing(one, consumers)
+        totals = emptyTotals(one, consumers)
         groups.set(one.id, totals)
       }
       if (this.#times.isControl(nameOf(one)) && (await this.#isAtEnd(one)))
@@ -86,7 +86,7 @@ export class GroupTotalsReader {
     for (const { id, topicId, name: group, isPaused } of consumers.list()) {
       const topic = names.get(topicId) ?? ''
       for (const { member } of consumers.kafkaMembers(topic, group)) {
-        const totals = groups.get(id) ?? nothing({ id, topic, group, isPaused }, consumers)
+        const totals = groups.get(id) ?? emptyTotals({ id, topic, group, isPaused }, consumers)
         totals.members.add(member)
         groups.set(id, totals)
       }
@@ -98,7 +98,7 @@ function nameOf({ id, partition }: GroupProgress): string {
   return `${id}/${partition}`
 }
 
-function nothing(
+function emptyTotals(
   { id, topic, group, isPaused }: Pick<GroupProgress, 'id' | 'topic' | 'group' | 'isPaused'>,
   consumers: Topics['consumers'],
 ): GroupTotals {

@@ -15,9 +15,9 @@ import type { Frame } from '@millrace/record'
 import { timestampAt } from '@millrace/record'
 import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { hasOnlyControl, isControlAt } from '../../core/read/control-records.ts'
 import { findGroup } from './group-admin.ts'
@@ -31,9 +31,9 @@ const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
 /** Maximum handed-out, waiting and parked records listed per partition, for each of these states. */
 const SHOWN_MAX = 20
 /** Partitions described concurrently. Each may have thousands of open records, and reads two batches for timestamps. */
-const PARTITIONS_AT_ONCE = 8
+const CONCURRENT_PARTITIONS = 8
 
-export const describeGroup: SharedMethod<typeof GroupService.method.describeGroup> = {
+export const describeGroup: ScatterGatherMethod<typeof GroupService.method.describeGroup> = {
   handle: async (context, request) => {
     const { topic, group } = await findGroup(context, request)
     const viewsOf = ({ partition }: PartitionInfo): (GroupPartition | Promise<GroupPartition>)[] => {
@@ -42,9 +42,9 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
       return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
     }
     const partitions: GroupPartition[] = []
-    for (let at = 0; at < topic.partitions.length; at += PARTITIONS_AT_ONCE) {
-      if (at > 0) await giveWay()
-      partitions.push(...(await Promise.all(topic.partitions.slice(at, at + PARTITIONS_AT_ONCE).flatMap(viewsOf))))
+    for (let at = 0; at < topic.partitions.length; at += CONCURRENT_PARTITIONS) {
+      if (at > 0) await yieldIfDue()
+      partitions.push(...(await Promise.all(topic.partitions.slice(at, at + CONCURRENT_PARTITIONS).flatMap(viewsOf))))
     }
     const kafkaMembers = kafkaMembersOf(context, topic, group.name)
     return create(DescribeGroupResponseSchema, { group: groupMessage(topic, group), partitions, kafkaMembers })

@@ -10,9 +10,9 @@ import {
 } from '@millrace/proto'
 import { checkNumber, reasonMatcher } from '@millrace/record'
 import type { PartitionInfo, TopicInfo } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { holdersOf, othersUnlessWhole } from './group-view.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
@@ -20,13 +20,13 @@ import { FailureReasons, openRecordMessage, openRecords } from './open-records.t
 const SIZE_DEFAULT = 100
 
 /** @throws MillraceError INVALID_ARGUMENT */
-export const listOpenRecords: SharedMethod<typeof GroupService.method.listOpenRecords> = {
+export const listOpenRecords: ScatterGatherMethod<typeof GroupService.method.listOpenRecords> = {
   handle: async (context, request) => listHere(context, await findGroup(context, request), request, sizeOf(request)),
   others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),
   join: (context, request, answers) => {
     const topic = context.topics.describe(request.topic)
     const size = sizeOf(request)
-    const records = answers.flatMap(answer => answer.records).sort(byPlace)
+    const records = answers.flatMap(answer => answer.records).sort(byPosition)
     const reasons = new FailureReasons()
     for (const answer of answers)
       for (const { error, records: count, lastTime } of answer.reasons)
@@ -76,7 +76,7 @@ async function listHere(
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
   for (const { partition: number } of topic.partitions) {
-    await giveWay()
+    await yieldIfDue()
     const partition = context.topics.partition(topic.name, number)
     if (!partition?.leading) continue
     partitions.push(number)
@@ -109,6 +109,6 @@ function isWanted(state: OpenRecordState, wanted: OpenRecordState): boolean {
   return wanted === OpenRecordState.UNSPECIFIED || wanted === state
 }
 
-function byPlace(a: OpenRecordMessage, b: OpenRecordMessage): number {
+function byPosition(a: OpenRecordMessage, b: OpenRecordMessage): number {
   return a.partition - b.partition || Number(a.record!.offset - b.record!.offset)
 }

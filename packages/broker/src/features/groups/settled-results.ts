@@ -2,9 +2,9 @@
 import { type AddressedRecords, countOffsets, decodeOffsets, SettledAs, type SettledRecords } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { JobResults } from '@millrace/topics/consumers'
-import { isStepEnd } from '../../base/pieces/in-pieces.ts'
+import { isStepEnd } from '../../base/slicing/run-sliced.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { ResultsCheck } from '../results/check-results.ts'
 
@@ -32,7 +32,7 @@ export async function jobResultsOf(
   const check = new ResultsCheck(context)
   const jobs = new Map<SettledRecords, JobResults>()
   for (const [at, settled] of settlements.filter(hasResults).entries()) {
-    if (isStepEnd(at)) await giveWay()
+    if (isStepEnd(at)) await yieldIfDue()
     if (countOffsets(settled.offsets) !== 1)
       throw new MillraceError('INVALID_ARGUMENT', 'results: they belong to one record')
     const job = { fence: Number(settled.fence), offset: decodeOffsets(settled.offsets)[0]! }

@@ -3,7 +3,7 @@
 import { LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { PARTITION_ITEMS_MAX } from '../../core/calls/core-limits.ts'
-import { onLeadingNodes } from '../../core/calls/places.ts'
+import { onLeadingNodes } from '../../core/calls/routing.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { latestRecord } from './latest-record.ts'
 

@@ -6,26 +6,26 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
 import { FIRST_TIMELINE, recordBytes, timelineAt, timelinesOf } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
+import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
-import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkKey, requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { confirmLeaderships } from '../../core/cluster/leader-confirmation.ts'
-import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
+import type { PerLeaderRead } from '../../core/cluster/node-call.ts'
 import { recordMessage } from '../../core/read/read-stream.ts'
 import { copyOf } from '../../core/read/record-copy.ts'
 
 type Answer = MessageInitShape<typeof LatestResponseSchema>
 
 /** Look-ups of one call that may read from the disk at the same time. */
-const LOOKUPS_AT_ONCE = 16
+const CONCURRENT_LOOKUPS = 16
 /** Response size at which no further key is looked up. */
 const ANSWER_BYTES = 262_144
 
 /** Finds each key's newest record in the requested partitions, or in all if none is named. */
-export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
+export const latestRecord: PerLeaderRead<typeof LogService.method.latest> = {
   split: async (context, request) => {
     for (const key of [request.key, ...request.moreKeys]) checkKey(key)
     const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...request.partitions))
@@ -41,11 +41,11 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
   handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
     await confirmLeaderships(partitions)
     const keys = [key, ...moreKeys]
-    const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
+    const concurrency = Math.ceil(CONCURRENT_LOOKUPS / partitions.length)
     const answers: Answer[] = []
     for (let bytes = 0; answers.length < keys.length && bytes < ANSWER_BYTES; ) {
-      if (answers.length > 0) await giveWay()
-      const some = keys.slice(answers.length, answers.length + atOnce)
+      if (answers.length > 0) await yieldIfDue()
+      const some = keys.slice(answers.length, answers.length + concurrency)
       const found = await Promise.all(some.map(each => newestOf(context, partitions, each, withControl)))
       answers.push(...found.map(answer => ({ ...answer, topicId })))
       bytes += messageBytes(found)
@@ -65,7 +65,7 @@ async function newestOf(
   key: Uint8Array,
   withControl: boolean,
 ): Promise<Answer> {
-  const answers = await mapSomeAtOnce(partitions, LOOKUPS_AT_ONCE, async (partition): Promise<Answer> => {
+  const answers = await mapConcurrently(partitions, CONCURRENT_LOOKUPS, async (partition): Promise<Answer> => {
     const found = await partition.latest(key, { withControl })
     if (found === undefined) return {}
     counters.recordsRead++

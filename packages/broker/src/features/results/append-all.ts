@@ -5,9 +5,9 @@ import type { AppendBatch } from '@millrace/topics'
 import { appendedMessage } from '../../core/append/appended-message.ts'
 import { withShortLists } from '../../core/append/key-conditions.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
-import { untilCertain } from '../../core/calls/until-certain.ts'
+import { retryUnknownOutcome } from '../../core/calls/retry-unknown-outcome.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
-import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { awaitFeatureLevel } from '../../core/catalogue/level-rise.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod, Run } from '../../core/cluster/node-call.ts'
@@ -17,7 +17,7 @@ type Method = typeof ResultService.method.appendAll
 
 export const appendAll: PartitionMethod<Method> = {
   split: async (context, request) => {
-    await levelHasRisen(context, context.stopping)
+    await awaitFeatureLevel(context, context.stopping)
     assertResultsSupported(context)
     checkCall(request)
     const topic = await findTopic(context, request.topic, request.topicId, request.partition)
@@ -52,7 +52,7 @@ export function withCaller(run: Run<Method>): Run<Method> {
     const number = calls.begin()
     try {
       const named = { caller: calls.caller, number: BigInt(number), openFrom: BigInt(calls.openFrom) }
-      return await untilCertain(call, retryAfterMs => run(context, { ...request, ...named, retryAfterMs }, call))
+      return await retryUnknownOutcome(call, retryAfterMs => run(context, { ...request, ...named, retryAfterMs }, call))
     } finally {
       calls.end(number)
     }

@@ -16,7 +16,7 @@ import { compareIds, type TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
-import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { awaitFeatureLevel } from '../../core/catalogue/level-rise.ts'
 import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
@@ -194,7 +194,7 @@ async function toHome<R extends { readonly topic: string; readonly id: string }>
   topicId = 0n,
 ): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
   checkRecordId(request.id)
-  await levelHasRisen(context, context.stopping)
+  await awaitFeatureLevel(context, context.stopping)
   assertResultsSupported(context)
   const topic = await findTopic(context, request.topic, topicId)
   // Normalise the id to its stored form: JSON can carry lone surrogates.

@@ -3,12 +3,12 @@
 import { ConsoleService, LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { reconcileSchedules } from '@millrace/topics/offline'
-import { onPartitionLeaders } from '../../core/calls/places.ts'
+import { onPartitionLeaders } from '../../core/calls/routing.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { inAllReplicas } from '../contract/replica-bytes.ts'
 import { findUnfinished } from './find-unfinished.ts'
 import { addScheduleMetrics } from './schedule-metrics.ts'
-import { cancelScheduled, cancelScheduledByPrefix, listNextScheduled, listScheduled } from './waiting-records.ts'
+import { cancelScheduled, cancelScheduledByPrefix, listNextScheduled, listScheduled } from './scheduled-records.ts'
 
 declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {

@@ -6,7 +6,7 @@ import { performance } from '@millrace/record/real-timers'
 import type { UnfinishedQuestion } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
-import { inPartition } from './waiting-records.ts'
+import { inPartition } from './scheduled-records.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 

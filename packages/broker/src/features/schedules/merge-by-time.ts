@@ -2,7 +2,7 @@
 import type { ListScheduledResponse, ScheduledRecord } from '@millrace/proto'
 
 /** Pagination cursor, ordered by due time, partition and number. A record whose next due time is unknown has time 0. */
-interface TimePlace {
+interface TimeCursor {
   readonly due: bigint
   readonly partition: number
   readonly number: bigint
@@ -23,7 +23,7 @@ interface PartitionList {
   readonly more: boolean
 }
 
-const PARTITIONS_AT_ONCE = 16
+const CONCURRENT_PARTITIONS = 16
 const SHARE_MIN = 4
 
 /**
@@ -35,13 +35,13 @@ const SHARE_MIN = 4
 export async function mergeByTime(
   listNext: ListNext,
   partitions: number,
-  after: TimePlace,
+  after: TimeCursor,
   size: number,
-): Promise<{ readonly records: readonly ScheduledRecord[]; readonly next?: TimePlace }> {
+): Promise<{ readonly records: readonly ScheduledRecord[]; readonly next?: TimeCursor }> {
   const share = Math.min(size, Math.max(SHARE_MIN, Math.ceil((2 * size) / partitions)))
   const lists: PartitionList[] = []
-  for (let first = 0; first < partitions; first += PARTITIONS_AT_ONCE) {
-    const some = Array.from({ length: Math.min(PARTITIONS_AT_ONCE, partitions - first) }, (_, i) => first + i)
+  for (let first = 0; first < partitions; first += CONCURRENT_PARTITIONS) {
+    const some = Array.from({ length: Math.min(CONCURRENT_PARTITIONS, partitions - first) }, (_, i) => first + i)
     lists.push(...(await Promise.all(some.map(partition => read(listNext, partition, after, share)))))
   }
   const records: ScheduledRecord[] = []
@@ -64,7 +64,7 @@ const LAST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER)
  */
 const ATTEMPTS_MAX = 3
 
-async function read(listNext: ListNext, partition: number, place: TimePlace, size: number): Promise<PartitionList> {
+async function read(listNext: ListNext, partition: number, place: TimeCursor, size: number): Promise<PartitionList> {
   const ofOthers = partition < place.partition ? LAST_NUMBER : 0n
   const after = partition === place.partition ? place.number : ofOthers
   for (let attempt = 1; ; attempt++) {

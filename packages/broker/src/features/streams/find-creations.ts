@@ -13,19 +13,19 @@ import {
 } from '@millrace/proto'
 import { type Frame, FrameRecords, MillraceError, timestampAt } from '@millrace/record'
 import { decodeStreamState, type Partition, type ReadResult } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
-import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { mapConcurrently } from '../../base/support/map-concurrently.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import { confirmLeaderships } from '../../core/cluster/leader-confirmation.ts'
-import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
+import type { PerLeaderRead } from '../../core/cluster/node-call.ts'
 
-const PARTITIONS_AT_ONCE = 4
+const CONCURRENT_PARTITIONS = 4
 const READ_BYTES_MAX = 262_144
 const FIRST_WINDOW_RECORDS = 256
 /** Fraction of a read that an offset window aims to fill, so that it usually fits despite varying record sizes. */
 const WINDOW_SHARE = 0.75
 
-export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreations> = {
+export const findCreations: PerLeaderRead<typeof StreamService.method.findCreations> = {
   split: async (context, request) => {
     const partitions = request.ends.map(({ partition }) => partition)
     const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...partitions))
@@ -42,7 +42,7 @@ export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreat
     const ends = new Map(request.ends.map(({ partition, end }) => [partition, end]))
     // Only the first page depends on the current high watermark and needs a read barrier.
     if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(partitions)
-    const found = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition =>
+    const found = await mapConcurrently(partitions, CONCURRENT_PARTITIONS, partition =>
       creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
     )
     return { partitions: [...found] }
@@ -93,7 +93,7 @@ export async function creationsBelow(
     }
     for (const frame of frames.toReversed()) {
       if (frame.header.baseOffset >= end) continue
-      await giveWay()
+      await yieldIfDue()
       creations.push(...creationsIn(frame, first(), end, prefixBytes))
       if (creations.length >= creationsMax) break
     }

@@ -15,7 +15,7 @@ import {
   StreamService,
 } from '@millrace/proto'
 import { checkNumber, LIMITS, MillraceError } from '@millrace/record'
-import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { Run } from '../../core/cluster/node-call.ts'
@@ -27,7 +27,7 @@ const SIZE_DEFAULT = 100
 const SCAN_BYTES = 8_388_608
 /** Extra stream creations requested from each partition beyond its even share, so that the page fills despite skew. */
 const SPARE_CREATIONS = 4
-const DESCRIBED_AT_ONCE = 256
+const CONCURRENT_DESCRIBES = 256
 
 /** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, INVALID_ARGUMENT; UNSUPPORTED without `keys` */
 export const listStreams: Run<typeof StreamService.method.listStreams> = async (context, request, call) => {
@@ -55,7 +55,9 @@ export const listStreams: Run<typeof StreamService.method.listStreams> = async (
   )
   const { creations, rest, left } = newestCreations(partitions, size)
   const { streams } = context.features
-  const found = await mapSomeAtOnce(creations, DESCRIBED_AT_ONCE, creation => existing(streams, topic.name, creation))
+  const found = await mapConcurrently(creations, CONCURRENT_DESCRIBES, creation =>
+    existing(streams, topic.name, creation),
+  )
   const next = create(StreamListCursorSchema, { topicId, ends: rest })
   return {
     streams: found.filter(info => info !== undefined),

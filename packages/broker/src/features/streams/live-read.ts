@@ -9,7 +9,7 @@ import { performance, wallMs } from '@millrace/record/real-timers'
 import { parseStreamOffset, type ReadStart, type StreamState, unknownStream } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { chunkBytes } from './chunk-bytes.ts'
-import type { FeedListener, HeardRecord, StreamFeed } from './stream-feed.ts'
+import type { FeedListener, FeedRecord, StreamFeed } from './stream-feed.ts'
 import { chunkOf, type FoundChunks, neededBytesIn, pageOf } from './stream-pages.ts'
 import { offsetIn } from './stream-timelines.ts'
 import type { FollowOptions, StreamChunk, StreamFollower, StreamPage, StreamRef } from './streams.ts'
@@ -29,7 +29,7 @@ const PAGE_BYTES = 65_536
 const PAGE_CHUNKS_MAX = 256
 /** Chunk bytes buffered, outside any memory budget, while the reader is busy with the previous page. */
 const KEPT_BYTES_MAX = 4_096
-const ROOM_MS = 30_000
+const MEMORY_WAIT_MS = 30_000
 /** Minimum interval between expiry checks of a stream. */
 const CHECK_MS_MIN = 250
 
@@ -44,7 +44,7 @@ export class LiveRead implements StreamFollower, FeedListener {
    * Offsets of the stream's newest record that was accepted or skipped, and of the newest that the feed has announced.
    */
   #taken = -1
-  #heard = -1
+  #announced = -1
   /** Whether the feed has skipped records since the last page request to the leader. */
   #hasMissed = false
   #chunks: StreamChunk[] = []
@@ -56,7 +56,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   /** When to next contact the leader, to refresh the stream's TTL or to check its expiry. */
   #checkAtMs = Number.POSITIVE_INFINITY
   #wake: (() => void) | undefined
-  #waitForRoom: AbortController | undefined
+  #waitForMemory: AbortController | undefined
   #failure: { readonly error: unknown } | undefined
   #isOver = false
 
@@ -72,10 +72,10 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#idleAtMs = performance.now() + this.#options.idleMs
     while (!this.#isOver) {
       if (this.#failure !== undefined) throw this.#failure.error
-      const page = this.isBehind ? await this.#catchUp() : this.#takeHeard()
+      const page = this.isBehind ? await this.#catchUp() : this.#takeBuffered()
       if (this.#isOver) break
       if (page !== undefined) return this.#deliver(page)
-      if (this.isBehind || this.#hasNews || this.#failure !== undefined) continue
+      if (this.isBehind || this.#hasOutput || this.#failure !== undefined) continue
       await new Promise<void>(resolve => {
         this.#wake = resolve
       })
@@ -86,7 +86,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   close(): void {
     this.#isOver = true
     this.#hold?.release()
-    this.#waitForRoom?.abort()
+    this.#waitForMemory?.abort()
     this.#options.feed.remove(this.#options.stream.name, this)
     this.#options.onClose(this)
     this.#wakeUp()
@@ -100,9 +100,9 @@ export class LiveRead implements StreamFollower, FeedListener {
     } else if (nowMs >= this.#idleAtMs) this.#wakeUp()
   }
 
-  hear({ offset, timestamp, value, isPacked, note }: HeardRecord): void {
+  onRecord({ offset, timestamp, value, isPacked, note }: FeedRecord): void {
     const state = this.#state!
-    this.#heard = offset
+    this.#announced = offset
     if (offset <= this.#taken) return
     const isNext = note.id === state.id && note.previous === state.end && note.state?.isDeleted !== true
     if (!isNext || (value !== null && !this.#reserve(value.length))) {
@@ -117,11 +117,11 @@ export class LiveRead implements StreamFollower, FeedListener {
       // A write refreshes the stream's TTL, so postpone the next check.
       this.#checkLater(state)
     }
-    if (this.#hasNews) this.#wake?.()
+    if (this.#hasOutput) this.#wake?.()
   }
 
-  hearOf(offset: number): void {
-    this.#heard = offset
+  onOffset(offset: number): void {
+    this.#announced = offset
   }
 
   missed(): void {
@@ -131,11 +131,11 @@ export class LiveRead implements StreamFollower, FeedListener {
 
   fail(error: unknown): void {
     this.#failure ??= { error }
-    this.#waitForRoom?.abort()
+    this.#waitForMemory?.abort()
     this.#wakeUp()
   }
 
-  get #hasNews(): boolean {
+  get #hasOutput(): boolean {
     return this.#chunks.length > 0 || this.#state?.isClosed === true
   }
 
@@ -156,9 +156,9 @@ export class LiveRead implements StreamFollower, FeedListener {
   }
 
   /** Builds a page from the buffered chunks. Returns undefined if there is nothing to send and no heartbeat is due. */
-  #takeHeard(): StreamPage | undefined {
+  #takeBuffered(): StreamPage | undefined {
     this.#wake = undefined
-    if (!this.#hasNews && performance.now() < this.#idleAtMs) return undefined
+    if (!this.#hasOutput && performance.now() < this.#idleAtMs) return undefined
     const state = this.#state!
     const { id, contentType, isClosed } = state
     const chunks = this.#chunks
@@ -181,7 +181,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#wake = undefined
     this.#holdBytes(0)
     await feed.started
-    const hold = await this.#room()
+    const hold = await this.#reservePage()
     if (hold === undefined) return undefined
     this.#hasMissed = false
     let found: FoundChunks
@@ -205,7 +205,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     if (page.isUpToDate) this.#pageBytes = PAGE_BYTES
     this.#state = state
     this.#taken = newest
-    this.isBehind = !page.isUpToDate || this.#heard > newest || this.#hasMissed
+    this.isBehind = !page.isUpToDate || this.#announced > newest || this.#hasMissed
     this.#checkLater(state)
     const isNews = before === undefined || page.chunks.length > 0 || page.isClosed
     return isNews || performance.now() >= this.#idleAtMs ? page : undefined
@@ -215,19 +215,19 @@ export class LiveRead implements StreamFollower, FeedListener {
    * Reserves memory for a page. Returns undefined if the read ended meanwhile.
    * @throws MillraceError THROTTLED
    */
-  async #room(): Promise<Hold | undefined> {
+  async #reservePage(): Promise<Hold | undefined> {
     const { held } = this.#options
     if (this.#isOver || this.#failure !== undefined) return undefined
     if (held.hasRoom('answer', this.#pageBytes)) return held.count('answer', this.#pageBytes)
-    this.#waitForRoom = new AbortController()
-    const { signal } = this.#waitForRoom
+    this.#waitForMemory = new AbortController()
+    const { signal } = this.#waitForMemory
     try {
-      return await held.waitToHold('answer', this.#pageBytes, { ms: ROOM_MS, signal })
+      return await held.waitToHold('answer', this.#pageBytes, { ms: MEMORY_WAIT_MS, signal })
     } catch (error) {
       if (signal.aborted) return undefined
       throw error
     } finally {
-      this.#waitForRoom = undefined
+      this.#waitForMemory = undefined
     }
   }
 

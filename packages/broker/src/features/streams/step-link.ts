@@ -14,7 +14,7 @@ import type { StreamRef } from './streams.ts'
 /** Maximum encoded size of a fork's reference to one source, excluding the source's name. */
 const PART_BYTES = 36
 
-export interface PassedStep {
+export interface ForwardedStep {
   readonly stream: StreamRef
   readonly step: StreamStep
   readonly resolve: (answer: StepAnswer) => void
@@ -24,7 +24,7 @@ export interface PassedStep {
 export class StepLink {
   readonly #node: number
   readonly #unsent = new SendQueue<number>()
-  readonly #unanswered = new Map<number, PassedStep>()
+  readonly #unanswered = new Map<number, ForwardedStep>()
   readonly #over = new AbortController()
   #lastNumber = 0
   /** Sequence number of the last step written to the connection. */
@@ -47,7 +47,7 @@ export class StepLink {
    * Queues a step for sending.
    * @returns a function that cancels it: it is dropped if unsent, and its response is ignored
    */
-  pass(passed: PassedStep): () => void {
+  pass(passed: ForwardedStep): () => void {
     const number = ++this.#lastNumber
     this.#unanswered.set(number, passed)
     this.#unsent.add(number, bytesOf(passed.step))

@@ -9,7 +9,7 @@ import { toMillraceError } from '../../base/support/connect-error.ts'
 import { atLeader, type LastAsked } from '../../core/calls/leader-call.ts'
 import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { LEADER_WAITS } from '../../core/cluster/not-leader.ts'
+import { LEADER_BACKOFF } from '../../core/cluster/not-leader.ts'
 import { runLocally } from './local-steps.ts'
 import { StepLink } from './step-link.ts'
 import { withTimeline } from './stream-timelines.ts'
@@ -34,7 +34,7 @@ interface Attempt {
   readonly knownLeader: number
   readonly deadline: number
   readonly reject: (error: unknown) => void
-  takeBack?: () => void
+  cancel?: () => void
 }
 
 export class StepRouter {
@@ -61,17 +61,17 @@ export class StepRouter {
     checkStep(stream.name, step)
     const deadline = performance.now() + settings.appendTimeoutMs
     let uncertain: MillraceError | undefined
-    const { firstMs, maxMs } = LEADER_WAITS
+    const { firstMs, maxMs } = LEADER_BACKOFF
     for (let delayMs: number = firstMs; !stopping.aborted; delayMs = Math.min(2 * delayMs, maxMs)) {
       try {
         return await this.#attempt(stream, step, deadline)
       } catch (cause) {
         const error = withTimeline(stream, toMillraceError(cause))
-        const isPassing = ERRORS[error.code].otherNodeMayHelp || error.code === 'REPLICA_BEHIND'
-        if (error.outcome === 'unknown' && isPassing) uncertain = error
-        const isFinal = !isPassing && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'
-        if (isFinal) throw uncertain === undefined ? error : refusalAfterDoubt(step, error)
-        const mayRetry = isPassing && (uncertain === undefined || isRepeatable(step))
+        const isTransient = ERRORS[error.code].otherNodeMayHelp || error.code === 'REPLICA_BEHIND'
+        if (error.outcome === 'unknown' && isTransient) uncertain = error
+        const isFinal = !isTransient && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'
+        if (isFinal) throw uncertain === undefined ? error : refusalAfterUnknownOutcome(step, error)
+        const mayRetry = isTransient && (uncertain === undefined || isRepeatable(step))
         if (!mayRetry || performance.now() + delayMs >= deadline) throw answerFor(step, error, uncertain)
       }
       await sleep(delayMs, stopping)
@@ -111,8 +111,8 @@ export class StepRouter {
   ): Promise<StepAnswer> {
     const { promise, resolve, reject } = Promise.withResolvers<StepAnswer>()
     const attempt: Attempt = { stream, node, knownLeader: this.#leaderOf(stream), deadline, reject }
-    const takeBack = start(resolve, reject)
-    if (takeBack !== undefined) attempt.takeBack = takeBack
+    const cancel = start(resolve, reject)
+    if (cancel !== undefined) attempt.cancel = cancel
     this.#attempts.add(attempt)
     this.#startTicking()
     return promise.finally(() => this.#attempts.delete(attempt))
@@ -136,7 +136,7 @@ export class StepRouter {
     for (const attempt of this.#attempts) {
       const error = this.#problemOf(attempt, nowMs)
       if (error === undefined) continue
-      attempt.takeBack?.()
+      attempt.cancel?.()
       attempt.reject(error)
     }
     if (this.#attempts.size > 0) return
@@ -170,7 +170,7 @@ function isWrite({ type }: StreamStep): boolean {
  * Marks a rejection's outcome as unknown: an earlier attempt may have been stored before the producer was fenced, the
  * stream deleted, or the partition halted.
  */
-function refusalAfterDoubt(step: StreamStep, refusal: MillraceError): MillraceError {
+function refusalAfterUnknownOutcome(step: StreamStep, refusal: MillraceError): MillraceError {
   const { code, message, retryable, details } = refusal
   if (!isWrite(step) || CERTAIN_REFUSALS.has(code)) return refusal
   const options = { cause: refusal, outcome: 'unknown', retryable, details } as const

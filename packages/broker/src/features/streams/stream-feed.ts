@@ -14,7 +14,7 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
 import { openRead } from '../../core/read/leader-read.ts'
 
-export interface HeardRecord {
+export interface FeedRecord {
   readonly offset: number
   readonly timestamp: number
   /** The record's value, or null for a control record. Shared by all listeners, which may retain it. */
@@ -26,9 +26,9 @@ export interface HeardRecord {
 export interface FeedListener {
   /** Whether the listener is catching up, and so needs only the offsets of new records. */
   readonly isBehind: boolean
-  hear(record: HeardRecord): void
+  onRecord(record: FeedRecord): void
   /** Announces a new record's offset to a listener that is catching up. */
-  hearOf(offset: number): void
+  onOffset(offset: number): void
   /** Signals that the feed has skipped records. It delivers all that are committed from now on. */
   missed(): void
   fail(error: unknown): void
@@ -122,7 +122,7 @@ export class StreamFeed {
     for await (const event of read.events) {
       // Compacted records mean that compaction has overtaken the feed, so listeners may have missed records.
       if (event.type === 'records') this.#missed()
-      if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#handOut(frame)
+      if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#dispatch(frame)
     }
   }
 
@@ -152,7 +152,7 @@ export class StreamFeed {
     this.#reading.abort()
   }
 
-  #handOut(frame: Frame): void {
+  #dispatch(frame: Frame): void {
     const erased = erasedKeyOf(frame)
     if (erased !== undefined) for (const listener of this.#listeners.get(erased.toString()) ?? []) listener.missed()
     const reader = streamRecordsIn(frame)
@@ -162,10 +162,10 @@ export class StreamFeed {
     const keys = Buffer.from(index.keys.buffer, index.keys.byteOffset, index.keys.length)
     index.eachKey((i, from, to) => {
       const offset = baseOffset + i
-      let record: HeardRecord | undefined
+      let record: FeedRecord | undefined
       for (const listener of this.#listeners.get(keys.toString('utf8', from, to)) ?? []) {
         if (listener.isBehind) {
-          listener.hearOf(offset)
+          listener.onOffset(offset)
           continue
         }
         record ??= {
@@ -175,7 +175,7 @@ export class StreamFeed {
           isPacked: !index.isControl(i) && isPacked(reader.headers(i)),
           note: decodeStreamState(index.streamState(i)!, offset, index.isControl(i)),
         }
-        listener.hear(record)
+        listener.onRecord(record)
       }
     })
   }

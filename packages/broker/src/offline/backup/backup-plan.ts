@@ -4,7 +4,7 @@
  */
 import type { CatalogueContents } from '@millrace/topics/offline'
 import { BackupError } from './backup-error.ts'
-import type { ClusterPlaces } from './group-source.ts'
+import type { ClusterAddresses } from './group-source.ts'
 
 export interface GroupPlan {
   readonly group: number
@@ -41,10 +41,10 @@ export function chosenTopics(
 export function plansOf(
   catalogue: CatalogueContents,
   topics: ReadonlySet<number>,
-  places: ClusterPlaces,
+  addresses: ClusterAddresses,
 ): readonly GroupPlan[] {
   const urls = new Map(catalogue.nodes.map(({ node, clientUrl }) => [node, clientUrl]))
-  for (const { node, url } of places.nodes) urls.set(node, url)
+  for (const { node, url } of addresses.nodes) urls.set(node, url)
   const byId = new Map(catalogue.topics.map(entry => [entry.info.id, entry]))
   return [...topics]
     .flatMap(id => byId.get(id) ?? [])
@@ -54,7 +54,7 @@ export function plansOf(
         const first = partition % replicas.length
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
         const named = order.flatMap(({ node }) => urls.get(node) ?? [])
-        const given = replicas.some(({ node }) => node === places.asked.node) ? [places.asked.url] : []
+        const given = replicas.some(({ node }) => node === addresses.asked.node) ? [addresses.asked.url] : []
         return { group, topic: info.name, partition, urls: [...new Set([...named, ...given])] }
       }),
     )

@@ -20,8 +20,8 @@ import { copyOrder } from './copy-order.ts'
 import { scanGroup } from './group-scan.ts'
 import {
   type BackupSource,
-  type ClusterPlaces,
-  clusterPlaces,
+  type ClusterAddresses,
+  clusterAddresses,
   type GroupCopy,
   receiversOf,
   withGroupCopy,
@@ -92,7 +92,7 @@ class BackupRun {
   readonly #signal: AbortSignal
   /** Finished copies by Raft group id. */
   readonly #groups = new Map<number, BackupGroup>()
-  #places: ClusterPlaces = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
+  #addresses: ClusterAddresses = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
   #bytes = 0
   #version = ''
   #groupsTotal = 1
@@ -105,11 +105,11 @@ class BackupRun {
 
   async run(): Promise<BackupManifest> {
     const startedAt = new Date().toISOString()
-    this.#places = await this.#findPlaces()
+    this.#addresses = await this.#findAddresses()
     let catalogue = await this.#copyCatalogue()
     const topics = await this.#inOrder(catalogue, chosenTopics(catalogue, this.#options.topics))
     for (;;) {
-      const plans = plansOf(catalogue, topics, this.#places)
+      const plans = plansOf(catalogue, topics, this.#addresses)
       const missing = plans.filter(({ group }) => !this.#groups.has(group))
       this.#groupsTotal = 1 + plans.length
       if (missing.length === 0) break
@@ -117,15 +117,15 @@ class BackupRun {
       // Check for partitions added meanwhile: scheduled records may have moved there from the others.
       catalogue = await this.#copyCatalogue()
     }
-    const copied = new Set([0, ...plansOf(catalogue, topics, this.#places).map(({ group }) => group)])
+    const copied = new Set([0, ...plansOf(catalogue, topics, this.#addresses).map(({ group }) => group)])
     for (const { group } of this.#groups.values()) if (!copied.has(group)) await this.#dropCopy(group)
     const leftOut = catalogue.topics.filter(({ info }) => !topics.has(info.id)).map(({ info }) => info.name)
-    return await this.#finish({ startedAt, clusterId: this.#places.clusterId, leftOut })
+    return await this.#finish({ startedAt, clusterId: this.#addresses.clusterId, leftOut })
   }
 
   async #inOrder(catalogue: CatalogueContents, chosen: ReadonlySet<number>): Promise<ReadonlySet<number>> {
     const asked = chosen.size > 1 ? catalogue.topics.map(({ info }) => info).filter(({ id }) => chosen.has(id)) : []
-    const receivers = await receiversOf(await this.#source(this.#places.asked.url), asked, this.#signal)
+    const receivers = await receiversOf(await this.#source(this.#addresses.asked.url), asked, this.#signal)
     return new Set(copyOrder(catalogue, receivers).filter(id => chosen.has(id)))
   }
 
@@ -150,11 +150,11 @@ class BackupRun {
     return { url: isEncrypted ? secureUrl(url) : url, credentials }
   }
 
-  async #findPlaces(): Promise<ClusterPlaces> {
+  async #findAddresses(): Promise<ClusterAddresses> {
     let failure: unknown
     for (const url of this.#options.urls) {
       try {
-        return await clusterPlaces(await this.#source(url), this.#signal)
+        return await clusterAddresses(await this.#source(url), this.#signal)
       } catch (error) {
         this.#signal.throwIfAborted()
         failure = error
@@ -168,7 +168,7 @@ class BackupRun {
    * @returns its contents
    */
   async #copyCatalogue(): Promise<CatalogueContents> {
-    const urls = [...new Set([...this.#options.urls, ...this.#places.nodes.map(({ url }) => url)])]
+    const urls = [...new Set([...this.#options.urls, ...this.#addresses.nodes.map(({ url }) => url)])]
     const plan = { group: 0, topic: '', partition: 0, urls }
     let failure: unknown
     for (let round = 0; round < ROUNDS_MAX; round++) {
@@ -185,7 +185,7 @@ class BackupRun {
     for (let round = 1; failure !== undefined && round < ROUNDS_MAX; round++) {
       await sleep(ROUND_PAUSE_MS, this.#signal)
       // Refresh the plan: the partition may have moved to other nodes.
-      const plans = plansOf(await this.#copyCatalogue(), topics, this.#places)
+      const plans = plansOf(await this.#copyCatalogue(), topics, this.#addresses)
       const now = plans.find(({ group }) => group === plan.group)
       if (now === undefined) return
       failure = await this.#tryNodes(now)
@@ -224,7 +224,7 @@ class BackupRun {
 
   async #copyFrom(url: string, plan: GroupPlan): Promise<BackupGroup> {
     const { group, topic, partition } = plan
-    const { clusterId } = this.#places
+    const { clusterId } = this.#addresses
     const files = groupFiles(group)
     const source = await this.#source(url)
     return await withGroupCopy(source, group, this.#signal, async copy => {

@@ -32,7 +32,7 @@ export interface GroupCopy {
   readonly frames: AsyncIterable<Uint8Array>
 }
 
-export interface ClusterPlaces {
+export interface ClusterAddresses {
   readonly clusterId: string
   readonly nodes: readonly { readonly node: number; readonly url: string }[]
   /**
@@ -48,7 +48,10 @@ export interface BackupSource {
   readonly credentials: Credentials
 }
 
-export async function clusterPlaces({ url, credentials }: BackupSource, signal: AbortSignal): Promise<ClusterPlaces> {
+export async function clusterAddresses(
+  { url, credentials }: BackupSource,
+  signal: AbortSignal,
+): Promise<ClusterAddresses> {
   try {
     const { clusterId, node, nodes } = await clusterClient(url, credentials).describeCluster(
       {},

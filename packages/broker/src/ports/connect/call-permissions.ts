@@ -14,12 +14,9 @@ import { checkRequest, sizeOf } from '../../calls/check-request.ts'
  * Methods whose clients abandon a silent node. A consumer group member would then lose the records that it is
  * processing.
  */
-const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
-  GroupService.method.consume,
-  StreamService.method.readStream,
-])
+const NEED_HEARTBEATS: ReadonlySet<DescMethod> = new Set([GroupService.method.consume, StreamService.method.readStream])
 /** Heartbeat interval while a stream is being throttled. */
-const SIGN_OF_LIFE_MS = 1_000
+const HEARTBEAT_MS = 1_000
 
 /** Context key of the caller's access, which is set for every call. */
 export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
@@ -90,24 +87,24 @@ export function whileAllowed<T>(
 ): AsyncIterable<T> {
   // Skip the wrapper if authentication is off or the method authorises each write itself.
   if (access.caller.type === 'anyone' || checksEachWrite(method)) return answers
-  const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
-  return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
+  const needsHeartbeats = NEED_HEARTBEATS.has(method) && access.isLimited
+  return checkedAnswers(access, answers, size, needsHeartbeats ? empty : undefined)
 }
 
 async function* checkedAnswers<T>(
   access: CallAccess,
   answers: AsyncIterable<T>,
   size: (answer: T) => number,
-  signOfLife: T | undefined,
+  heartbeat: T | undefined,
 ): AsyncGenerator<T> {
   using _read = access.openRead()
   for await (const answer of answers) {
     access.recheck()
     yield answer
     const paced = access.pace(size(answer))
-    if (signOfLife !== undefined) {
+    if (heartbeat !== undefined) {
       const ended = Promise.allSettled([paced])
-      while (!(await within(SIGN_OF_LIFE_MS, ended))) yield signOfLife
+      while (!(await within(HEARTBEAT_MS, ended))) yield heartbeat
     }
     await paced
   }

@@ -64,8 +64,8 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     bodies.set(request, this)
     request.on('data', (bytes: Uint8Array) => this.#take(bytes))
     // A reset HTTP/2 stream also emits `end`.
-    request.once('end', () => (request.aborted ? this.#breakOff() : this.#end()))
-    request.once('close', () => this.#breakOff())
+    request.once('end', () => (request.aborted ? this.#abortCall() : this.#end()))
+    request.once('close', () => this.#abortCall())
     if (form.isTimed) holds.onBodyOverdue = ms => this.#timeOut(ms)
     this.#count()
   }
@@ -158,7 +158,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     this.#wake?.()
   }
 
-  #breakOff(): void {
+  #abortCall(): void {
     if (this.#isEnded) return
     const message = 'the request ended before its body was complete'
     this.#fail(new MillraceError('CANCELLED', message, { outcome: 'not_stored' }))

@@ -6,17 +6,17 @@ import { create, type DescMessage, type DescMethod, type Message } from '@bufbui
 import { type ContextKey, createContextKey, type Interceptor } from '@connectrpc/connect'
 import type { UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import type { CallRights } from '../../access/call-rights.ts'
-import { FEW_VALUES } from '../../access/room-for-values.ts'
-import { type Encoding, encodeInPieces, isLarge } from '../../base/pieces/encode-in-pieces.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { FEW_VALUES } from '../../access/reserve-for-values.ts'
+import { type Encoding, encodeSliced, isLarge } from '../../base/slicing/encode-sliced.ts'
 import { closedSignal, type NodeResponse } from '../../base/support/node-http.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { RequestDecoder } from './request-decoder.ts'
 import { envelopeHead, replaceEnveloped, replaceWhole } from './request-messages.ts'
 
 /** Requests up to this size are decoded by connect-es. At two bytes or more per value, they hold few values. */
 const SMALL_BYTES = 2 * FEW_VALUES
 /** Stream messages decoded between two yields to the event loop. */
-const SMALL_MESSAGES_AT_ONCE = 16
+const SMALL_MESSAGES_PER_STEP = 16
 
 const EMPTY: Readonly<Record<Encoding, Uint8Array>> = { binary: new Uint8Array(0), json: Buffer.from('{}') }
 
@@ -86,7 +86,7 @@ export class LargeMessages {
   async *requests(messages: AsyncIterable<Message>): AsyncGenerator<Message> {
     let count = 0
     for await (const message of messages) {
-      if (++count % SMALL_MESSAGES_AT_ONCE === 0) await giveWay()
+      if (++count % SMALL_MESSAGES_PER_STEP === 0) await yieldIfDue()
       yield this.request(message)
       this.#decoder?.release()
     }
@@ -118,7 +118,7 @@ export class LargeMessages {
   }
 
   async #encode(message: Message): Promise<Message> {
-    const chunks = await encodeInPieces(this.#method.output, message, this.encoding, this.closed)
+    const chunks = await encodeSliced(this.#method.output, message, this.encoding, this.closed)
     // Charge a unary response until the call ends. Streaming handlers charge their own messages.
     if (this.#method.methodKind === 'unary') this.#access.held.count('answer', chunks.bytes)
     this.answerWith({ bytes: chunks.bytes, chunks: chunks.all() })

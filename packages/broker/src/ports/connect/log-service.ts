@@ -16,7 +16,7 @@ import { MillraceError, type RecordInput } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../access/call-access.ts'
-import { inPieces, mapped } from '../../base/pieces/in-pieces.ts'
+import { mapped, runSliced } from '../../base/slicing/run-sliced.ts'
 import { type AppendCall, appendToLeader } from '../../core/append/append-router.ts'
 import { AppendStream, type IncomingAppend } from '../../core/append/append-stream.ts'
 import { appendedMessage } from '../../core/append/appended-message.ts'
@@ -91,7 +91,7 @@ async function appendBody(
   const { body, partition, producer, expect, keyConditions } = request
   switch (body.case) {
     case 'records': {
-      const records = await inPieces(mapped(body.value.records, plainRecord))
+      const records = await runSliced(mapped(body.value.records, plainRecord))
       return appendPlain(context, roundRobin, topic, { records, partition, producer, expect, keyConditions }, call)
     }
     case 'recordSet': {

@@ -6,8 +6,8 @@
 import { ConsoleService, FoundRecordSchema, type GetRecordsRequest, type RecordAddress } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { CallRights } from '../../access/call-rights.ts'
-import { Chunks, type Encoding, encodeInPieces } from '../../base/pieces/encode-in-pieces.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { Chunks, type Encoding, encodeSliced } from '../../base/slicing/encode-sliced.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkRequest } from '../../calls/check-request.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -20,7 +20,7 @@ const { getRecords } = ConsoleService.method
 const KEPT_BYTES_MAX = 1_048_576
 /** Memory reserved per call: one record's batch plus the encoded record. */
 const HELD_BYTES = 2 * LIMITS.recordSetBytesMax
-const ROOM_MS = 30_000
+const MEMORY_WAIT_MS = 30_000
 
 export interface RecordsCall extends CallOptions {
   readonly access: CallRights
@@ -41,11 +41,11 @@ export async function recordsAnswer(
   const { id } = await findTopic(context, given.topic, given.topicId)
   const request = { ...given, topicId: BigInt(id) }
   // The reservation is released automatically when the call ends.
-  const hold = await access.held.waitToHold('answer', HELD_BYTES, { ms: ROOM_MS, signal })
+  const hold = await access.held.waitToHold('answer', HELD_BYTES, { ms: MEMORY_WAIT_MS, signal })
 
   const encode = async (address: RecordAddress, call: CallOptions): Promise<Chunks> => {
     if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled')
-    await giveWay()
+    await yieldIfDue()
     const record = await encodedRecord(context, { ...request, records: [address] }, encoding, call)
     hold.resize(Math.max(HELD_BYTES, record.bytes))
     return record
@@ -90,9 +90,9 @@ async function encodedRecord(
   options: CallOptions,
 ): Promise<Chunks> {
   const answer = await context.call(getRecords, request, options)
-  if (encoding === 'binary') return encodeInPieces(getRecords.output, answer, encoding)
+  if (encoding === 'binary') return encodeSliced(getRecords.output, answer, encoding)
   const [record] = answer.records
-  if (record !== undefined) return encodeInPieces(FoundRecordSchema, record, encoding)
+  if (record !== undefined) return encodeSliced(FoundRecordSchema, record, encoding)
   const chunks = new Chunks()
   for (const line of answer.lines) chunks.add(JSON.stringify(line))
   return chunks

@@ -21,18 +21,18 @@ import { Code, ConnectError } from '@connectrpc/connect'
 import { MillraceError } from '@millrace/record'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallRights } from '../../access/call-rights.ts'
-import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../access/room-for-values.ts'
-import { isLarge } from '../../base/pieces/encode-in-pieces.ts'
-import { inPieces, type Steps } from '../../base/pieces/in-pieces.ts'
-import { countJsonValues, parseJsonInPieces } from '../../base/pieces/json-pieces.ts'
-import { fieldOf, ValueCounter } from '../../base/pieces/value-counter.ts'
-import { giveWay } from '../../base/support/give-way.ts'
+import { FEW_VALUES, reserveForValues, VALUE_BYTES } from '../../access/reserve-for-values.ts'
+import { isLarge } from '../../base/slicing/encode-sliced.ts'
+import { countJsonValues, parseJsonSliced } from '../../base/slicing/json-sliced.ts'
+import { runSliced, type Steps } from '../../base/slicing/run-sliced.ts'
+import { fieldOf, ValueCounter } from '../../base/slicing/value-counter.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../calls/request-limits.ts'
 
 /** Values decoded in one synchronous step. */
-const PIECE_VALUES = 4_096
-const PIECE_BYTES = 2 * PIECE_VALUES
-const ITEMS_AT_ONCE = 64
+const STEP_VALUES = 4_096
+const PIECE_BYTES = 2 * STEP_VALUES
+const ITEMS_PER_STEP = 64
 
 const NONE: readonly JsonValue[] = []
 const utf8 = new TextDecoder()
@@ -61,7 +61,7 @@ export class RequestDecoder<Desc extends DescMessage> {
     this.release()
     const counter = new ValueCounter(this.#type, bytes)
     try {
-      if (!counter.count(PIECE_VALUES - this.#values) || counter.values > PIECE_VALUES)
+      if (!counter.count(STEP_VALUES - this.#values) || counter.values > STEP_VALUES)
         return this.#largeBinary(bytes, counter)
       this.#values += counter.values + 1
       this.#count(counter.values)
@@ -75,11 +75,11 @@ export class RequestDecoder<Desc extends DescMessage> {
   async json(bytes: Uint8Array): Promise<MessageShape<Desc>> {
     this.release()
     try {
-      if (bytes.length > PIECE_BYTES) await giveWay()
+      if (bytes.length > PIECE_BYTES) await yieldIfDue()
       const text = utf8.decode(bytes)
-      await this.#makeRoom(await inPieces(countJsonValues(text), this.#signal))
-      const tree = await inPieces(parseJsonInPieces(text), this.#signal)
-      return (await inPieces(fromTree(this.#type, tree as JsonValue), this.#signal)) as MessageShape<Desc>
+      await this.#reserve(await runSliced(countJsonValues(text), this.#signal))
+      const tree = await runSliced(parseJsonSliced(text), this.#signal)
+      return (await runSliced(fromTree(this.#type, tree as JsonValue), this.#signal)) as MessageShape<Desc>
     } catch (error) {
       throw undecodable('', error)
     }
@@ -95,19 +95,19 @@ export class RequestDecoder<Desc extends DescMessage> {
     this.#values = 0
     const valuesMax = valuesMaxOf(this.#type)
     try {
-      do await giveWay()
-      while (!counter.count(PIECE_VALUES) && counter.values <= valuesMax)
-      await this.#makeRoom(counter.values)
-      return (await inPieces(fromBytes(this.#type, bytes), this.#signal)) as MessageShape<Desc>
+      do await yieldIfDue()
+      while (!counter.count(STEP_VALUES) && counter.values <= valuesMax)
+      await this.#reserve(counter.values)
+      return (await runSliced(fromBytes(this.#type, bytes), this.#signal)) as MessageShape<Desc>
     } catch (error) {
       throw undecodable('parse binary: ', error)
     }
   }
 
-  async #makeRoom(values: number): Promise<void> {
-    if (values <= PIECE_VALUES) return this.#count(values)
+  async #reserve(values: number): Promise<void> {
+    if (values <= STEP_VALUES) return this.#count(values)
     if (values > valuesMaxOf(this.#type)) throw tooManyValues(this.#type)
-    this.#hold = await roomForValues(this.#access.held, values, this.#signal)
+    this.#hold = await reserveForValues(this.#access.held, values, this.#signal)
   }
 
   /** Charges a medium-sized message without waiting. The caller's later requests wait or are rejected instead. */
@@ -172,8 +172,8 @@ function* fromTree(type: DescMessage, tree: JsonValue): Steps<Message> {
 }
 
 function* addValues(type: DescMessage, message: Message, field: DescField, values: readonly JsonValue[]): Steps<void> {
-  for (let at = 0; at < values.length; at += ITEMS_AT_ONCE) {
-    const some = values.slice(at, at + ITEMS_AT_ONCE)
+  for (let at = 0; at < values.length; at += ITEMS_PER_STEP) {
+    const some = values.slice(at, at + ITEMS_PER_STEP)
     yield
     if (field.message === undefined || (field.fieldKind === 'list' && !isLarge(some))) {
       mergeFromJson(type, message, { [field.jsonName]: some })

@@ -14,10 +14,10 @@ import {
 } from '@millrace/record'
 import * as v from 'valibot'
 import type { CallRights } from '../../access/call-rights.ts'
-import { FEW_VALUES, roomForValues } from '../../access/room-for-values.ts'
+import { FEW_VALUES, reserveForValues } from '../../access/reserve-for-values.ts'
 import { hintFor } from '../../base/config/nearest-name.ts'
-import { inPieces } from '../../base/pieces/in-pieces.ts'
-import { countJsonValues, parseJsonInPieces, quoteMembers } from '../../base/pieces/json-pieces.ts'
+import { countJsonValues, parseJsonSliced, quoteMembers } from '../../base/slicing/json-sliced.ts'
+import { runSliced } from '../../base/slicing/run-sliced.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
 import { itemsMaxOf, tooManyItems } from '../../calls/request-limits.ts'
 import { readBody } from './request-body.ts'
@@ -120,12 +120,12 @@ async function parseObject(
   let tree: unknown
   try {
     const sent = new TextDecoder('utf-8', { fatal: true }).decode(body)
-    const text = recordDepth === undefined ? sent : await inPieces(quoteMembers(sent, 'value', recordDepth), signal)
-    const values = await inPieces(countJsonValues(text), signal)
+    const text = recordDepth === undefined ? sent : await runSliced(quoteMembers(sent, 'value', recordDepth), signal)
+    const values = await runSliced(countJsonValues(text), signal)
     if (values > BODY_VALUES_MAX) throw tooManyValues(list)
     // Reserve threefold: each JSON value becomes several objects before it reaches the method.
-    if (values > FEW_VALUES) await roomForValues(access.held, 3 * values, signal)
-    tree = await inPieces(parseJsonInPieces(text), signal)
+    if (values > FEW_VALUES) await reserveForValues(access.held, 3 * values, signal)
+    tree = await runSliced(parseJsonSliced(text), signal)
   } catch (error) {
     if (error instanceof MillraceError) throw error
     throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON; send ${example}`, { cause: error })

@@ -5,10 +5,10 @@ import { MillraceError } from '@millrace/record'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { startBroker } from '../../node/start-broker.ts'
-import { Effort } from './effort.ts'
 import { ConnectionEnd } from './kafka-call.ts'
 import { appendBatchOf, receivedBatch } from './record-conversion.ts'
 import { servedApi } from './router.ts'
+import { WorkMeter } from './work-meter.ts'
 
 /** A request of any kind and version, with random bytes behind its head. */
 const message = fc
@@ -46,7 +46,7 @@ test('a batch is stored whole, or refused', async () => {
       const bytes = Buffer.from(batch)
       bytes[at] = byte
       const store = async () =>
-        await appendBatchOf(receivedBatch(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes), 0, new Effort(), true)
+        await appendBatchOf(receivedBatch(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes), 0, new WorkMeter(), true)
       const stored = await store().catch((error: unknown) => error)
       const isRefusal = stored instanceof BatchError || stored instanceof MillraceError
       expect(isRefusal || (stored as { count: number }).count === records.length, String(stored)).toBe(true)

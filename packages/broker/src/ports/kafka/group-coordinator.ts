@@ -9,8 +9,8 @@ import { clearInterval, performance, setInterval } from '@millrace/record/real-t
 import type { KafkaMember, Topics } from '@millrace/topics'
 import { CoordinatedGroup } from './groups/coordinated-group.ts'
 import { GROUP_LIMITS } from './groups/group-limits.ts'
-import { LoneConsumers } from './groups/lone-consumers.ts'
-import { Turns } from './turns.ts'
+import { StandaloneConsumers } from './groups/standalone-consumers.ts'
+import { Sequencer } from './sequencer.ts'
 
 /** Resolution of member session timeouts. */
 const TICK_MS = 100
@@ -29,8 +29,8 @@ interface Catalogue extends Pick<Topics, 'catalogue'> {
 
 export class GroupCoordinator {
   /** Serialises each member's offset commits, so that they are stored in order. */
-  readonly commits: Turns = new Turns()
-  readonly lone: LoneConsumers = new LoneConsumers()
+  readonly commits: Sequencer = new Sequencer()
+  readonly standalone: StandaloneConsumers = new StandaloneConsumers()
   readonly #topics: Catalogue
   readonly #gatherMs: number
   readonly #groups = new Map<string, CoordinatedGroup>()
@@ -84,7 +84,7 @@ export class GroupCoordinator {
   /** A consumer group's readers of a topic: joined members, and standalone consumers that only commit. */
   consumersOf(topic: string, group: string): readonly KafkaMember[] {
     if (this.term === 0) return []
-    return [...(this.#groups.get(group)?.membersReading(topic) ?? []), ...this.lone.reading(topic, group)]
+    return [...(this.#groups.get(group)?.membersReading(topic) ?? []), ...this.standalone.reading(topic, group)]
   }
 
   /**
@@ -105,7 +105,7 @@ export class GroupCoordinator {
   #closeGroups(): void {
     for (const { classic } of this.#groups.values()) classic.close(KafkaError.NOT_COORDINATOR)
     this.#groups.clear()
-    this.lone.expire(Number.POSITIVE_INFINITY)
+    this.standalone.expire(Number.POSITIVE_INFINITY)
   }
 
   /** Suffix of the member ids issued in the current term. */
@@ -130,7 +130,7 @@ export class GroupCoordinator {
     const checksRevoked = this.#revokedCheckMs <= nowMs
     if (checksRevoked) {
       this.#revokedCheckMs = nowMs + REVOKED_CHECK_MS
-      this.lone.expire(nowMs)
+      this.standalone.expire(nowMs)
     }
     const isRevoked = (account: string): boolean => this.#topics.identities.revokedAccount(account) !== undefined
     for (const [name, group] of this.#groups) {

@@ -21,7 +21,7 @@ export class KafkaAddresses {
   readonly #configured: ReadonlySet<number>
   /** Known Kafka addresses by node: configured, or fetched from nodes that the configuration does not list. */
   readonly #named: Map<number, Address>
-  readonly #questions = new Map<number, { readonly untilMs: number; readonly answered: Promise<void> }>()
+  readonly #lookups = new Map<number, { readonly untilMs: number; readonly answered: Promise<void> }>()
   readonly #port: number
 
   /** @param port this node's Kafka port, also assumed for other nodes without a `kafkaAddress` */
@@ -54,14 +54,14 @@ export class KafkaAddresses {
 
   /** Refreshes a node's Kafka address unless it was fetched recently. Never rejects. */
   #ask(node: number): Promise<void> | undefined {
-    const last = this.#questions.get(node)
+    const last = this.#lookups.get(node)
     if (last !== undefined && performance.now() < last.untilMs) return last.answered
     if (!this.#context.isConnected(node)) return undefined
     const answered = this.#learn(node).catch((error: unknown) => {
-      this.#questions.delete(node)
+      this.#lookups.delete(node)
       this.#context.log.debug({ node, reason: String(error) }, 'a node did not tell its address for Kafka clients')
     })
-    this.#questions.set(node, { untilMs: performance.now() + KNOWN_MS, answered })
+    this.#lookups.set(node, { untilMs: performance.now() + KNOWN_MS, answered })
     return answered
   }
 

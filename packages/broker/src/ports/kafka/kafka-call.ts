@@ -2,12 +2,12 @@
 import type { Api, DraftOf, MessageOf } from '@millrace/kafka'
 import type { CallRights } from '../../access/call-rights.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { Effort } from './effort.ts'
 import type { GroupCoordinator } from './group-coordinator.ts'
 import type { KafkaAddresses } from './kafka-addresses.ts'
 import type { CompressedFrames } from './records/compressed-frames.ts'
-import type { RequestRoom } from './request-room.ts'
-import type { Turns } from './turns.ts'
+import type { RequestBudget } from './request-budget.ts'
+import type { Sequencer } from './sequencer.ts'
+import type { WorkMeter } from './work-meter.ts'
 
 /** Per-node state of the Kafka port. */
 export interface KafkaNode {
@@ -28,11 +28,11 @@ export interface KafkaCall {
   /** The request's `client.id`, or '' if it has none. */
   readonly clientId: string
   /** Keeps the connection's Produce requests in order. */
-  readonly turns: Turns
+  readonly sequencer: Sequencer
   /** The connection's work meter, so that back-to-back requests also yield to the event loop. */
-  readonly effort?: Effort
+  readonly work?: WorkMeter
   /** The request's memory accounting. Undefined for a call without a connection, which is not counted. */
-  readonly room?: RequestRoom
+  readonly budget?: RequestBudget
   /** Fires when the connection is closed, or the node stops. */
   readonly signal: AbortSignal
 }

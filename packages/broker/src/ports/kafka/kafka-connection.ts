@@ -21,15 +21,15 @@ import type { Login } from './connection/login.ts'
 import { decodeLong, decodeShort, type Received } from './connection/request-decoding.ts'
 import { RequestIntake } from './connection/request-intake.ts'
 import { TIME_LIMITS } from './connection/time-limits.ts'
-import { Effort, ITEM_COST_BYTES } from './effort.ts'
 import { ConnectionEnd, type KafkaCall, type KafkaNode } from './kafka-call.ts'
-import { RequestRoom, SMALL_ANSWER_BYTES } from './request-room.ts'
+import { RequestBudget, SMALL_ANSWER_BYTES } from './request-budget.ts'
 import { answerOf, limitAnswer, newerVersionsAnswer, servedApi } from './router.ts'
-import { Turns } from './turns.ts'
+import { Sequencer } from './sequencer.ts'
+import { ITEM_COST_BYTES, WorkMeter } from './work-meter.ts'
 
 const REQUEST_BYTES_MAX = 100 * 1_048_576
 /** Maximum requests before authentication. Clients need up to four to log in. */
-const STRANGER_REQUESTS_MAX = 10
+const UNAUTHENTICATED_REQUESTS_MAX = 10
 /** A caller that cannot reserve this many bytes counts as short of memory. */
 const BATCH_BYTES = 4 * 1_048_576
 const REQUEST_COST_BYTES = 4 * ITEM_COST_BYTES
@@ -48,12 +48,12 @@ const PIPELINED: ReadonlySet<number> = new Set(
  * APIs whose responses are never delayed by rate limits: the client would time out and then duplicate its records,
  * never receive any, or drop out of its consumer group. Produce and Fetch are throttled before they start instead.
  */
-const NOT_HELD_BACK: ReadonlySet<number> = new Set([...PIPELINED, APIS.fetch.key])
+const NEVER_DELAYED: ReadonlySet<number> = new Set([...PIPELINED, APIS.fetch.key])
 
 /** Separate rate-limited logs, so that unauthenticated clients cannot crowd out lines about authenticated ones. */
 export interface ConnectionLogs {
   readonly known: ConnectionLog
-  readonly strangers: ConnectionLog
+  readonly unauthenticated: ConnectionLog
 }
 
 export class KafkaConnection {
@@ -63,13 +63,13 @@ export class KafkaConnection {
   readonly #logs: ConnectionLogs
   readonly #intake: RequestIntake
   readonly #answers: AnswerQueue
-  readonly #turns = new Turns()
-  readonly #effort = new Effort()
+  readonly #sequencer = new Sequencer()
+  readonly #work = new WorkMeter()
   readonly #closed = new AbortController()
   /** Fires when the connection closes, the client half-closes it, or the node stops. */
   readonly #signal: AbortSignal
   readonly #openedMs = performance.now()
-  #strangerRequests = 0
+  #unauthenticatedRequests = 0
   #hasAppended = false
   /** Whether a request may be in flight that would close the connection if the token expired. */
   #mayLoseAnswers = false
@@ -120,7 +120,7 @@ export class KafkaConnection {
   async #serve(): Promise<void> {
     const answers = this.#answers
     while (!answers.isEnding && (await this.#takeRequest())) {
-      await this.#effort.spend(REQUEST_COST_BYTES)
+      await this.#work.spend(REQUEST_COST_BYTES)
       await answers.untilNotFull()
     }
     if (!answers.isEnding) this.#socket.destroySoon()
@@ -134,15 +134,15 @@ export class KafkaConnection {
   async #takeRequest(): Promise<boolean> {
     const length = await this.#intake.length()
     if (length === undefined) return false
-    const room = new RequestRoom(this.#login.held)
+    const budget = new RequestBudget(this.#login.held)
     let isBegun = false
     try {
-      await this.#admit(length, room)
+      await this.#admit(length, budget)
       const message = this.#answers.isEnding ? undefined : await this.#intake.message()
-      if (message !== undefined) isBegun = await this.#begin(message, room)
+      if (message !== undefined) isBegun = await this.#begin(message, budget)
       return message !== undefined
     } finally {
-      if (!isBegun) room.release()
+      if (!isBegun) budget.release()
     }
   }
 
@@ -151,18 +151,18 @@ export class KafkaConnection {
    *
    * @throws ProtocolError; MillraceError CANCELLED
    */
-  #admit(length: number, room: RequestRoom): Promise<unknown> | undefined {
+  #admit(length: number, budget: RequestBudget): Promise<unknown> | undefined {
     const { isKnown } = this.#login
-    const max = isKnown ? REQUEST_BYTES_MAX : this.#login.strangerBytesMax
+    const max = isKnown ? REQUEST_BYTES_MAX : this.#login.unauthenticatedBytesMax
     if (length > max)
       throw new ProtocolError(
         `a request of ${length} bytes: at most ${max} are allowed${isKnown ? '' : ' before the login'}`,
       )
-    if (!isKnown && ++this.#strangerRequests > STRANGER_REQUESTS_MAX)
-      throw new ProtocolError(`more than ${STRANGER_REQUESTS_MAX} requests before the login`)
+    if (!isKnown && ++this.#unauthenticatedRequests > UNAUTHENTICATED_REQUESTS_MAX)
+      throw new ProtocolError(`more than ${UNAUTHENTICATED_REQUESTS_MAX} requests before the login`)
     if (length > SMALL_BYTES_MAX)
-      return room.tryRequest(length) ? undefined : room.forRequest(length, this.#closed.signal)
-    if (this.#answers.isEmpty || (isKnown && room.tryRequest(length))) return undefined
+      return budget.tryRequest(length) ? undefined : budget.forRequest(length, this.#closed.signal)
+    if (this.#answers.isEmpty || (isKnown && budget.tryRequest(length))) return undefined
     return this.#answers.untilEmpty()
   }
 
@@ -171,22 +171,22 @@ export class KafkaConnection {
    *
    * @returns whether a handler has started, in which case the response queue releases the request's memory
    */
-  async #begin(message: Uint8Array, room: RequestRoom): Promise<boolean> {
+  async #begin(message: Uint8Array, budget: RequestBudget): Promise<boolean> {
     const [login, answers] = [this.#login, this.#answers]
-    if (login.isPlain) return this.#answerAtOnce(await login.authenticatePlain(message))
-    const received = { message, room, ...readHead(message) }
+    if (login.isPlain) return this.#answerImmediately(await login.authenticatePlain(message))
+    const received = { message, budget, ...readHead(message) }
     const { head, reader } = received
     if (!PIPELINED.has(head.apiKey)) {
       // Release the memory before a potentially long wait: this is now the connection's one exempt small request.
-      if (message.length <= SMALL_BYTES_MAX) room.releaseReceived()
+      if (message.length <= SMALL_BYTES_MAX) budget.releaseReceived()
       await answers.untilEmpty()
     }
     if (answers.isEnding) return false
     if (head.apiKey === APIS.saslHandshake.key)
-      return this.#answerAtOnce(login.handshake(head, readBody(APIS.saslHandshake, head, reader).mechanism))
+      return this.#answerImmediately(login.handshake(head, readBody(APIS.saslHandshake, head, reader).mechanism))
     if (head.apiKey === APIS.saslAuthenticate.key) return await this.#authenticate(received)
     const newer = newerVersionsAnswer(head)
-    if (newer !== undefined) return this.#answerAtOnce(newer)
+    if (newer !== undefined) return this.#answerImmediately(newer)
     const api = servedApi(head)
     const access = await login.access()
     if (api === APIS.produce) await this.#beforeAppend(access)
@@ -196,12 +196,12 @@ export class KafkaConnection {
     try {
       const request = decodeShort(api, received) ?? (await this.#decodeLong(api, received))
       if (answers.isEnding) return false
-      answers.add(this.#answer(api, head, request, access, room, message.length), message.length, room)
+      answers.add(this.#answer(api, head, request, access, budget, message.length), message.length, budget)
       return true
     } catch (error) {
       const refusal = error instanceof LimitError ? limitAnswer(api, head) : undefined
       if (refusal === undefined) throw error
-      return this.#answerAtOnce(refusal)
+      return this.#answerImmediately(refusal)
     }
   }
 
@@ -216,7 +216,7 @@ export class KafkaConnection {
     return waits ? this.#answers.untilEmpty() : undefined
   }
 
-  #answerAtOnce(parts: readonly Uint8Array[]): false {
+  #answerImmediately(parts: readonly Uint8Array[]): false {
     this.#answers.add(Promise.resolve(parts))
     return false
   }
@@ -224,7 +224,7 @@ export class KafkaConnection {
   async #authenticate({ head, reader }: Received): Promise<false> {
     const { authBytes } = readBody(APIS.saslAuthenticate, head, reader)
     const { answer, failure } = await this.#login.authenticate(head, authBytes)
-    if (answer !== undefined) this.#answerAtOnce(answer)
+    if (answer !== undefined) this.#answerImmediately(answer)
     if (failure !== undefined) throw failure
     return false
   }
@@ -239,35 +239,35 @@ export class KafkaConnection {
     head: RequestHead,
     request: object,
     access: CallAccess,
-    room: RequestRoom,
+    budget: RequestBudget,
     requestBytes: number,
   ): Promise<readonly Uint8Array[]> {
-    const [node, turns, effort, signal] = [this.#node, this.#turns, this.#effort, this.#signal]
+    const [node, sequencer, work, signal] = [this.#node, this.#sequencer, this.#work, this.#signal]
     const call: KafkaCall = {
       node,
       access,
       version: head.version,
       clientId: head.clientId ?? '',
-      turns,
-      effort,
-      room,
+      sequencer,
+      work,
+      budget,
       signal,
     }
-    if (PIPELINED.has(api.key)) room.acceptAnswer()
+    if (PIPELINED.has(api.key)) budget.acceptAnswer()
     const parts = await answerOf(api, head, call, request)
     // Recheck the token: had it expired, the response would silently omit topics and offsets. Produce and membership
     // requests are exempt, because they report what was done and use retryable codes.
     if (!PIPELINED.has(api.key) && api !== APIS.apiVersions) access.require(Permission.KNOWN)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
-    room.checkAnswer(answerBytes)
-    room.countAnswer(answerBytes)
+    budget.checkAnswer(answerBytes)
+    budget.countAnswer(answerBytes)
     // Produce has already charged its records to the rate limit.
     const bytes = answerBytes + (api === APIS.produce ? 0 : requestBytes)
-    if (NOT_HELD_BACK.has(api.key)) access.count(bytes, 1)
+    if (NEVER_DELAYED.has(api.key)) access.count(bytes, 1)
     else await access.pace(bytes, 1)
     // Keep a large response's request charged: it may mirror the request without a reservation, and unread responses
     // must block further ones.
-    if (answerBytes <= SMALL_ANSWER_BYTES) room.releaseRequest()
+    if (answerBytes <= SMALL_ANSWER_BYTES) budget.releaseRequest()
     return parts
   }
 
@@ -289,7 +289,7 @@ export class KafkaConnection {
 
   #logEnd(error: unknown): void {
     const from = this.#socket.remoteAddress
-    const log = this.#login.isKnown ? this.#logs.known : this.#logs.strangers
+    const log = this.#login.isKnown ? this.#logs.known : this.#logs.unauthenticated
     if (error instanceof ProtocolError || error instanceof ConnectionEnd || isRefusal(error))
       log.warn(from, 'a Kafka connection was ended', error.message)
     else this.#node.context.log.error({ from, err: toMillraceError(error).cause ?? error }, 'a Kafka request failed')

@@ -98,7 +98,7 @@ export function errorAnswer(error: unknown, subject: Subject = 'topic'): ErrorAn
   return { errorCode, errorMessage: errorMessage.slice(0, MESSAGE_CHARACTERS_MAX) }
 }
 
-const PASSING: ReadonlySet<KafkaError> = new Set([
+const TRANSIENT: ReadonlySet<KafkaError> = new Set([
   KafkaError.LEADER_NOT_AVAILABLE,
   KafkaError.NOT_LEADER_OR_FOLLOWER,
   KafkaError.REQUEST_TIMED_OUT,
@@ -110,7 +110,7 @@ const PASSING: ReadonlySet<KafkaError> = new Set([
  */
 export function coordinatorError(error: unknown, subject: Subject): KafkaError {
   const { errorCode } = wholeAnswer(error, subject)
-  return PASSING.has(errorCode) ? KafkaError.COORDINATOR_NOT_AVAILABLE : errorCode
+  return TRANSIENT.has(errorCode) ? KafkaError.COORDINATOR_NOT_AVAILABLE : errorCode
 }
 
 function wholeAnswer(error: unknown, subject: Subject): ErrorAnswer {

@@ -6,7 +6,7 @@ import { filesLimit } from '@millrace/log-store'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import type { AccessControl } from '../../access/access-control.ts'
-import { StrangerConnections } from '../../access/strangers.ts'
+import { UnauthenticatedConnections } from '../../access/unauthenticated-connections.ts'
 import type { Address } from '../../base/config/address.ts'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 import type { BrokerCounters } from '../../base/support/counters.ts'
@@ -51,15 +51,15 @@ export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaL
   /** The accepted TCP sockets, underneath any TLS layer. */
   const sockets = new Set<Socket>()
   const connections = new Set<KafkaConnection>()
-  const strangers = options.needsLogin ? new StrangerConnections() : undefined
-  const logs = { known: new ConnectionLog(log), strangers: new ConnectionLog(log) }
+  const unauthenticated = options.needsLogin ? new UnauthenticatedConnections() : undefined
+  const logs = { known: new ConnectionLog(log), unauthenticated: new ConnectionLog(log) }
   const failures = new HandshakeFailures(log)
   const begin = async (socket: Socket): Promise<void> => {
     const [node, control] = await served.promise
     if (socket.destroyed) return
     const presented = socket instanceof TLSSocket ? presentedBy(socket) : ({ type: 'none' } as const)
     const sender = { address: socket.remoteAddress ?? '', presented, connection: socket }
-    const login = new Login(control, sender, () => strangers?.markKnown(socket))
+    const login = new Login(control, sender, () => unauthenticated?.markKnown(socket))
     const connection = new KafkaConnection(socket, node, login, logs)
     connections.add(connection)
     socket.once('close', () => connections.delete(connection))
@@ -83,7 +83,7 @@ export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaL
       sockets.delete(socket)
       counters.kafkaConnections = sockets.size
     })
-    strangers?.add(socket, sockets.size >= server.maxConnections)
+    unauthenticated?.add(socket, sockets.size >= server.maxConnections)
     socket.on('error', error => log.debug({ reason: error.message }, 'a Kafka connection failed'))
     socket.setTimeout(IDLE_MS, () => socket.destroy())
     detectTls(socket, FIRST_BYTE_MS, isTls => {
@@ -92,7 +92,7 @@ export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaL
         const asked = isTls
           ? 'TLS, and this node has no certificate (tls.cert)'
           : 'a plain connection, and this port takes TLS only'
-        logs.strangers.warn(socket.remoteAddress, `a Kafka client was refused: it asked for ${asked}`)
+        logs.unauthenticated.warn(socket.remoteAddress, `a Kafka client was refused: it asked for ${asked}`)
         socket.destroy()
       } else void begin(socket)
     })

@@ -1,8 +1,8 @@
 import { encodeBatch, type KafkaRecord, openRecords, readBatch } from '@millrace/kafka'
 import { FrameKind, NO_PRODUCER, sealFrame } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { Effort } from './effort.ts'
 import { appendBatchOf, kafkaBatchesOf } from './record-conversion.ts'
+import { WorkMeter } from './work-meter.ts'
 
 const BASE = 1_000
 const COUNT = 9_000
@@ -14,7 +14,7 @@ const records = Array.from({ length: COUNT }, (_, i) => {
 
 async function storedFrame() {
   const position = { group: 1, index: 1, term: 1, baseOffset: BASE, timestamp: 0, previousChain: 0 }
-  const { count, ...batch } = await appendBatchOf(readBatch(encodeBatch(0, records)), 0, new Effort(), true)
+  const { count, ...batch } = await appendBatchOf(readBatch(encodeBatch(0, records)), 0, new WorkMeter(), true)
   const producer = { producerId: NO_PRODUCER, producerEpoch: 0, sequence: 0 }
   return sealFrame({ kind: FrameKind.records, recordCount: count, ...batch, ...producer }, position)
 }

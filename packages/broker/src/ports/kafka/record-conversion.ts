@@ -26,9 +26,9 @@ import {
   zstdSupported,
 } from '@millrace/record'
 import { type AppendBatch, kafkaProducerId } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
-import type { Effort } from './effort.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { KafkaRefusal } from './kafka-error.ts'
+import type { WorkMeter } from './work-meter.ts'
 
 /** Bytes that are converted at a time, which takes about two milliseconds. */
 const PIECE_BYTES = 262_144
@@ -81,15 +81,15 @@ export function conversionBytes({ compression, length }: RecordBatch): number {
 export async function appendBatchOf(
   batch: RecordBatch,
   nowMs: number,
-  effort: Effort,
+  work: WorkMeter,
   notesCompression: boolean,
   needsKeys = false,
 ): Promise<AppendBatch> {
   // Yield before decompressing: the resulting size is unknown, and many connections may be granted memory
   // simultaneously.
-  const turn = batch.compression === 'none' ? undefined : giveWay()
+  const turn = batch.compression === 'none' ? undefined : yieldIfDue()
   if (turn !== undefined) await turn
-  const records = await openRecords(batch, LIMITS.recordSetBytesMax, giveWay)
+  const records = await openRecords(batch, LIMITS.recordSetBytesMax, yieldIfDue)
   const codec = batch.compression === 'none' || !zstdSupported ? 'none' : 'zstd'
   const builder = idleBuilders.get(codec) ?? new RecordSetBuilder({ codec, anyTimes: true })
   idleBuilders.delete(codec)
@@ -100,7 +100,7 @@ export async function appendBatchOf(
     const before = builder.byteLength
     if (!builder.add({ key, value, headers: headers.map(storedHeader), createTime }))
       throw tooLarge(`${batch.count} records`)
-    const pause = effort.spend(builder.byteLength - before + RECORD_COST_BYTES + headers.length * HEADER_COST_BYTES)
+    const pause = work.spend(builder.byteLength - before + RECORD_COST_BYTES + headers.length * HEADER_COST_BYTES)
     if (pause !== undefined) await pause
   }
   if (keyless.length > 0) throw new KeylessRecords(keyless)
@@ -130,7 +130,7 @@ export interface SentBatch {
   readonly bytes: Uint8Array
   /** The offset after the batch's last record. */
   readonly nextOffset: number
-  /** The work spent converting the batch, in the units of {@link Effort}. */
+  /** The work spent converting the batch, in the units of {@link WorkMeter}. */
   readonly costBytes: number
 }
 

@@ -10,7 +10,7 @@ import {
   type RequestHead,
   Writer,
 } from '@millrace/kafka'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { apiVersions, SERVED } from './handlers/api-versions.ts'
 import { describeCluster, findCoordinator } from './handlers/cluster.ts'
 import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './handlers/configs.ts'
@@ -88,8 +88,8 @@ export async function answerOf(
   if (answer === undefined) return []
   const writer = new Writer()
   return await inSteps(answerInSteps(api, head, answer, writer), () => {
-    call.room?.checkAnswer(writer.length)
-    return giveWay()
+    call.budget?.checkAnswer(writer.length)
+    return yieldIfDue()
   })
 }
 

@@ -4,7 +4,7 @@ import { MillraceError } from '@millrace/record'
 import type { AccessControl } from '../../access/access-control.ts'
 import type { CallAccess } from '../../access/call-access.ts'
 import { releaseOn } from '../../access/release-on.ts'
-import type { StrangerConnections } from '../../access/strangers.ts'
+import type { UnauthenticatedConnections } from '../../access/unauthenticated-connections.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { RouteError, sendError } from '../http/http-error.ts'
@@ -21,7 +21,7 @@ const CONNECTIONS_MAX = 64
 
 /** @throws StartError PORT_IN_USE, ADDRESS_UNAVAILABLE */
 export function listenAdmin(
-  options: Pick<ListenerOptions, 'address' | 'tls' | 'strangers' | 'handle' | 'log'>,
+  options: Pick<ListenerOptions, 'address' | 'tls' | 'unauthenticated' | 'handle' | 'log'>,
 ): Promise<Listener> {
   const limits = { connectionsMax: CONNECTIONS_MAX, streamsPerConnectionMax: CONNECTIONS_MAX }
   return listenHttp({ ...options, ...limits, name: 'admin' })
@@ -32,9 +32,9 @@ export function adminPortHandler(
   control: AccessControl,
   metrics: Metrics,
   rules: OriginRules,
-  strangers?: StrangerConnections,
+  unauthenticated?: UnauthenticatedConnections,
 ): PortHandler {
-  const entrance = new PortEntrance(control, strangers)
+  const entrance = new PortEntrance(control, unauthenticated)
   return (request, response) => {
     // Discard any request body: no admin route reads one.
     request.resume()

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { AccessControl } from '../../access/access-control.ts'
-import type { StrangerConnections } from '../../access/strangers.ts'
+import type { UnauthenticatedConnections } from '../../access/unauthenticated-connections.ts'
 import type { CallerLog } from '../../base/support/caller-log.ts'
 import { header, hostOf, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
 import { RoundRobin } from '../../core/append/plain-append.ts'
@@ -33,13 +33,13 @@ export function clientPortHandler(
   context: BrokerContext,
   control: AccessControl,
   rules: OriginRules,
-  strangers?: StrangerConnections,
+  unauthenticated?: UnauthenticatedConnections,
 ): (request: NodeRequest, response: NodeResponse) => void {
   const roundRobin = new RoundRobin()
   const direct = directStreams(context)
   const connect = connectHandler(context, roundRobin)
   const routes = routeHandler(context, roundRobin)
-  const entrance = new PortEntrance(control, strangers)
+  const entrance = new PortEntrance(control, unauthenticated)
   const calls = new OpenCalls(context.settings)
   return (request, response) => {
     if (!admit(context, control.log, rules, request, response) || !checkExpected(request, response)) {

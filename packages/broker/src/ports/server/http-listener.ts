@@ -9,7 +9,7 @@ import type { TLSSocket } from 'node:tls'
 import { TlsAcceptor, type TlsFiles } from '@millrace/credentials'
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
-import type { StrangerConnections } from '../../access/strangers.ts'
+import type { UnauthenticatedConnections } from '../../access/unauthenticated-connections.ts'
 import { type Address, formatAddress } from '../../base/config/address.ts'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 import { CallerLog } from '../../base/support/caller-log.ts'
@@ -31,7 +31,7 @@ export interface ListenerOptions {
   readonly connectionsMax: number
   readonly streamsPerConnectionMax: number
   /** Tracks unauthenticated connections. Undefined if authentication is disabled. */
-  readonly strangers?: StrangerConnections | undefined
+  readonly unauthenticated?: UnauthenticatedConnections | undefined
   readonly log: Logger
   readonly handle: (request: NodeRequest, response: NodeResponse) => void
   readonly counters?: Pick<BrokerCounters, 'connections'>
@@ -82,7 +82,7 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
   const acceptor = tls && tlsAcceptor(tls.files, secured, log)
   const server = createServer({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE }, socket => {
     sockets.add(socket)
-    options.strangers?.add(socket, sockets.size >= connectionsMax)
+    options.unauthenticated?.add(socket, sockets.size >= connectionsMax)
     count()
     socket.once('close', () => {
       sockets.delete(socket)

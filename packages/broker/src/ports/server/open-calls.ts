@@ -9,7 +9,7 @@ import type { CallAccess } from '../../access/call-access.ts'
 import type { CallHolds } from '../../access/call-holds.ts'
 import { networkOf } from '../../access/failed-logins.ts'
 import { readStreamsMax } from '../../base/config/read-streams-max.ts'
-import { breakOff, type NodeRequest, type NodeResponse, unsentBytes } from '../../base/support/node-http.ts'
+import { abortCall, type NodeRequest, type NodeResponse, unsentBytes } from '../../base/support/node-http.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 /** Consecutive checks without progress after which a call counts as stalled. */
@@ -101,7 +101,7 @@ export class OpenCalls {
       if (call.checks++ === BODY_CHECKS) holds.onBodyOverdue?.(BODY_CHECKS * this.#checkMs)
       call.progress ??= new Progress(response, holds)
       if (!call.progress.checkStalled()) continue
-      if (!holds.hasRoom('answer', WANTED_BYTES) || !holds.hasRoom('request', WANTED_BYTES)) breakOff(request)
+      if (!holds.hasRoom('answer', WANTED_BYTES) || !holds.hasRoom('request', WANTED_BYTES)) abortCall(request)
     }
     this.#checkLater()
   }
@@ -116,8 +116,8 @@ function prefixOf({ caller }: CallAccess): string | undefined {
 class Progress {
   readonly #response: NodeResponse
   readonly #holds: CallHolds
-  readonly #receiving = new Standstill()
-  readonly #sending = new Standstill()
+  readonly #receiving = new StallCounter()
+  readonly #sending = new StallCounter()
   #drains = 0
 
   constructor(response: NodeResponse, holds: CallHolds) {
@@ -137,7 +137,7 @@ class Progress {
   }
 }
 
-class Standstill {
+class StallCounter {
   /** The progress counter at the last check; undefined if the node was not waiting for the client then. */
   #steps: number | undefined
   #checks = 0

@@ -7,10 +7,10 @@ import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { AccessControl } from '../../access/access-control.ts'
 import type { CallAccess } from '../../access/call-access.ts'
-import { Crowd, type StrangerConnections } from '../../access/strangers.ts'
+import { EvictionPool, type UnauthenticatedConnections } from '../../access/unauthenticated-connections.ts'
 import { connectionOf, remoteAddressOf, socketOf } from '../../base/support/connection.ts'
-import { breakOff, isClosed, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
-import { type Doubt, DoubtedBodies } from './doubted-bodies.ts'
+import { abortCall, isClosed, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
+import { UnverifiedBodies, type UnverifiedBody } from './unverified-bodies.ts'
 
 /** Limits on open unauthenticated calls, including those whose token is being verified. */
 const CALLS_MAX = 2_048
@@ -20,13 +20,13 @@ const CALL_MS_MAX = 60_000
 
 export class PortEntrance {
   readonly #control: AccessControl
-  readonly #connections: StrangerConnections | undefined
-  readonly #calls = new Crowd(CALLS_MAX, CALLS_PER_ADDRESS_MAX)
+  readonly #connections: UnauthenticatedConnections | undefined
+  readonly #calls = new EvictionPool(CALLS_MAX, CALLS_PER_ADDRESS_MAX)
   readonly #known = new WeakSet<object>()
-  readonly #doubted = new DoubtedBodies()
+  readonly #unverified = new UnverifiedBodies()
 
   /** @param connections the port's unauthenticated connections; undefined if authentication is disabled */
-  constructor(control: AccessControl, connections: StrangerConnections | undefined) {
+  constructor(control: AccessControl, connections: UnauthenticatedConnections | undefined) {
     this.#control = control
     this.#connections = connections
   }
@@ -36,15 +36,15 @@ export class PortEntrance {
    * permission check fails
    */
   enter(request: NodeRequest, response: NodeResponse, answer: (access: CallAccess, isKept: boolean) => void): void {
-    let doubt: Doubt | undefined
-    const found = this.#control.of(request, () => doubt?.discard())
+    let body: UnverifiedBody | undefined
+    const found = this.#control.of(request, () => body?.discard())
     if (found instanceof Promise) {
-      const doubted = this.#doubted.add(request)
-      doubt = doubted
+      const unverified = this.#unverified.add(request)
+      body = unverified
       const forget = this.#count(request, response)
       void found.then(access => {
         forget()
-        const isKept = doubted.end()
+        const isKept = unverified.end()
         if (!isClosed(response)) answer(access, this.#settle(request, response, access, isKept))
       })
     } else answer(found, this.#settle(request, response, found, true))
@@ -81,7 +81,7 @@ export class PortEntrance {
    * @returns a function that ends the count
    */
   #count(request: NodeRequest, response: NodeResponse): () => void {
-    const end = (): void => breakOff(request)
+    const end = (): void => abortCall(request)
     const remove = this.#calls.add(remoteAddressOf(request), end)
     const timer = setTimeout(end, CALL_MS_MAX).unref()
     const forget = (): void => {

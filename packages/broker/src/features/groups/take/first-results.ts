@@ -6,8 +6,8 @@
  */
 import type { AddressedRecords } from '@millrace/proto'
 import { crc32, MillraceError, RecordSetReader } from '@millrace/record'
-import { isStepEnd } from '../../../base/pieces/in-pieces.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { isStepEnd } from '../../../base/slicing/run-sliced.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 
 /** The node remembers at least this many receipts, and at most twice as many. */
 const GENERATION_RECEIPTS = 8_192
@@ -42,13 +42,13 @@ export class FirstResults {
 export async function checksumOf(results: readonly AddressedRecords[]): Promise<number> {
   let sum = 0
   for (const { topic, recordSet } of results) {
-    await giveWay()
+    await yieldIfDue()
     const topicCrc = crc32(Buffer.from(topic))
     try {
       let count = 0
       for (const { key, value } of new RecordSetReader(recordSet)) {
         sum = (sum + mix(mix(topicCrc, key), value)) | 0
-        if (isStepEnd(count++)) await giveWay()
+        if (isStepEnd(count++)) await yieldIfDue()
       }
     } catch (error) {
       // Record sets are stored without validating their values, so fall back to the raw bytes if decoding fails.

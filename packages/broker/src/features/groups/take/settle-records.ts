@@ -3,10 +3,10 @@ import { type GroupService, type ReceiptSettlement, SettledAs, type SettleRecord
 import { checkNumber, MillraceError } from '@millrace/record'
 import type { ConsumerHost, Partition } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { inPieces, isStepEnd, mapped } from '../../../base/pieces/in-pieces.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { isStepEnd, mapped, runSliced } from '../../../base/slicing/run-sliced.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { cutoffsOf, inTime } from '../../../core/calls/in-time.ts'
-import { untilCertain } from '../../../core/calls/until-certain.ts'
+import { retryUnknownOutcome } from '../../../core/calls/retry-unknown-outcome.ts'
 import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
 import type { PartitionMethod, Run } from '../../../core/cluster/node-call.ts'
 import { ResultsCheck } from '../../results/check-results.ts'
@@ -33,7 +33,7 @@ export const settleRecords: PartitionMethod<Method> = {
     await checkOneOutcome(request.settlements)
     const check = new ResultsCheck(context)
     for (const [at, sent] of request.settlements.entries()) {
-      if (isStepEnd(at)) await giveWay()
+      if (isStepEnd(at)) await yieldIfDue()
       const settlement = hasResults(sent) ? { ...sent, results: await check.check(sent.results) } : sent
       const { outcome, delayMs, receipt } = settlement
       if (outcome !== SettledAs.UNSPECIFIED) outcomeOf(outcome)
@@ -61,7 +61,7 @@ export const settleRecords: PartitionMethod<Method> = {
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
       keepReport(host, group.id, parseReceipt(receipt), report)
-      if (isStepEnd(at)) await giveWay()
+      if (isStepEnd(at)) await yieldIfDue()
     }
     return answer
   },
@@ -75,10 +75,10 @@ export const settleRecords: PartitionMethod<Method> = {
  * Retries a call with an unknown outcome if all its settlements have results, which the partition deduplicates.
  * Retrying any other settlement would report it as lost.
  */
-export function withRepeats(run: Run<Method>): Run<Method> {
+export function withRetries(run: Run<Method>): Run<Method> {
   return (context, request, call) =>
     request.settlements.every(hasResults)
-      ? untilCertain(call, () => run(context, request, call))
+      ? retryUnknownOutcome(call, () => run(context, request, call))
       : run(context, request, call)
 }
 
@@ -90,7 +90,7 @@ async function checkOneOutcome(settlements: readonly ReceiptSettlement[]): Promi
   if (!settlements.some(hasResults)) return
   const seen = new Map<string, ReceiptSettlement>()
   for (const [at, settlement] of settlements.entries()) {
-    if (isStepEnd(at)) await giveWay()
+    if (isStepEnd(at)) await yieldIfDue()
     if (settlement.outcome === SettledAs.UNSPECIFIED) continue
     const receipt = canonicalReceipt(settlement)
     const earlier = seen.get(receipt)
@@ -148,6 +148,6 @@ async function settleHere(
     ...(error !== '' && { error }),
     ...(results.length > 0 && { results }),
   })
-  const { lost, inDoubt } = await host.settleTaken(group, await inPieces(mapped(settlements, resultOf)))
+  const { lost, inDoubt } = await host.settleTaken(group, await runSliced(mapped(settlements, resultOf)))
   return { lost: lost.map(({ receipt }) => receipt), inDoubt: inDoubt.map(({ receipt }) => receipt) }
 }

@@ -13,16 +13,16 @@ import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { within } from '../../../base/support/timing.ts'
 import { topicReplaced } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
-import type { PlacedCall } from '../../../core/cluster/node-call.ts'
+import type { RoutedCall } from '../../../core/cluster/node-call.ts'
 import type { GroupInTopic } from '../group-admin.ts'
 import { joinedMember } from '../member-info.ts'
 import { returnAllOf, returnRecords } from './return-taken.ts'
-import { fromAnywhere, LOOK_MS, randomMember, takeHere } from './take-here.ts'
+import { POLL_MS, randomMember, rotatedRandomly, takeHere } from './take-here.ts'
 
-type Call = PlacedCall<typeof GroupService.method.takeRecords>
+type Call = RoutedCall<typeof GroupService.method.takeRecords>
 
 /** Delay after which the next node is tried although the previous one has not responded. */
-const PATIENCE_MS = 500
+const HEDGE_DELAY_MS = 500
 /** Time that a node's response may take beyond the requested long-poll wait. */
 const ANSWER_MS = 10_000
 /** Margin that lets the response reach the caller before its deadline. */
@@ -39,7 +39,7 @@ const FINISH_AGAIN_MS = 50
 const NEVER = new AbortController().signal
 
 /** A TakeRecords request in flight to one node. */
-interface Question {
+interface PendingTake {
   readonly answered: Promise<void>
   finish(): void
 }
@@ -50,32 +50,32 @@ interface Question {
  */
 export function takeAnywhere(
   context: BrokerContext,
-  place: GroupInTopic,
+  target: GroupInTopic,
   request: TakeRecordsRequest,
   call: Call,
 ): Promise<readonly TakenRecord[]> {
-  return new ClusterTake(context, place, request, call).run()
+  return new ClusterTake(context, target, request, call).run()
 }
 
 class ClusterTake {
   readonly #context: BrokerContext
-  readonly #place: GroupInTopic
+  readonly #target: GroupInTopic
   readonly #request: TakeRecordsRequest
   readonly #call: Call
   readonly #waitUntil: number
   /** Requests in flight, by node. */
-  readonly #questions = new Map<number, Question>()
+  readonly #pending = new Map<number, PendingTake>()
   /** The error of each node whose last request failed. */
-  readonly #troubles = new Map<number, MillraceError>()
+  readonly #nodeErrors = new Map<number, MillraceError>()
   /** Fires when there are records or a fatal error for the caller. */
   readonly #decided = new AbortController()
   #failure: MillraceError | undefined
   #records: readonly TakenRecord[] = []
   #isAnswered = false
 
-  constructor(context: BrokerContext, place: GroupInTopic, request: TakeRecordsRequest, call: Call) {
+  constructor(context: BrokerContext, target: GroupInTopic, request: TakeRecordsRequest, call: Call) {
     this.#context = context
-    this.#place = place
+    this.#target = target
     this.#request = request
     this.#call = call
     this.#waitUntil = performance.now() + request.waitMs
@@ -85,9 +85,9 @@ class ClusterTake {
     const isGone = AbortSignal.any([this.#call.signal, this.#context.stopping])
     try {
       // Try the nodes one by one first, so that none hands out records that the caller does not need.
-      for (const node of fromAnywhere(this.#nodes())) {
+      for (const node of rotatedRandomly(this.#nodes())) {
         if (this.#records.length > 0 || isGone.aborted) break
-        await within(PATIENCE_MS, this.#ask(node, 0))
+        await within(HEDGE_DELAY_MS, this.#ask(node, 0))
       }
       await this.#wait(AbortSignal.any([isGone, this.#decided.signal]))
       await this.#lastAnswers()
@@ -99,7 +99,7 @@ class ClusterTake {
       throw error
     } finally {
       this.#isAnswered = true
-      for (const question of this.#questions.values()) question.finish()
+      for (const pendingTake of this.#pending.values()) pendingTake.finish()
     }
   }
 
@@ -108,39 +108,39 @@ class ClusterTake {
     const until = Math.min(this.#waitUntil, this.#call.deadline - DEADLINE_MARGIN_MS)
     for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
       this.#call.access?.recheck()
-      for (const node of this.#nodes()) if (!this.#questions.has(node)) void this.#ask(node, leftMs)
-      await sleep(Math.min(leftMs, this.#mayFinish ? LOOK_MS : ASK_AGAIN_MS), ended)
+      for (const node of this.#nodes()) if (!this.#pending.has(node)) void this.#ask(node, leftMs)
+      await sleep(Math.min(leftMs, this.#mayFinish ? POLL_MS : ASK_AGAIN_MS), ended)
     }
   }
 
   #throwProblem(): void {
     if (this.#failure !== undefined) throw this.#failure
-    const [trouble] = this.#nodes().flatMap(node => this.#troubles.get(node) ?? [])
-    if (trouble === undefined) return
-    const { code, message, details } = trouble
+    const [nodeError] = this.#nodes().flatMap(node => this.#nodeErrors.get(node) ?? [])
+    if (nodeError === undefined) return
+    const { code, message, details } = nodeError
     // The outcome is `not_stored`, because anything that the failed node handed out is taken back.
-    throw new MillraceError(code, message, { cause: trouble, details, outcome: 'not_stored' })
+    throw new MillraceError(code, message, { cause: nodeError, details, outcome: 'not_stored' })
   }
 
   /** Finishes the outstanding long polls and awaits them, so that last-moment records still reach the caller. */
   async #lastAnswers(): Promise<void> {
     const { stopping, nodeId, isConnected } = this.#context
     const { signal, deadline } = this.#call
-    for (const question of this.#questions.values()) question.finish()
+    for (const pendingTake of this.#pending.values()) pendingTake.finish()
     const until = stopping.aborted ? performance.now() + STOPPING_MS : deadline - DEADLINE_MARGIN_MS
     const ended = AbortSignal.any([signal, this.#decided.signal])
     for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
-      const open = [...this.#questions].filter(([node]) => node === nodeId || isConnected(node))
+      const open = [...this.#pending].filter(([node]) => node === nodeId || isConnected(node))
       if (open.length === 0) return
-      const answered = Promise.all(open.map(([, question]) => question.answered))
-      await Promise.race([answered, sleep(Math.min(leftMs, PATIENCE_MS), ended)])
+      const answered = Promise.all(open.map(([, pendingTake]) => pendingTake.answered))
+      await Promise.race([answered, sleep(Math.min(leftMs, HEDGE_DELAY_MS), ended)])
     }
   }
 
   /** This node, and the nodes that may lead the topic's partitions. */
   #nodes(): readonly number[] {
     const { topics, nodeId } = this.#context
-    const { name, id } = this.#place.topic
+    const { name, id } = this.#target.topic
     const topic = topics.describe(name)
     if (topic.id !== id) throw topicReplaced(name, { id, now: topic.id })
     const leaders = topic.partitions.flatMap(({ partition }) => possibleLeaders(this.#context, topic, partition))
@@ -164,8 +164,8 @@ class ClusterTake {
         records => this.#take(node, records),
         (reason: unknown) => this.#failed(node, member, toMillraceError(reason)),
       )
-      .then(() => void this.#questions.delete(node))
-    this.#questions.set(node, { answered, finish: () => finish.abort() })
+      .then(() => void this.#pending.delete(node))
+    this.#pending.set(node, { answered, finish: () => finish.abort() })
     return answered
   }
 
@@ -179,7 +179,7 @@ class ClusterTake {
       info: joinedMember(info!, wallMs()),
       held: this.#call.access?.held,
     }
-    return takeHere(this.#context, this.#place, request, over)
+    return takeHere(this.#context, this.#target, request, over)
   }
 
   async #askThere(node: number, member: number, wantedMs: number, over: AbortSignal): Promise<readonly TakenRecord[]> {
@@ -191,11 +191,11 @@ class ClusterTake {
   }
 
   async #finishThere(node: number, member: number): Promise<void> {
-    const question = this.#questions.get(node)
-    while (this.#questions.get(node) === question) {
+    const pendingTake = this.#pending.get(node)
+    while (this.#pending.get(node) === pendingTake) {
       try {
         const { found } = await this.#context.forwarder.run(node, clients =>
-          clients.call(GroupService.method.finishTake, { member: BigInt(member) }, { timeoutMs: PATIENCE_MS }),
+          clients.call(GroupService.method.finishTake, { member: BigInt(member) }, { timeoutMs: HEDGE_DELAY_MS }),
         )
         if (found) return
       } catch {
@@ -206,7 +206,7 @@ class ClusterTake {
   }
 
   #take(node: number, records: readonly TakenRecord[]): void {
-    this.#troubles.delete(node)
+    this.#nodeErrors.delete(node)
     if (records.length === 0) return
     if (this.#records.length === 0 && !this.#isAnswered) this.#records = records
     else void returnRecords(this.#context, this.#request, records)
@@ -217,7 +217,7 @@ class ClusterTake {
     if (error.outcome === 'unknown') void returnAllOf(this.#context, this.#request, member)
     // A partition that has halted does not end the wait for the others.
     if (ERRORS[error.code].otherNodeMayHelp || error.code === 'PARTITION_HALTED') {
-      this.#troubles.set(node, error)
+      this.#nodeErrors.set(node, error)
       return
     }
     this.#failure ??= error

@@ -33,21 +33,21 @@ export interface TakeHere {
 }
 
 /** How often a long poll checks for added partitions and leader changes. */
-export const LOOK_MS = 1_000
+export const POLL_MS = 1_000
 /** Record bytes at which a response is full. Many gRPC clients accept at most 4 MiB. */
 const ANSWER_BYTES = 2_097_152
 /**
  * Maximum wait for response memory, during which the leases are already running. Hundreds of calls may get records
  * simultaneously.
  */
-const ROOM_MS = 5_000
+const MEMORY_WAIT_MS = 5_000
 
 export function randomMember(): number {
   return 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
 }
 
 /** Rotates a list to a random start, so that its first items cannot starve the others. */
-export function fromAnywhere<T>(items: readonly T[]): readonly T[] {
+export function rotatedRandomly<T>(items: readonly T[]): readonly T[] {
   const start = Math.floor(Math.random() * items.length)
   return [...items.slice(start), ...items.slice(0, start)]
 }
@@ -59,14 +59,14 @@ export function fromAnywhere<T>(items: readonly T[]): readonly T[] {
  */
 export async function takeHere(
   context: BrokerContext,
-  place: GroupInTopic,
+  target: GroupInTopic,
   request: TakeHere,
   over: AbortSignal,
 ): Promise<readonly TakenRecord[]> {
   const unreadable = new Map<number, unknown>()
   for (let { waitMs } = request; ; waitMs = 0) {
     const before = unreadable.size
-    const records = await new LocalTake(context, place, { ...request, waitMs }, unreadable).run(over)
+    const records = await new LocalTake(context, target, { ...request, waitMs }, unreadable).run(over)
     if (records.length > 0 || unreadable.size === 0) return records
     // Retry after each newly unreadable partition: it used up the credit, and the others may have records too.
     if (unreadable.size === before) throw unreadable.values().next().value
@@ -74,7 +74,7 @@ export async function takeHere(
 }
 
 /** Connects the temporary member to one partition's consumer host. */
-interface Place {
+interface JoinedPartition {
   readonly partition: Partition
   readonly host: ConsumerHost
   readonly channel: MemberChannel
@@ -83,22 +83,22 @@ interface Place {
 
 class LocalTake {
   readonly #context: BrokerContext
-  readonly #place: GroupInTopic
+  readonly #target: GroupInTopic
   readonly #request: TakeHere
   /** Partitions whose records cannot be read now, with the reason. */
   readonly #unreadable: Map<number, unknown>
   readonly #credit: Credit
-  readonly #places: Place[] = []
+  readonly #joined: JoinedPartition[] = []
   /** The joined partitions that this node still leads, by partition number. */
-  readonly #open = new Map<number, Place>()
+  readonly #open = new Map<number, JoinedPartition>()
   /** Ends the long poll: records were handed out, the consumer group was deleted, or credit was lost. */
   readonly #decided = new AbortController()
   #handedOut = 0
   #deleted: MillraceError | undefined
 
-  constructor(context: BrokerContext, place: GroupInTopic, request: TakeHere, unreadable: Map<number, unknown>) {
+  constructor(context: BrokerContext, target: GroupInTopic, request: TakeHere, unreadable: Map<number, unknown>) {
     this.#context = context
-    this.#place = place
+    this.#target = target
     this.#request = request
     this.#unreadable = unreadable
     this.#credit = { left: request.recordsMax }
@@ -113,41 +113,41 @@ class LocalTake {
       // Even with a zero wait, let the hand-outs of already available records commit.
       await this.#settled()
       while (leftMs() > 0 && !ended.aborted) {
-        await sleep(Math.min(leftMs(), LOOK_MS), ended)
+        await sleep(Math.min(leftMs(), POLL_MS), ended)
         if (!ended.aborted) this.#join()
       }
       await this.#finish()
-      return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithRoom()
+      return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithinBudget()
     } finally {
       // The caller gets no records from these partitions, so leave permanently instead of holding a lease.
-      for (const place of this.#open.values()) this.#leave(place, true)
+      for (const link of this.#open.values()) this.#leave(link, true)
     }
   }
 
   /** Joins all partitions that this node currently leads and that are not joined yet. */
   #join(): void {
     const { topics } = this.#context
-    const { topic, group } = this.#place
+    const { topic, group } = this.#target
     const { id, partitions } = topics.describe(topic.name)
     if (id !== topic.id) throw topicReplaced(topic.name, { id: topic.id, now: id })
-    for (const { partition: number } of fromAnywhere(partitions)) {
+    for (const { partition: number } of rotatedRandomly(partitions)) {
       if (this.#open.has(number) || this.#unreadable.has(number)) continue
       const partition = topics.partition(topic.name, number)
       if (partition?.halt !== undefined) this.#unreadable.set(number, partition.halt.error)
       if (!partition?.leading) continue
-      const place = this.#placeIn(partition)
+      const link = this.#linkTo(partition)
       try {
-        place.host.join(group, place.channel, this.#request.leaseMs, [])
+        link.host.join(group, link.channel, this.#request.leaseMs, [])
       } catch (error) {
         if (isLeaderMoved(error)) continue
         throw error
       }
-      this.#places.push(place)
-      this.#open.set(number, place)
+      this.#joined.push(link)
+      this.#open.set(number, link)
     }
   }
 
-  #placeIn(partition: Partition): Place {
+  #linkTo(partition: Partition): JoinedPartition {
     const { member, info, recordsMax } = this.#request
     const credit = this.#credit
     const handOuts: HandOut[] = []
@@ -174,7 +174,7 @@ class LocalTake {
   /** Resolves when the consumer group has no proposals in flight that could hand out records. */
   async #settled(): Promise<void> {
     // Ignore failures: a partition whose leadership has moved hands out nothing more here.
-    await Promise.allSettled(Array.from(this.#open.values(), ({ host }) => host.committed(this.#place.group)))
+    await Promise.allSettled(Array.from(this.#open.values(), ({ host }) => host.committed(this.#target.group)))
   }
 
   /** Withdraws the remaining credit and verifies that every planned hand-out has been received. */
@@ -189,7 +189,7 @@ class LocalTake {
     } while (credit.left > 0)
     if (this.#deleted !== undefined) throw this.#deleted
     if (this.#handedOut >= planned) return
-    const { topic, group } = this.#place
+    const { topic, group } = this.#target
     const what = `consumer group ${group.name} of ${topic.name}`
     throw new MillraceError('LEADERSHIP_LOST', `${what}: a partition got another leader while it handed out records`)
   }
@@ -198,8 +198,8 @@ class LocalTake {
    * Reads the records under a memory reservation, held until the port has charged the response.
    * @throws MillraceError THROTTLED
    */
-  async #recordsWithRoom(): Promise<readonly TakenRecord[]> {
-    const limits = { ms: Math.min(ROOM_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
+  async #recordsWithinBudget(): Promise<readonly TakenRecord[]> {
+    const limits = { ms: Math.min(MEMORY_WAIT_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
     const hold = await this.#request.held?.waitToHold('answer', 2 * ANSWER_BYTES, limits)
     try {
       const records = await this.#records()
@@ -213,19 +213,19 @@ class LocalTake {
   /** Reads as many handed-out records as fit in a response, and returns the rest to the consumer group. */
   async #records(): Promise<readonly TakenRecord[]> {
     const taken: TakenRecord[] = []
-    const room = { bytes: ANSWER_BYTES }
-    for (const place of this.#places) {
+    const budget = { bytes: ANSWER_BYTES }
+    for (const link of this.#joined) {
       const records: TakenRecord[] = []
       try {
-        for await (const record of recordsOf(place, this.#place.group)) {
-          if (room.bytes <= 0) break
-          room.bytes -= toBinary(TakenRecordSchema, record).length
+        for await (const record of recordsOf(link, this.#target.group)) {
+          if (budget.bytes <= 0) break
+          budget.bytes -= toBinary(TakenRecordSchema, record).length
           records.push(record)
         }
       } catch (error) {
-        if (records.length === 0) this.#unreadable.set(place.partition.partition, error)
+        if (records.length === 0) this.#unreadable.set(link.partition.partition, error)
       }
-      this.#giveBack(place, records)
+      this.#giveBack(link, records)
       taken.push(...records)
     }
     return taken
@@ -235,47 +235,46 @@ class LocalTake {
    * Returns a partition's surplus records to the consumer group.
    * @param kept the records that the caller gets
    */
-  #giveBack(place: Place, kept: readonly TakenRecord[]): void {
-    const isOpen = this.#open.get(place.partition.partition) === place
-    if (isOpen) this.#leave(place, kept.length === 0)
+  #giveBack(link: JoinedPartition, kept: readonly TakenRecord[]): void {
+    const isOpen = this.#open.get(link.partition.partition) === link
+    if (isOpen) this.#leave(link, kept.length === 0)
     if (isOpen && kept.length === 0) return
     const receipts = new Set(kept.map(({ receipt }) => receipt))
-    const all = place.handOuts.flatMap(handOut =>
-      handOut.records.offsets().map(offset => ({ receipt: receiptOf(place, handOut, offset) })),
+    const all = link.handOuts.flatMap(handOut =>
+      handOut.records.offsets().map(offset => ({ receipt: receiptOf(link, handOut, offset) })),
     )
     const others = all.filter(({ receipt }) => !receipts.has(receipt))
-    const { topic, group } = this.#place
+    const { topic, group } = this.#target
     void returnRecords(this.#context, { topic: topic.name, group: group.name }, others)
   }
 
   /** @param hasLeft whether to free the member's records immediately instead of at lease expiry */
-  #leave({ partition, host, channel }: Place, hasLeft: boolean): void {
+  #leave({ partition, host, channel }: JoinedPartition, hasLeft: boolean): void {
     this.#open.delete(partition.partition)
-    host.leave(this.#place.group.id, channel, hasLeft)
+    host.leave(this.#target.group.id, channel, hasLeft)
   }
 }
 
-async function* recordsOf(place: Place, group: ConsumerGroupInfo): AsyncGenerator<TakenRecord> {
-  const { partition, handOuts } = place
+async function* recordsOf(link: JoinedPartition, group: ConsumerGroupInfo): AsyncGenerator<TakenRecord> {
+  const { partition, handOuts } = link
   const compacted = (offsets: readonly number[]): Promise<void> => cancelCompacted(partition, group, offsets)
   for (const handOut of handOuts) {
-    for await (const record of handedOutRecords(partition, handOut, compacted))
-      yield takenRecord(place, handOut, record)
+    for await (const record of handedOutRecords(partition, handOut, compacted)) yield takenRecord(link, handOut, record)
   }
 }
 
-function takenRecord(place: Place, handOut: HandOut, record: ReadRecord): TakenRecord {
+function takenRecord(link: JoinedPartition, handOut: HandOut, record: ReadRecord): TakenRecord {
   const offset = Number(record.offset)
   const { attempts = 0, deaths = 0 } = handOut.records.get(offset) ?? {}
   return create(TakenRecordSchema, {
-    receipt: receiptOf(place, handOut, offset),
-    partition: place.partition.partition,
+    receipt: receiptOf(link, handOut, offset),
+    partition: link.partition.partition,
     attempt: attempts + deaths + 1,
     fence: BigInt(handOut.fence),
     record,
   })
 }
 
-function receiptOf({ partition: { partition } }: Place, { fence }: HandOut, offset: number): string {
+function receiptOf({ partition: { partition } }: JoinedPartition, { fence }: HandOut, offset: number): string {
   return formatReceipt({ partition, fence, offset })
 }

@@ -8,7 +8,7 @@ import { wallMs } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { catchUp, findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
-import type { HandledCall, Handler, PlacedCall, Run } from '../../../core/cluster/node-call.ts'
+import type { HandledCall, Handler, RoutedCall, Run } from '../../../core/cluster/node-call.ts'
 import { ensureGroup, findGroup } from '../group-admin.ts'
 import { joinedMember, memberInfo } from '../member-info.ts'
 import { returnRecords } from './return-taken.ts'
@@ -46,7 +46,7 @@ async function takeForClient(
   context: BrokerContext,
   topic: TopicInfo,
   asked: TakeRecordsRequest,
-  call: PlacedCall<Calls['takeRecords']>,
+  call: RoutedCall<Calls['takeRecords']>,
 ): Promise<readonly TakenRecord[]> {
   const take = async (): Promise<readonly TakenRecord[]> =>
     takeAnywhere(context, { topic, group: await ensureGroup(context, topic, asked.group, asked.options) }, asked, call)
@@ -65,7 +65,7 @@ async function takeForNode(
   { signal, access }: HandledCall,
 ): Promise<readonly TakenRecord[]> {
   // The forwarding node has ensured that the consumer group exists, but the local catalogue may need to catch up.
-  const place = await findGroup(context, asked)
+  const target = await findGroup(context, asked)
   const { recordsMax, waitMs, leaseMs, info } = asked
   // Older nodes send no member id.
   const member = Number(asked.member) || randomMember()
@@ -74,7 +74,7 @@ async function takeForNode(
   calls.set(member, finish)
   try {
     const request = { member, info: joinedMember(info!, wallMs()), recordsMax, waitMs, leaseMs, held: access?.held }
-    return await takeHere(context, place, request, AbortSignal.any([finish.signal, signal]))
+    return await takeHere(context, target, request, AbortSignal.any([finish.signal, signal]))
   } finally {
     calls.delete(member)
   }

@@ -3,8 +3,8 @@ import { create } from '@bufbuild/protobuf'
 import { type AddressedRecords, AddressedRecordsSchema, Permission } from '@millrace/proto'
 import { keyHash, LIMITS, MillraceError, partitionOf, type RecordInput, validateTopicName } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
-import { inPieces } from '../../../base/pieces/in-pieces.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { runSliced } from '../../../base/slicing/run-sliced.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { encodeRecords } from '../../../core/append/plain-append.ts'
 import { checkPartition, findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { RouteCall } from '../route-call.ts'
@@ -61,7 +61,7 @@ export async function placeRecords(
     return topic
   }
   for (const [index, one] of given.entries()) {
-    await giveWay()
+    await yieldIfDue()
     const record = recordInputOf(one, `${where}.${index}`, createTime)
     if (record.partOf !== undefined) await lookUp(record.partOf.topic)
     const topic = await lookUp(one.topic, one.partition)
@@ -86,8 +86,8 @@ export async function addressedRecords(parts: readonly PartitionRecords[]): Prom
   }
   const addressed: AddressedRecords[] = []
   for (const { topic, partition, records } of parts) {
-    await giveWay()
-    const recordSet = await inPieces(encodeRecords(records))
+    await yieldIfDue()
+    const recordSet = await runSliced(encodeRecords(records))
     addressed.push(
       create(AddressedRecordsSchema, { topic: topic.name, topicId: BigInt(topic.id), partition, recordSet }),
     )

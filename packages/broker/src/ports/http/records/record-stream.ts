@@ -6,7 +6,7 @@ import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader, recordBy
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { renderRecord } from '../../../base/text/record-line.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { mergeEvents } from '../../../core/read/added-partitions.ts'
@@ -71,7 +71,7 @@ async function sendBatches(
   positions: Map<number, number>,
 ): Promise<boolean> {
   const { access, reads, added, live, max, withControl } = stream
-  const silent = new SilentMoves(positions, format)
+  const silent = new PositionUpdates(positions, format)
   let left = max
   const events = added === undefined ? mergeReads(reads) : mergeEvents([mergeReads(reads), added])
   for await (const { partition, event } of left > 0 ? events : []) {
@@ -86,14 +86,14 @@ async function sendBatches(
       counters.bytesRead += bytesOf(event)
       if (left <= 0) return true
       // Nothing was written, so there was no backpressure: yield to the event loop explicitly.
-      if (records === 0) await giveWay()
+      if (records === 0) await yieldIfDue()
     }
     const nextOffset = offsetAfter(event)
     if (nextOffset !== undefined) silent.move(partition, nextOffset)
     // All partitions become idle together, so this sends one position update per idle interval.
-    if (event.type === 'idle') await silent.tell(settings.readIdleMs / 2)
+    if (event.type === 'idle') await silent.report(settings.readIdleMs / 2)
   }
-  await silent.tell(0)
+  await silent.report(0)
   return !live && reads.every(read => positions.get(read.partition)! >= read.highWatermark)
 }
 
@@ -114,7 +114,7 @@ async function sendChunks(
 ): Promise<number | undefined> {
   let records = 0
   for (const chunk of chunks) {
-    if (records > 0) await giveWay()
+    if (records > 0) await yieldIfDue()
     access.recheck()
     records += chunk.records
     if (!(await format.write(chunk.bytes))) return undefined
@@ -124,11 +124,11 @@ async function sendChunks(
 }
 
 /** Advances positions past skipped records, and periodically reports them to the client. */
-class SilentMoves {
+class PositionUpdates {
   readonly #positions: Map<number, number>
   readonly #format: RecordFormat
   #hasMoved = false
-  #toldAtMs = Number.NEGATIVE_INFINITY
+  #reportedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(positions: Map<number, number>, format: RecordFormat) {
     this.#positions = positions
@@ -145,10 +145,11 @@ class SilentMoves {
    * Sends the positions if they have moved.
    * @param afterMs minimum time since the previous update
    */
-  async tell(afterMs: number): Promise<void> {
-    if (!this.#hasMoved || this.#format.position === undefined || performance.now() - this.#toldAtMs < afterMs) return
+  async report(afterMs: number): Promise<void> {
+    if (!this.#hasMoved || this.#format.position === undefined || performance.now() - this.#reportedAtMs < afterMs)
+      return
     this.#hasMoved = false
-    this.#toldAtMs = performance.now()
+    this.#reportedAtMs = performance.now()
     await this.#format.write(this.#format.position(this.#positions))
   }
 }

@@ -10,7 +10,7 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { LIMITS, MillraceError, type RecordInput } from '@millrace/record'
-import type { Steps } from '../../../base/pieces/in-pieces.ts'
+import type { Steps } from '../../../base/slicing/run-sliced.ts'
 import { JsonSplitter } from '../../../base/text/json-splitter.ts'
 import { parseJson } from '../../../base/text/json-text.ts'
 import { LineSplitter, type Splitter } from '../../../base/text/line-splitter.ts'

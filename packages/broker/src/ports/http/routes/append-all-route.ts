@@ -4,7 +4,7 @@ import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Appended } from '@millrace/topics'
 import * as v from 'valibot'
-import { inPieces } from '../../../base/pieces/in-pieces.ts'
+import { runSliced } from '../../../base/slicing/run-sliced.ts'
 import { closedSignal } from '../../../base/support/node-http.ts'
 import { appendedOf } from '../../../core/append/appended-message.ts'
 import { conditionMessage, NO_RECORD } from '../../../core/append/key-conditions.ts'
@@ -88,7 +88,7 @@ async function appendToSeveral(
     topic: topic.name,
     topicId: BigInt(topic.id),
     partition,
-    recordSet: await inPieces(encodeRecords(records)),
+    recordSet: await runSliced(encodeRecords(records)),
     keyConditions,
     others: await addressedRecords(others),
   })

@@ -1,8 +1,8 @@
 /** POST /v1/topics/{topic}/records: one request is one batch in one partition, stored as a whole or not at all. */
 import { LIMITS, MillraceError, storedPlaces } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../../access/room-for-values.ts'
-import { inPieces, mapped } from '../../../base/pieces/in-pieces.ts'
+import { FEW_VALUES, reserveForValues, VALUE_BYTES } from '../../../access/reserve-for-values.ts'
+import { mapped, runSliced } from '../../../base/slicing/run-sliced.ts'
 import { closedSignal, header, type NodeResponse } from '../../../base/support/node-http.ts'
 import { conditionMessage } from '../../../core/append/key-conditions.ts'
 import { appendPlain } from '../../../core/append/plain-append.ts'
@@ -39,18 +39,18 @@ export async function appendRoute(route: RouteCall): Promise<void> {
   const [type, signal] = [header(request, 'content-type'), closedSignal(response)]
   await access.paceAppend(body.length, signal)
   const atMost = recordsAtMost(type, body)
-  const hold = atMost > FEW_VALUES ? await roomForValues(access.held, atMost, signal) : undefined
-  const { records: given, many } = await inPieces(requestRecords(type, body, key, Date.now()), signal)
+  const hold = atMost > FEW_VALUES ? await reserveForValues(access.held, atMost, signal) : undefined
+  const { records: given, many } = await runSliced(requestRecords(type, body, key, Date.now()), signal)
   hold?.resize(given.length * VALUE_BYTES)
   if (flow !== undefined) await topicToAppendTo(route, flow.topic)
-  const records = flow === undefined ? given : await inPieces(mapped(given, record => ({ ...record, partOf: flow })))
+  const records = flow === undefined ? given : await runSliced(mapped(given, record => ({ ...record, partOf: flow })))
   if (last !== undefined) return startFlow(route, topic, last, records)
   const call = {
     forwarded: header(request, FORWARDED_HEADER) !== undefined,
     deadline: performance.now() + context.settings.appendTimeoutMs,
     signal,
   }
-  const later = await inPieces(scheduled(parameters, records), signal)
+  const later = await runSliced(scheduled(parameters, records), signal)
   if (later !== undefined) {
     const waiting = await schedulePlain(context, topic, later, call)
     return sendAnswer(response, waiting, many, result => result)
@@ -71,6 +71,6 @@ async function sendAnswer<T>(
   shown: (result: T) => object,
 ): Promise<void> {
   if (!many) return sendJson(response, 200, shown(results[0]!))
-  const items = await inPieces(mapped(results, result => JSON.stringify(shown(result))))
+  const items = await runSliced(mapped(results, result => JSON.stringify(shown(result))))
   sendJsonText(response, 200, `{"records":[${items.join(',')}]}`)
 }

@@ -15,8 +15,8 @@ import { openLeaderRead } from '../../../core/read/leader-read.ts'
 import type { MergedEvent } from '../../../core/read/merged-read.ts'
 import { countReads, readsFor } from '../../../core/read/open-reads.ts'
 import { formatPositions, type PositionVector } from '../../../core/read/position-vector.ts'
+import { ReadBudget } from '../../../core/read/read-budget.ts'
 import { batchBytesMax, shareBuffer } from '../../../core/read/read-buffer.ts'
-import { ReadRoom } from '../../../core/read/read-room.ts'
 import { checkTimeline } from '../../../core/read/start-position.ts'
 import { errorBody } from '../http-error.ts'
 import { type ReadQuery, type RequestedTopic, readQuery, requestedTopic } from '../read-request.ts'
@@ -194,12 +194,12 @@ function begin(response: NodeResponse, headers: Readonly<Record<string, string>>
 function opener({ context, access, topic, signal }: ReadCall, asked: ReadQuery): OpenPartition {
   const { limits, readIdleMs } = context.settings
   const shared = shareBuffer(batchBytesMax(limits), asked.partitions.length)
-  const room = new ReadRoom({ held: access.held, sentAs: 'decoded', idleMs: readIdleMs, signal })
+  const budget = new ReadBudget({ held: access.held, sentAs: 'decoded', idleMs: readIdleMs, signal })
   return async (partition, from, ownSignal) => {
     checkTimeline(topic, partition, from)
     const read = await openLeaderRead(context, topic, partition, {
       ...shared,
-      room,
+      budget,
       from,
       key: asked.key,
       live: asked.live,

@@ -2,7 +2,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { GroupService, type ReceiptSettlementSchema, SettledAs } from '@millrace/proto'
 import * as v from 'valibot'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { sendJson } from '../http-error.ts'
 import { closedObject, numberOf, readObject } from '../json-body.ts'
 import { parseQuery } from '../query.ts'
@@ -98,7 +98,7 @@ async function acknowledgements(route: RouteCall, ack: readonly v.InferOutput<ty
       settlements.push({ receipt: text, outcome: SettledAs.DONE })
       continue
     }
-    await giveWay()
+    await yieldIfDue()
     const results = await addressedRecords(await placeRecords(route, append, `ack.${at}.append`))
     settlements.push({ receipt: text, outcome: SettledAs.DONE_WITH_RESULTS, results })
   }

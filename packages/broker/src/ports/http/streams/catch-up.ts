@@ -6,8 +6,8 @@
 import { MillraceError } from '@millrace/record'
 import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
 import { closedSignal, header, isClosed } from '../../../base/support/node-http.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { chunkBytes } from '../../../features/streams/chunk-bytes.ts'
 import { neededBytesIn } from '../../../features/streams/stream-pages.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
@@ -77,7 +77,7 @@ async function lengthHeader(pieces: AsyncIterable<Uint8Array>): Promise<AnswerHe
   let bytes = 0
   for await (const { length } of pieces) {
     bytes += length
-    await giveWay()
+    await yieldIfDue()
   }
   return { 'content-length': String(bytes) }
 }

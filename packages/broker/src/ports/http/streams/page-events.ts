@@ -14,7 +14,7 @@ import { TextPages } from './text-pages.ts'
 export const CLOSED_ID = 'closed'
 
 /** An SSE comment line, which keeps proxies from closing an idle connection. */
-const NO_NEWS = ':\n\n'
+const KEEP_ALIVE = ':\n\n'
 
 export class PageEvents {
   readonly #cursor: string
@@ -38,7 +38,7 @@ export class PageEvents {
   render(page: StreamPage): string {
     if (this.#text !== undefined) {
       const part = this.#text.take(page)
-      return part === undefined ? NO_NEWS : this.#events(page, dataLines(part.text), part.offset)
+      return part === undefined ? KEEP_ALIVE : this.#events(page, dataLines(part.text), part.offset)
     }
     if (page.chunks.length === 0) return this.#events(page, '', page.offset)
     const body = pageBody(page.chunks, this.#isJson)
@@ -48,7 +48,7 @@ export class PageEvents {
   #events(page: StreamPage, data: string, offset: string): string {
     const { isClosed } = page
     const isUpToDate = page.isUpToDate && offset === page.offset
-    if (data === '' && !isClosed && offset === this.#offset && isUpToDate === this.#isUpToDate) return NO_NEWS
+    if (data === '' && !isClosed && offset === this.#offset && isUpToDate === this.#isUpToDate) return KEEP_ALIVE
     this.#offset = offset
     this.#isUpToDate = isUpToDate
     const end = page.isAbandoned ? '"streamClosed":true,"streamAbandoned":true' : '"streamClosed":true'

@@ -5,7 +5,7 @@
 import { ERRORS, type MillraceError } from '@millrace/record'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import {
-  breakOff,
+  abortCall,
   endAfterAnswer,
   header,
   type NodeRequest,
@@ -18,7 +18,7 @@ import type { AnswerHeaders } from './stream-headers.ts'
 export function answerStreamError(request: NodeRequest, response: NodeResponse, reason: unknown): void {
   // Reset the connection: a body that simply ended would look complete.
   if (response.headersSent) {
-    breakOff(request)
+    abortCall(request)
     return
   }
   if (reason instanceof RouteError) {

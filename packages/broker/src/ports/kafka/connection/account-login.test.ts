@@ -59,8 +59,8 @@ test('an account may name itself and nobody else, and extensions are ignored', a
 
 test('a token of 16,000 characters fits beside extensions, and a far larger login does not', async () => {
   const { provider, connect } = await startKafkaAccounts()
-  const room = 16_000 - provider.token({ may, padding: '' }).length
-  const token = provider.token({ may, padding: 'x'.repeat(Math.floor(room * 0.75) - 1) })
+  const budget = 16_000 - provider.token({ may, padding: '' }).length
+  const token = provider.token({ may, padding: 'x'.repeat(Math.floor(budget * 0.75) - 1) })
   expect(token.length).toBeGreaterThan(15_990)
   const withExtension = async (length: number) =>
     await logIn((await connect()).client, token, { extensions: [`a=${'b'.repeat(length)}`] })

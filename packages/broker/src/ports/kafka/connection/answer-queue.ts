@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { Condition } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import type { RequestRoom } from '../request-room.ts'
+import type { RequestBudget } from '../request-budget.ts'
 
 const REQUESTS_MAX = 100
 /** Unsent response bytes at which the connection stops accepting requests. */
@@ -13,9 +13,9 @@ interface Failure {
   readonly error: unknown
 }
 
-interface Place {
+interface Slot {
   readonly requestBytes: number
-  readonly room: RequestRoom | undefined
+  readonly budget: RequestBudget | undefined
   /** The encoded response or failure; undefined while the request is being handled. */
   answer: readonly Uint8Array[] | Failure | undefined
 }
@@ -29,8 +29,8 @@ export class AnswerQueue {
   readonly #requestBytesMax: number
   readonly #failed: (error: unknown) => void
   /** Requests whose responses are not written yet, oldest first. */
-  readonly #waiting: Place[] = []
-  readonly #unsent = new Set<Place>()
+  readonly #waiting: Slot[] = []
+  readonly #unsent = new Set<Slot>()
   readonly #changed = new Condition()
   #requestBytes = 0
 
@@ -43,7 +43,7 @@ export class AnswerQueue {
     this.#requestBytesMax = requestBytesMax
     this.#failed = failed
     socket.once('close', () => {
-      for (const place of this.#unsent) this.#left(place)
+      for (const slot of this.#unsent) this.#flushed(slot)
       this.#dropWaiting()
     })
   }
@@ -78,13 +78,13 @@ export class AnswerQueue {
   }
 
   /** Queues a pending response. The request's memory is released when the response is flushed or dropped. */
-  add(answer: Promise<readonly Uint8Array[]>, requestBytes: number = 0, room?: RequestRoom): void {
-    const place: Place = { requestBytes, room, answer: undefined }
-    this.#waiting.push(place)
+  add(answer: Promise<readonly Uint8Array[]>, requestBytes: number = 0, budget?: RequestBudget): void {
+    const slot: Slot = { requestBytes, budget, answer: undefined }
+    this.#waiting.push(slot)
     this.#requestBytes += requestBytes
     answer.then(
-      parts => this.#settle(place, parts),
-      (error: unknown) => this.#settle(place, { error }),
+      parts => this.#settle(slot, parts),
+      (error: unknown) => this.#settle(slot, { error }),
     )
   }
 
@@ -94,12 +94,12 @@ export class AnswerQueue {
     this.add(Promise.reject(error))
   }
 
-  #settle(place: Place, answer: readonly Uint8Array[] | Failure): void {
-    place.answer = answer
+  #settle(slot: Slot, answer: readonly Uint8Array[] | Failure): void {
+    slot.answer = answer
     if ('error' in answer) this.isEnding = true
     const socket = this.#socket
     if (!socket.writable) {
-      place.room?.release()
+      slot.budget?.release()
       this.#dropWaiting()
       return
     }
@@ -114,27 +114,27 @@ export class AnswerQueue {
     this.#changed.notify()
   }
 
-  #write(place: Place, parts: readonly Uint8Array[]): void {
+  #write(slot: Slot, parts: readonly Uint8Array[]): void {
     const last = parts.at(-1)
     if (last === undefined) {
-      place.room?.release()
+      slot.budget?.release()
       return
     }
-    this.#unsent.add(place)
+    this.#unsent.add(slot)
     this.stalledSinceMs ??= performance.now()
     for (let i = 0; i < parts.length - 1; i++) this.#socket.write(parts[i]!)
-    this.#socket.write(last, () => this.#left(place))
+    this.#socket.write(last, () => this.#flushed(slot))
   }
 
-  #left(place: Place): void {
-    place.room?.release()
-    this.#unsent.delete(place)
+  #flushed(slot: Slot): void {
+    slot.budget?.release()
+    this.#unsent.delete(slot)
     this.stalledSinceMs = this.#unsent.size === 0 ? undefined : performance.now()
     this.#changed.notify()
   }
 
-  #end(place: Place, error: unknown): void {
-    place.room?.release()
+  #end(slot: Slot, error: unknown): void {
+    slot.budget?.release()
     this.#dropWaiting()
     this.#failed(error)
   }
@@ -142,7 +142,7 @@ export class AnswerQueue {
   /** Drops all queued responses. Requests still being handled release their memory when they finish. */
   #dropWaiting(): void {
     this.isEnding = true
-    for (const { answer, room } of this.#waiting.splice(0)) if (answer !== undefined) room?.release()
+    for (const { answer, budget } of this.#waiting.splice(0)) if (answer !== undefined) budget?.release()
     this.#changed.notify()
   }
 }

@@ -67,7 +67,7 @@ export class Login {
   }
 
   /** Maximum size of the next request while the client is unauthenticated. */
-  get strangerBytesMax(): number {
+  get unauthenticatedBytesMax(): number {
     return this.#mechanism === '' ? SMALL_BYTES_MAX : LOGIN_BYTES_MAX
   }
 

@@ -10,8 +10,8 @@ import {
   readHead,
 } from '@millrace/kafka'
 import { SMALL_BYTES_MAX } from '../../../access/allowance.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
-import type { RequestRoom } from '../request-room.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
+import type { RequestBudget } from '../request-budget.ts'
 
 /** Estimated memory per list item, including handler state and its part of the response. */
 const ITEM_BYTES = 200
@@ -30,26 +30,26 @@ export interface Received {
   readonly head: RequestHead
   /** Positioned after the request header. */
   readonly reader: Reader
-  readonly room: RequestRoom
+  readonly budget: RequestBudget
 }
 
 /**
  * @returns undefined for a request that needs {@link decodeLong}
  * @throws ProtocolError
  */
-export function decodeShort(api: Api, { message, head, reader, room }: Received): object | undefined {
+export function decodeShort(api: Api, { message, head, reader, budget }: Received): object | undefined {
   const step = readBodyInSteps(api, head, reader).next()
   if (step.done !== true) return undefined
   const bytes = decodedBytes(reader.items, reader.textBytes)
   if (api === APIS.produce) {
     // Charge without waiting: a Produce must not block on the decoded lists of other requests.
-    if (reader.items > FREE_ITEMS) room.countRequest(message.length + bytes)
+    if (reader.items > FREE_ITEMS) budget.countRequest(message.length + bytes)
     return step.value
   }
   if (reader.items <= FREE_ITEMS && message.length <= SMALL_BYTES_MAX) return step.value
   const moved = movedBytes(api, message)
-  if (!room.tryLists(moved + bytes)) return undefined
-  if (moved > 0) room.releaseReceived()
+  if (!budget.tryLists(moved + bytes)) return undefined
+  if (moved > 0) budget.releaseReceived()
   return step.value
 }
 
@@ -59,15 +59,15 @@ export function decodeShort(api: Api, { message, head, reader, room }: Received)
  *
  * @throws ProtocolError; MillraceError CANCELLED
  */
-export async function decodeLong(api: Api, { message, room }: Received, signal: AbortSignal): Promise<object> {
+export async function decodeLong(api: Api, { message, budget }: Received, signal: AbortSignal): Promise<object> {
   const { length } = message
   const bytesMax = decodedBytes(Math.min(length, ITEMS_MAX), Math.min(length, REQUEST_LIMITS.textsBytesMax))
   const moved = movedBytes(api, message)
-  const hold = await room.forLists(moved + bytesMax, signal)
-  if (moved > 0) room.releaseReceived()
-  await giveWay()
+  const hold = await budget.forLists(moved + bytesMax, signal)
+  if (moved > 0) budget.releaseReceived()
+  await yieldIfDue()
   const { head, reader } = readHead(message)
-  const request = await inSteps(readBodyInSteps(api, head, reader), giveWay)
+  const request = await inSteps(readBodyInSteps(api, head, reader), yieldIfDue)
   hold.resize(moved + decodedBytes(reader.items, reader.textBytes))
   return request
 }

@@ -12,7 +12,7 @@ export class RequestIntake {
   readonly #socket: Socket
   #splitter = new MessageSplitter()
   /** Completes the pending read if enough bytes have arrived. Undefined if no read is pending. */
-  #look: (() => void) | undefined
+  #check: (() => void) | undefined
   #newBytes = 0
   #hasEnded = false
 
@@ -50,7 +50,7 @@ export class RequestIntake {
 
   #until<T>(find: () => T | undefined): Promise<T | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
-    this.#look = () => {
+    this.#check = () => {
       try {
         const found = find()
         if (found === undefined && !this.#hasEnded) return
@@ -58,10 +58,10 @@ export class RequestIntake {
       } catch (error) {
         reject(error)
       }
-      this.#look = undefined
+      this.#check = undefined
       this.stalledSinceMs = undefined
     }
-    if (this.#hasEnded) this.#look()
+    if (this.#hasEnded) this.#check()
     else this.#socket.resume()
     return promise
   }
@@ -71,8 +71,8 @@ export class RequestIntake {
     this.#splitter.add(bytes)
     this.#newBytes += bytes.length
     if (this.stalledSinceMs !== undefined && this.#newBytes >= PROGRESS_BYTES) this.#noteProgress()
-    if (this.#look === undefined) this.#socket.pause()
-    else this.#look()
+    if (this.#check === undefined) this.#socket.pause()
+    else this.#check()
   }
 
   #noteProgress(): void {
@@ -82,6 +82,6 @@ export class RequestIntake {
 
   #end(): void {
     this.#hasEnded = true
-    this.#look?.()
+    this.#check?.()
   }
 }

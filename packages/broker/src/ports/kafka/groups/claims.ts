@@ -11,7 +11,7 @@ import {
 } from '@millrace/kafka'
 import type { CallRights } from '../../../access/call-rights.ts'
 import { ANY } from '../../../access/permissions.ts'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 import { GROUP_LIMITS } from './group-limits.ts'
 
@@ -56,7 +56,7 @@ async function topicsIn(parts: readonly Uint8Array[], add: typeof addAssignedTop
   const { topicsMax } = GROUP_LIMITS
   const topics = new Set<string>()
   for (const part of parts) {
-    await giveWay()
+    await yieldIfDue()
     checkLimit(add(topics, part, topicsMax) && topics.size <= topicsMax, 'topicsMax')
   }
   // Drop '' and the ANY wildcard: they are not topic names, and have special meaning in permission checks.

@@ -161,8 +161,8 @@ export class CoordinatedGroup {
     }
   }
 
-  #expel(hasToGo: (access: CallRights) => boolean, nowMs: number): void {
-    const ids = [...this.#owners.values()].flatMap(owner => (hasToGo(owner.access) ? [...owner.ids] : []))
+  #expel(mustExpel: (access: CallRights) => boolean, nowMs: number): void {
+    const ids = [...this.#owners.values()].flatMap(owner => (mustExpel(owner.access) ? [...owner.ids] : []))
     if (ids.length > 0) this.classic.expel(ids, nowMs)
   }
 

@@ -56,7 +56,7 @@ function firstTopic(call: KafkaCall, group: string): string | undefined {
 /**
  * Finds a topic of the consumer group for which the caller lacks the permission, if any. Never reveal it in a response.
  */
-export function closedTopic(call: KafkaCall, need: Permission, group: CoordinatedGroup): string | undefined {
+export function forbiddenTopic(call: KafkaCall, need: Permission, group: CoordinatedGroup): string | undefined {
   const { access } = call
   if (need !== Permission.MANAGE && group.hasMemberOf(access)) return undefined
   const isClosed = (topic: string): boolean => !access.may(need, topic, group.name)
@@ -76,7 +76,7 @@ export function closedTopic(call: KafkaCall, need: Permission, group: Coordinate
  * @throws MillraceError PERMISSION_DENIED
  */
 export function requireGroup(call: KafkaCall, need: Permission, group: CoordinatedGroup): void {
-  const topic = closedTopic(call, need, group)
+  const topic = forbiddenTopic(call, need, group)
   if (topic !== undefined) call.access.require(need, topic, group.name)
 }
 
@@ -84,7 +84,7 @@ export function requireGroup(call: KafkaCall, need: Permission, group: Coordinat
 export function visibleGroup(call: KafkaCall, need: Permission, name: string): CoordinatedGroup {
   const { coordinator } = call.node
   const group = coordinator.find(name)
-  return group.classic.isEmpty || closedTopic(call, need, group) === undefined ? group : coordinator.empty(name)
+  return group.classic.isEmpty || forbiddenTopic(call, need, group) === undefined ? group : coordinator.empty(name)
 }
 
 /** Returns the visible consumer group for a member's request, and updates the member's token if it is new. */

@@ -3,7 +3,7 @@
  * request.
  */
 import type { KafkaCall } from '../kafka-call.ts'
-import { SMALL_ANSWER_BYTES } from '../request-room.ts'
+import { SMALL_ANSWER_BYTES } from '../request-budget.ts'
 
 export class GrowingAnswer {
   readonly #call: KafkaCall
@@ -16,12 +16,12 @@ export class GrowingAnswer {
 
   /** @returns false if the memory budget is exhausted, in which case the client must request this part again */
   add(moreBytes: number): boolean {
-    const { access, room } = this.#call
+    const { access, budget } = this.#call
     const bytes = this.#bytes + moreBytes
     if (bytes > SMALL_ANSWER_BYTES) {
       if (!access.held.hasRoom('answer', bytes - this.#countedBytes)) return false
-      room?.acceptAnswer()
-      room?.countAnswer(bytes)
+      budget?.acceptAnswer()
+      budget?.countAnswer(bytes)
       this.#countedBytes = bytes
     }
     this.#bytes = bytes

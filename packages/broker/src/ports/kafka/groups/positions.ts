@@ -6,11 +6,11 @@ import { positionError } from '../../../features/groups/committed-offsets.ts'
 /** Timeout for reading or committing offsets. A client that waits longer retries. */
 export const POSITIONS_LIMIT_MS = 5_000
 /** Partitions per batch of offset requests to the leaders. */
-export const PIECE_POSITIONS = 128
+export const BATCH_POSITIONS = 128
 
 export function piecesOf<T>(positions: readonly T[]): readonly (readonly T[])[] {
-  return Array.from({ length: Math.ceil(positions.length / PIECE_POSITIONS) }, (_, at) =>
-    positions.slice(at * PIECE_POSITIONS, (at + 1) * PIECE_POSITIONS),
+  return Array.from({ length: Math.ceil(positions.length / BATCH_POSITIONS) }, (_, at) =>
+    positions.slice(at * BATCH_POSITIONS, (at + 1) * BATCH_POSITIONS),
   )
 }
 
@@ -40,7 +40,7 @@ export function isAbsent({ code }: MillraceError): boolean {
  * A map keyed by topic and partition. It is nested, because a joined key would copy a long topic name for each
  * partition.
  */
-export class ByPlace<T> {
+export class ByPartition<T> {
   readonly #topics = new Map<string, Map<number, T>>()
 
   get(topic: string, partition: number): T | undefined {

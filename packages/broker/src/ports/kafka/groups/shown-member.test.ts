@@ -9,7 +9,7 @@ import { HeldBytes } from '../../../access/held-bytes.ts'
 import { addGroupMetrics } from '../../../features/groups/group-metrics.ts'
 import { commitAt, joinAlone, KafkaTeams } from '../../../testing/kafka-teams.ts'
 import { startMemoryNodes } from '../../../testing/memory-nodes.ts'
-import { LoneConsumers } from './lone-consumers.ts'
+import { StandaloneConsumers } from './standalone-consumers.ts'
 
 let teams: KafkaTeams
 beforeAll(async () => {
@@ -51,16 +51,16 @@ test('a consumer that only commits is shown from its second commit on, until its
 test('such consumers count against their caller, and are forgotten when they no longer commit', () => {
   const node = new HeldBytes(1_048_576)
   const access = { address: '', identity: '', held: node.of('shop') }
-  const lone = new LoneConsumers()
+  const standalone = new StandaloneConsumers()
   for (let i = 0; i < 1_000; i++) {
     const committer = { access, clientId: 'a', signal: new AbortController().signal }
-    for (const nowMs of [0, 1]) lone.noteCommit(committer, 'g', [{ topic: 't', partition: 0 }], nowMs)
+    for (const nowMs of [0, 1]) standalone.noteCommit(committer, 'g', [{ topic: 't', partition: 0 }], nowMs)
   }
-  lone.expire(300_000)
-  expect(lone.reading('t', 'g').length).toBeGreaterThan(0)
+  standalone.expire(300_000)
+  expect(standalone.reading('t', 'g').length).toBeGreaterThan(0)
   expect(node.bytes).toBeLessThanOrEqual(access.held.bytesMax)
-  lone.expire(300_001)
-  expect([lone.reading('t', 'g'), node.bytes]).toEqual([[], 0])
+  standalone.expire(300_001)
+  expect([standalone.reading('t', 'g'), node.bytes]).toEqual([[], 0])
 })
 
 test('every node shows the members, and commits as done, also where the coordinator leads no partition', {

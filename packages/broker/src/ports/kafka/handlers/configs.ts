@@ -16,13 +16,13 @@ import {
   OPERATION,
   replacementOf,
 } from '../settings/topic-settings.ts'
-import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { ManagedTopics } from './managed-topics.ts'
+import { mapRequestItems, onceForEach } from './request-items.ts'
 
 const TOPIC = 2
 const NODE = 4
 /** Topics of one request that are processed concurrently. */
-const AT_A_TIME = 16
+const CONCURRENT_TOPICS = 16
 
 export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (call, { resources }) => {
   const { access, node } = call
@@ -41,7 +41,7 @@ export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (ca
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { results: await mapInPieces(call, resources, AT_A_TIME, describe) }
+  return { results: await mapRequestItems(call, resources, CONCURRENT_TOPICS, describe) }
 }
 
 /** Replaces all settings of a topic. */
@@ -84,7 +84,7 @@ async function alterTopics<E extends Entry>(
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await mapInPieces(call, resources, AT_A_TIME, alter) }
+  return { responses: await mapRequestItems(call, resources, CONCURRENT_TOPICS, alter) }
 }
 
 /**

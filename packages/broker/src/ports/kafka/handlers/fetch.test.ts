@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadConfig } from '../../../base/config/load-config.ts'
 import { type MemoryNode, startMemoryNodes } from '../../../testing/memory-nodes.ts'
 import { kafkaNode } from '../kafka-node.ts'
-import { RequestRoom } from '../request-room.ts'
-import { Turns } from '../turns.ts'
+import { RequestBudget } from '../request-budget.ts'
+import { Sequencer } from '../sequencer.ts'
 import { fetch } from './fetch.ts'
 
 const BATCH_BYTES = 10_000
@@ -64,10 +64,10 @@ async function fetched(
   const call = {
     node: kafkaNode(node.context, loadConfig({ flags: {} }), 0),
     access,
-    room: new RequestRoom(access.held),
+    budget: new RequestBudget(access.held),
     version: 11,
     clientId: '',
-    turns: new Turns(),
+    sequencer: new Sequencer(),
     signal,
   }
   const answer = await fetch(call, request)

@@ -6,10 +6,10 @@ import type { Partition } from '@millrace/topics'
 import { confirmLeadership } from '../../../core/cluster/leader-confirmation.ts'
 import { newRecords } from '../../../core/read/new-records.ts'
 import { startOffset } from '../../../core/read/start-position.ts'
-import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 import { AnswerBatches } from '../records/answer-batches.ts'
+import { ITEM_COST_BYTES, WorkMeter } from '../work-meter.ts'
 import { NamedTopics } from './named-topics.ts'
 import { PartitionFetch, type Wanted } from './partition-fetch.ts'
 
@@ -31,8 +31,8 @@ const UNKNOWN_ID = new KafkaRefusal(KafkaError.UNKNOWN_TOPIC_ID, 'there is no to
 
 export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
   if (request.sessionId !== 0) return { errorCode: KafkaError.FETCH_SESSION_ID_NOT_FOUND }
-  const { access, room, signal } = call
-  room?.acceptAnswer()
+  const { access, budget, signal } = call
+  budget?.acceptAnswer()
   const reads = new Reads(call)
   await reads.open(request.topics)
   const untilMs = performance.now() + Math.min(request.maxWaitMs, WAIT_MS_MAX)
@@ -60,7 +60,7 @@ class Reads {
   bytes = 0
   readonly #call: KafkaCall
   readonly #named: NamedTopics
-  readonly #effort = new Effort()
+  readonly #work = new WorkMeter()
   readonly #batches: AnswerBatches
   readonly #topics: TopicReads[] = []
   /** The active read of each partition. If a request names a partition several times, only the first is read. */
@@ -72,7 +72,7 @@ class Reads {
   constructor(call: KafkaCall) {
     this.#call = call
     this.#named = new NamedTopics(call, Permission.READ)
-    this.#batches = new AnswerBatches(call, this.#effort)
+    this.#batches = new AnswerBatches(call, this.#work)
   }
 
   async open(topics: Request['topics']): Promise<void> {
@@ -82,10 +82,10 @@ class Reads {
       this.#topics.push({ asked, name, reads })
       for (const wanted of asked.partitions) {
         reads.push(await this.#openOne(name, wanted))
-        const pause = this.#effort.spend(ITEM_COST_BYTES)
+        const pause = this.#work.spend(ITEM_COST_BYTES)
         if (pause !== undefined) await pause
       }
-      await this.#effort.spend(ITEM_COST_BYTES + asked.topic.length)
+      await this.#work.spend(ITEM_COST_BYTES + asked.topic.length)
     }
   }
 
@@ -127,21 +127,21 @@ class Reads {
    * @returns false if the caller's memory budget is exhausted
    */
   async more(bytesMax: number): Promise<boolean> {
-    const { room, signal } = this.#call
+    const { budget, signal } = this.#call
     let wantedBytes = 0
     for (const read of this.#open.values()) wantedBytes += read.wantedBytes
-    if (wantedBytes > 0 && room !== undefined) {
+    if (wantedBytes > 0 && budget !== undefined) {
       const moreBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, bytesMax - this.bytes))
-      if (!(await room.forAnswer(this.bytes, moreBytes, { ms: LIMITED_WAIT_MS, signal }))) return false
+      if (!(await budget.forAnswer(this.bytes, moreBytes, { ms: LIMITED_WAIT_MS, signal }))) return false
     }
     for (const read of this.#open.values()) {
       // Skip records that arrived after the reservation: the next pass reserves memory for them.
       if (wantedBytes === 0 && read.wantedBytes > 0) continue
       this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
-      const pause = this.#effort.spend(ITEM_COST_BYTES / 8)
+      const pause = this.#work.spend(ITEM_COST_BYTES / 8)
       if (pause !== undefined) await pause
     }
-    room?.countAnswer(this.bytes)
+    budget?.countAnswer(this.bytes)
     return true
   }
 
@@ -159,9 +159,9 @@ class Reads {
       } catch (error) {
         for (const read of reads) read.fail(error)
       }
-      if (this.#call.room !== undefined) for (const read of reads) read.count(this.#call.node.context.counters)
+      if (this.#call.budget !== undefined) for (const read of reads) read.count(this.#call.node.context.counters)
       responses.push({ topic: asked.topic, topicId: asked.topicId, partitions: reads.map(read => read.answer()) })
-      await this.#effort.spend(ITEM_COST_BYTES * (1 + reads.length / 8))
+      await this.#work.spend(ITEM_COST_BYTES * (1 + reads.length / 8))
     }
     return responses
   }

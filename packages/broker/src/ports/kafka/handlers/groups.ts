@@ -2,11 +2,11 @@
 import { type APIS, type ClassicGroup, CONSUMER_PROTOCOL, KafkaError } from '@millrace/kafka'
 import { GroupService, Permission } from '@millrace/proto'
 import { ANY } from '../../../access/permissions.ts'
-import { closedTopic, isStored, requireGroup, storedTopics, visibleGroup } from '../groups/group-rights.ts'
+import { forbiddenTopic, isStored, requireGroup, storedTopics, visibleGroup } from '../groups/group-rights.ts'
 import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, errorAnswer } from '../kafka-error.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { mapRequestItems } from './request-items.ts'
 
 const { KNOW_TOPIC, MANAGE } = Permission
 /** How a consumer group with committed offsets but no members is reported. */
@@ -28,7 +28,7 @@ export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call
     const fits = size.add(group.members.reduce((sum, member) => sum + sizeOf(member), 0))
     return { groupId, ...(fits ? group : { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }) }
   }
-  return { groups: await mapInPieces(call, [...new Set(groups)], 1, describe) }
+  return { groups: await mapRequestItems(call, [...new Set(groups)], 1, describe) }
 }
 
 /**
@@ -69,12 +69,12 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   if (coordinator.term === 0 || !types(CLASSIC)) return { errorCode: KafkaError.NONE, groups: [] }
   const found = new Map<string, { readonly groupState: string; readonly protocolType: string }>()
   const topics = new Map(context.topics.list().map(({ id, name }) => [id, name]))
-  await mapInPieces(call, context.topics.consumers.list(), 1, ({ topicId, name }) => {
+  await mapRequestItems(call, context.topics.consumers.list(), 1, ({ topicId, name }) => {
     if (!found.has(name) && access.may(KNOW_TOPIC, topics.get(topicId), name)) found.set(name, STORED)
   })
-  await mapInPieces(call, coordinator.list(), 1, group => {
+  await mapRequestItems(call, coordinator.list(), 1, group => {
     const { isEmpty, state: groupState, protocolType } = group.classic
-    if (!isEmpty && closedTopic(call, KNOW_TOPIC, group) === undefined)
+    if (!isEmpty && forbiddenTopic(call, KNOW_TOPIC, group) === undefined)
       found.set(group.name, { groupState, protocolType })
   })
   const groups = [...found].flatMap(([groupId, group]) =>
@@ -89,11 +89,11 @@ function filterOf(words: readonly string[]): (word: string) => boolean {
   return word => wanted.size === 0 || wanted.has(word.toLowerCase())
 }
 
-const DELETIONS_AT_A_TIME = 16
+const CONCURRENT_DELETIONS = 16
 
 /** Deletes consumer groups' committed offsets in all topics. */
 export const deleteGroups: HandlerOf<typeof APIS.deleteGroups> = async (call, { groupsNames }) => ({
-  results: await mapInPieces(call, [...new Set(groupsNames)], DELETIONS_AT_A_TIME, async groupId => {
+  results: await mapRequestItems(call, [...new Set(groupsNames)], CONCURRENT_DELETIONS, async groupId => {
     return { groupId, errorCode: await deleteGroup(call, groupId) }
   }),
 })

@@ -4,10 +4,10 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { confirmLeadership } from '../../../core/cluster/leader-confirmation.ts'
-import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
 import { type Found, firstSince, SEARCH_BYTES_MAX, SEARCH_PIECE_BYTES } from '../records/time-search.ts'
+import { ITEM_COST_BYTES, WorkMeter } from '../work-meter.ts'
 import { NamedTopics } from './named-topics.ts'
 
 type Asked = MessageOf<typeof APIS.listOffsets.request>['topics'][number]['partitions'][number]
@@ -17,7 +17,7 @@ interface PartitionAnswer extends Partial<Found> {
   errorCode: KafkaError
 }
 
-interface Question {
+interface OffsetQuery {
   readonly timestamp: number
   readonly answer: PartitionAnswer
   /** Resolves when the leadership is confirmed, or the answer has an error. */
@@ -26,7 +26,7 @@ interface Question {
 
 const END = -1
 const BEGINNING = -2
-const ROOM_WAIT_MS = 5_000
+const MEMORY_WAIT_MS = 5_000
 /** Work charged per leadership confirmation, which scans all replicas of the node. */
 const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
 const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
@@ -36,21 +36,21 @@ const SPECIAL_TIME = new KafkaRefusal(KafkaError.UNSUPPORTED_VERSION, 'times bel
 /** Confirms all leaderships concurrently, then searches the logs sequentially. */
 export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, request) => {
   const named = new NamedTopics(call, Permission.READ)
-  const effort = new Effort()
-  const questions = new Map<Partition, Question>()
+  const work = new WorkMeter()
+  const queries = new Map<Partition, OffsetQuery>()
   const ask = async (name: string, { partitionIndex, timestamp }: Asked): Promise<PartitionAnswer> => {
     const answer: PartitionAnswer = { partitionIndex, errorCode: KafkaError.NONE }
     try {
       const partition = await named.partition(name, partitionIndex)
-      if (questions.has(partition)) throw REPEATED
+      if (queries.has(partition)) throw REPEATED
       if (timestamp < BEGINNING) throw SPECIAL_TIME
       const confirmed = confirmLeadership(partition).catch(error => fail(answer, error))
-      questions.set(partition, { timestamp, answer, confirmed })
-      await effort.spend(CONFIRM_COST_BYTES)
+      queries.set(partition, { timestamp, answer, confirmed })
+      await work.spend(CONFIRM_COST_BYTES)
     } catch (error) {
       fail(answer, error)
     }
-    await effort.spend(ITEM_COST_BYTES)
+    await work.spend(ITEM_COST_BYTES)
     return answer
   }
   const topics = []
@@ -58,9 +58,9 @@ export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, requ
     const answers: PartitionAnswer[] = []
     for (const asked of partitions) answers.push(await ask(name, asked))
     topics.push({ name, partitions: answers })
-    await effort.spend(ITEM_COST_BYTES + name.length)
+    await work.spend(ITEM_COST_BYTES + name.length)
   }
-  await findOffsets(call, questions, effort)
+  await findOffsets(call, queries, work)
   call.access.require(Permission.KNOWN)
   return { topics }
 }
@@ -70,26 +70,26 @@ function fail(answer: PartitionAnswer, error: unknown): void {
 }
 
 async function findOffsets(
-  { room, signal }: KafkaCall,
-  questions: ReadonlyMap<Partition, Question>,
-  effort: Effort,
+  { budget, signal }: KafkaCall,
+  queries: ReadonlyMap<Partition, OffsetQuery>,
+  work: WorkMeter,
 ): Promise<void> {
-  const searches = [...questions.values()].filter(({ timestamp }) => timestamp >= 0).length
+  const searches = [...queries.values()].filter(({ timestamp }) => timestamp >= 0).length
   let hasRoom: boolean | undefined
   const find = async (partition: Partition, timestamp: number): Promise<Found> => {
     if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
     if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
-    hasRoom ??= (await room?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: ROOM_WAIT_MS, signal })) ?? true
+    hasRoom ??= (await budget?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: MEMORY_WAIT_MS, signal })) ?? true
     if (!hasRoom || signal.aborted) throw new MillraceError('THROTTLED', 'the caller has no room for a search')
-    return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, effort)
+    return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, work)
   }
-  for (const [partition, { timestamp, answer, confirmed }] of questions) {
+  for (const [partition, { timestamp, answer, confirmed }] of queries) {
     await confirmed
     try {
       if (answer.errorCode === KafkaError.NONE) Object.assign(answer, await find(partition, timestamp))
     } catch (error) {
       fail(answer, error)
     }
-    await effort.spend(ITEM_COST_BYTES)
+    await work.spend(ITEM_COST_BYTES)
   }
 }

@@ -8,8 +8,8 @@ import { GROUP_LIMITS } from '../groups/group-limits.ts'
 import { groupOfMember, refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
-import { SMALL_ANSWER_BYTES } from '../request-room.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { SMALL_ANSWER_BYTES } from '../request-budget.ts'
+import { mapRequestItems } from './request-items.ts'
 
 /** JoinGroup version from which a new member must first be assigned an id (MEMBER_ID_REQUIRED). */
 const ID_VERSION = 4
@@ -46,7 +46,7 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
     (sum, { memberId: id, instanceId, metadata }) => sum + id.length + (instanceId?.length ?? 0) + metadata.length,
     0,
   )
-  if (!takesRoom(call, bytes)) return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
+  if (!chargeAnswer(call, bytes)) return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
   return {
     errorCode: error,
     generationId: generation,
@@ -62,10 +62,10 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
 async function join(call: KafkaCall, name: string, request: JoinRequest): Promise<JoinAnswer | KafkaError> {
   const { access, node } = call
   const claim = await claimOfJoin(access, request)
-  return await askGroup<JoinAnswer>(call, name, tell => {
+  return await askGroup<JoinAnswer>(call, name, respond => {
     const group = node.coordinator.open(name)
     requireGroup(call, Permission.CONSUME, group)
-    group.join(request, claim, performance.now(), tell)
+    group.join(request, claim, performance.now(), respond)
   })
 }
 
@@ -79,12 +79,12 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
     // Reading the protocol type early is safe: it is fixed per generation, and the request is valid only in its own.
     const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
     const claim = await claimOfSync(call.access, classic.protocolType, syncing)
-    const answer = await askGroup<SyncAnswer>(call, groupId, tell =>
-      groupOfMember(call, groupId, memberId).sync(syncing, claim, performance.now(), tell),
+    const answer = await askGroup<SyncAnswer>(call, groupId, respond =>
+      groupOfMember(call, groupId, memberId).sync(syncing, claim, performance.now(), respond),
     )
     if (typeof answer === 'number') return { errorCode: answer }
     const { error, assignment } = answer
-    if (!takesRoom(call, assignment.length)) return { errorCode: KafkaError.COORDINATOR_NOT_AVAILABLE }
+    if (!chargeAnswer(call, assignment.length)) return { errorCode: KafkaError.COORDINATOR_NOT_AVAILABLE }
     return { errorCode: error, protocolType: answer.protocolType, protocolName: answer.protocol, assignment }
   } catch (error) {
     return { errorCode: codeOf(call, groupId, error) }
@@ -95,10 +95,10 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
  * Charges a large response that a small request can trigger repeatedly. Uses the overdraft, so that fetches cannot
  * block a rebalance.
  */
-function takesRoom({ access, room }: KafkaCall, bytes: number): boolean {
+function chargeAnswer({ access, budget }: KafkaCall, bytes: number): boolean {
   if (bytes <= SMALL_ANSWER_BYTES) return true
   if (!access.held.hasSpareRoom('answer', bytes)) return false
-  room?.countAnswer(bytes)
+  budget?.countAnswer(bytes)
   return true
 }
 
@@ -108,7 +108,7 @@ function takesRoom({ access, room }: KafkaCall, bytes: number): boolean {
 async function askGroup<A>(
   call: KafkaCall,
   group: string,
-  ask: (tell: (answer: A) => void) => void,
+  ask: (respond: (answer: A) => void) => void,
 ): Promise<A | KafkaError> {
   const { signal } = call
   const refusal = refusalOf(call, group) ?? (signal.aborted ? KafkaError.NOT_COORDINATOR : undefined)
@@ -154,7 +154,7 @@ export const leaveGroup: HandlerOf<typeof APIS.leaveGroup> = async (call, { grou
   if (call.version < SEVERAL_VERSION) return { errorCode: leave(memberId, null) }
   return {
     errorCode: KafkaError.NONE,
-    members: await mapInPieces(call, members, 1, ({ memberId: id, groupInstanceId }) => {
+    members: await mapRequestItems(call, members, 1, ({ memberId: id, groupInstanceId }) => {
       return { memberId: id, groupInstanceId, errorCode: refusalOf(call, groupId) ?? leave(id, groupInstanceId) }
     }),
   }

@@ -4,13 +4,13 @@ import { Permission, type Topic, TopicService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
-import { levelHasRisen } from '../../../core/catalogue/level-rise.ts'
-import { Effort, ITEM_COST_BYTES } from '../effort.ts'
+import { awaitFeatureLevel } from '../../../core/catalogue/level-rise.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer } from '../kafka-error.ts'
-import { SMALL_ANSWER_BYTES } from '../request-room.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { SMALL_ANSWER_BYTES } from '../request-budget.ts'
+import { ITEM_COST_BYTES, WorkMeter } from '../work-meter.ts'
 import { NamedTopics } from './named-topics.ts'
+import { mapRequestItems } from './request-items.ts'
 import { topicUuid } from './topic-ids.ts'
 
 type Answer = DraftOf<typeof APIS.metadata.answer>
@@ -25,8 +25,8 @@ const CREATED_TOPICS_MAX = 100
 const TOPIC_BYTES = 1_000
 const PARTITION_BYTES = 600
 /** Topics described or created concurrently. */
-const AT_A_TIME = 16
-const ROOM_WAIT_MS = 10_000
+const CONCURRENT_TOPICS = 16
+const MEMORY_WAIT_MS = 10_000
 
 export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, allowAutoTopicCreation }) => {
   const { context } = call.node
@@ -45,7 +45,7 @@ export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, 
 
 /** Makes Kafka clients wait with LEADER_NOT_AVAILABLE until the feature level lets all nodes read their records. */
 async function levelProblem({ node, signal }: KafkaCall): Promise<{ errorCode: KafkaError } | undefined> {
-  await levelHasRisen(node.context, signal)
+  await awaitFeatureLevel(node.context, signal)
   try {
     node.context.topics.consumers.assertKafka()
     return undefined
@@ -74,9 +74,9 @@ export async function brokersOf({ node: { context, addresses } }: KafkaCall): Pr
 async function describeAll(call: KafkaCall): Promise<TopicAnswer[]> {
   const { context } = call.node
   const known = context.topics.list().filter(({ name }) => call.access.may(Permission.KNOW_TOPIC, name))
-  await makeRoom(call, known)
+  await reserveAnswer(call, known)
   const { topics } = await context.call(TopicService.method.listTopics, {}, { access: call.access })
-  return await mapInPieces(call, topics, 1, topic => described(call, topic))
+  return await mapRequestItems(call, topics, 1, topic => described(call, topic))
 }
 
 /** How to handle one requested topic. */
@@ -87,17 +87,17 @@ type Plan =
 
 async function describeNamed(call: KafkaCall, topics: readonly Asked[], mayCreate: boolean): Promise<TopicAnswer[]> {
   const plans = await plansFor(call, topics, mayCreate && call.node.createsTopics)
-  await makeRoom(
+  await reserveAnswer(
     call,
     plans.flatMap(plan => (plan.type === 'describe' ? plan.topic : [])),
   )
-  return await mapInPieces(call, plans, AT_A_TIME, plan => carryOut(call, plan))
+  return await mapRequestItems(call, plans, CONCURRENT_TOPICS, plan => carryOut(call, plan))
 }
 
 /** As in Kafka, a topic that is named several times is answered once. */
 async function plansFor(call: KafkaCall, topics: readonly Asked[], mayCreate: boolean): Promise<Plan[]> {
   const named = new NamedTopics(call, Permission.KNOW_TOPIC)
-  const effort = new Effort()
+  const work = new WorkMeter()
   const seen = new Set<string>()
   const plans: Plan[] = []
   let creations = 0
@@ -112,7 +112,7 @@ async function plansFor(call: KafkaCall, topics: readonly Asked[], mayCreate: bo
     }
   }
   for (const asked of topics) {
-    await effort.spend(ITEM_COST_BYTES + (asked.name?.length ?? 0))
+    await work.spend(ITEM_COST_BYTES + (asked.name?.length ?? 0))
     const { topicId } = asked
     const name = asked.name ?? named.nameWithId(topicId)
     if (name === undefined)
@@ -140,10 +140,10 @@ async function carryOut(call: KafkaCall, plan: Plan): Promise<TopicAnswer> {
 }
 
 /** @throws MillraceError THROTTLED */
-async function makeRoom({ room, signal }: KafkaCall, topics: readonly TopicInfo[]): Promise<void> {
+async function reserveAnswer({ budget, signal }: KafkaCall, topics: readonly TopicInfo[]): Promise<void> {
   const bytes = topics.reduce((sum, topic) => sum + bytesOf(topic), 0)
-  if (room === undefined || bytes <= SMALL_ANSWER_BYTES) return
-  if (await room.forAnswer(0, bytes, { ms: ROOM_WAIT_MS, signal })) return
+  if (budget === undefined || bytes <= SMALL_ANSWER_BYTES) return
+  if (await budget.forAnswer(0, bytes, { ms: MEMORY_WAIT_MS, signal })) return
   throw new MillraceError('THROTTLED', 'the caller has no room for the description of its topics (limits.heldBytesMax)')
 }
 

@@ -5,26 +5,26 @@
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { type GroupPosition, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
-import { giveWay } from '../../../base/support/give-way.ts'
-import { keepPositions, positionError } from '../../../features/groups/committed-offsets.ts'
-import { closedTopic, groupOfMember, refusalOf } from '../groups/group-rights.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
+import { commitPositions, positionError } from '../../../features/groups/committed-offsets.ts'
+import { forbiddenTopic, groupOfMember, refusalOf } from '../groups/group-rights.ts'
 import { useGroup } from '../groups/group-use.ts'
-import { ByPlace, PIECE_POSITIONS, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
+import { BATCH_POSITIONS, ByPartition, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { mapRequestItems } from './request-items.ts'
 
 type CommitRequest = MessageOf<typeof APIS.offsetCommit.request>
 type CommittedTopic = CommitRequest['topics'][number]
 
 const METADATA_BYTES_MAX = 4_096
-const TOPICS_AT_A_TIME = 16
+const CONCURRENT_TOPICS = 16
 
 export const offsetCommit: HandlerOf<typeof APIS.offsetCommit> = async (call, request) => {
   const refusal = refusalOf(call, request.groupId) ?? memberRefusal(call, request)
   const codes = refusal === undefined ? await keep(call, request) : undefined
   return {
-    topics: await mapInPieces(call, request.topics, 1, ({ name, partitions }) => ({
+    topics: await mapRequestItems(call, request.topics, 1, ({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => {
         const errorCode = refusal ?? codes?.get(name, partitionIndex) ?? KafkaError.UNKNOWN_SERVER_ERROR
@@ -41,26 +41,28 @@ function memberRefusal(call: KafkaCall, request: CommitRequest): KafkaError | un
 }
 
 /** Stores a commit. Must be called in request order, which is preserved per member. */
-async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<KafkaError>> {
+async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPartition<KafkaError>> {
   const { groupId: group, memberId, generationIdOrMemberEpoch: own, topics } = request
   const { coordinator, context } = call.node
   const { term, generation } = coordinator.fenceOf(own)
-  const closed = closedTopic(call, Permission.CONSUME, coordinator.find(group))
+  const closed = forbiddenTopic(call, Permission.CONSUME, coordinator.find(group))
   const turn = coordinator.commits.take(`${group}/${memberId}`)
   try {
-    const codes = new ByPlace<KafkaError>()
-    const refusals = await mapInPieces(call, topics, TOPICS_AT_A_TIME, ({ name }) => prepare(call, name, group, closed))
+    const codes = new ByPartition<KafkaError>()
+    const refusals = await mapRequestItems(call, topics, CONCURRENT_TOPICS, ({ name }) =>
+      prepare(call, name, group, closed),
+    )
     const positions = await positionsIn(topics, refusals, codes)
     await turn.before
     const commit = { group, term: BigInt(term), generation }
     const deadline = performance.now() + POSITIONS_LIMIT_MS
-    await mapInPieces(call, piecesOf(positions), 1, async piece => {
-      for (const position of await keepPositions(context, commit, piece, deadline))
+    await mapRequestItems(call, piecesOf(positions), 1, async piece => {
+      for (const position of await commitPositions(context, commit, piece, deadline))
         codes.set(position.topic, position.partition, codeOf(position))
     })
     if (own < 0 && coordinator.term === term) {
       const kept = positions.filter(({ topic, partition }) => codes.get(topic, partition) === KafkaError.NONE)
-      coordinator.lone.noteCommit(call, group, kept, performance.now())
+      coordinator.standalone.noteCommit(call, group, kept, performance.now())
     }
     return codes
   } finally {
@@ -96,13 +98,13 @@ async function prepare(
 async function positionsIn(
   topics: readonly CommittedTopic[],
   refusals: readonly (KafkaError | undefined)[],
-  codes: ByPlace<KafkaError>,
+  codes: ByPartition<KafkaError>,
 ) {
-  const positions = new ByPlace<{ topic: string; partition: number; offset: bigint; metadata: string }>()
+  const positions = new ByPartition<{ topic: string; partition: number; offset: bigint; metadata: string }>()
   let count = 0
   for (const [at, { name: topic, partitions }] of topics.entries())
     for (const { partitionIndex: partition, committedOffset, committedMetadata } of partitions) {
-      if (++count % PIECE_POSITIONS === 0) await giveWay()
+      if (++count % BATCH_POSITIONS === 0) await yieldIfDue()
       const metadata = committedMetadata ?? ''
       const isTooLarge = Buffer.byteLength(metadata) > METADATA_BYTES_MAX
       const refusal = refusals[at] ?? (isTooLarge ? KafkaError.OFFSET_METADATA_TOO_LARGE : undefined)

@@ -8,15 +8,15 @@ import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
-import { askPositions, keepPositions } from '../../../features/groups/committed-offsets.ts'
+import { commitPositions, fetchPositions } from '../../../features/groups/committed-offsets.ts'
 import { isStored, refusalOf, visibleGroup } from '../groups/group-rights.ts'
 import { lookupError, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { mapRequestItems } from './request-items.ts'
 
 const { KNOW_TOPIC, MANAGE } = Permission
-const TOPICS_AT_A_TIME = 4
+const CONCURRENT_TOPICS = 4
 
 interface Deletion {
   readonly call: KafkaCall
@@ -33,7 +33,7 @@ export const offsetDelete: HandlerOf<typeof APIS.offsetDelete> = async (call, { 
   const deletion = { call, group, deadline: performance.now() + POSITIONS_LIMIT_MS }
   // A topic or partition that is named again is answered once.
   const byName = [...Map.groupBy(topics, ({ name }) => name)]
-  const answers = await mapInPieces(call, byName, TOPICS_AT_A_TIME, async ([name, entries]) => {
+  const answers = await mapRequestItems(call, byName, CONCURRENT_TOPICS, async ([name, entries]) => {
     const asked = new Set(entries.flatMap(({ partitions }) => partitions.map(({ partitionIndex }) => partitionIndex)))
     const codeOf = await deleteIn(deletion, name, asked)
     const partitions = Array.from(asked, partitionIndex => ({ partitionIndex, errorCode: codeOf(partitionIndex) }))
@@ -76,8 +76,8 @@ async function deletePositions(deletion: Deletion, topic: TopicInfo, asked: Read
   const wanted = places.filter(({ partition }) => asked.has(partition))
   if (wanted.length === 0 || context.topics.consumers.find(topic.id, group) === undefined) return () => KafkaError.NONE
   context.topics.consumers.assertDeletablePositions()
-  const deleted = await mapInPieces(call, piecesOf(wanted), 1, piece =>
-    keepPositions(context, { group }, piece, deadline),
+  const deleted = await mapRequestItems(call, piecesOf(wanted), 1, piece =>
+    commitPositions(context, { group }, piece, deadline),
   )
   const codes = new Map(deleted.flat().map(position => [position.partition, codeOfDeleted(position)]))
   if ([...codes.values()].every(code => code === KafkaError.NONE) && !(await hasPosition(deletion, places)))
@@ -97,7 +97,7 @@ async function hasPosition(
   places: readonly { readonly topic: string; readonly partition: number }[],
 ): Promise<boolean> {
   for (const piece of piecesOf(places)) {
-    const positions = await askPositions(call.node.context, group, piece, deadline)
+    const positions = await fetchPositions(call.node.context, group, piece, deadline)
     if (positions.some(({ offset, error }) => offset !== undefined || error !== undefined)) return true
   }
   return false

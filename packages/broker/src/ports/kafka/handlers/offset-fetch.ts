@@ -4,13 +4,13 @@ import { type GroupPosition, Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
-import { askPositions } from '../../../features/groups/committed-offsets.ts'
+import { fetchPositions } from '../../../features/groups/committed-offsets.ts'
 import { refusalOf, storedTopics } from '../groups/group-rights.ts'
 import { GrowingAnswer } from '../groups/growing-answer.ts'
 import { isAbsent, lookupError, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
-import { mapInPieces } from './in-pieces.ts'
+import { mapRequestItems } from './request-items.ts'
 
 /** OffsetFetch version from which one request may cover several consumer groups. */
 const GROUPS_VERSION = 8
@@ -18,7 +18,7 @@ const GROUPS_VERSION = 8
 const NO_OFFSET = -1
 /** Estimated memory of one committed offset, excluding its metadata. */
 const POSITION_BYTES = 64
-const TOPICS_AT_A_TIME = 4
+const CONCURRENT_TOPICS = 4
 
 interface AskedTopic {
   readonly name: string
@@ -48,7 +48,7 @@ export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { gr
   if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
   // A consumer group that is named several times is answered once.
   const byName = [...Map.groupBy(groups, group => group.groupId)]
-  const found = await mapInPieces(call, byName, 1, async ([name, entries]) => {
+  const found = await mapRequestItems(call, byName, 1, async ([name, entries]) => {
     const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
     return { groupId: name, ...(await positionsOf(call, name, asked, size)) }
   })
@@ -60,7 +60,7 @@ async function positionsOf(call: KafkaCall, group: string, topics: readonly Aske
   const lookup: Lookup = { call, group, size, error: refusalOf(call, group) }
   const asked = topics === null ? await openTopics(lookup) : merged(topics)
   const deadline = performance.now() + POSITIONS_LIMIT_MS
-  const found = await mapInPieces(call, asked, TOPICS_AT_A_TIME, async topic => {
+  const found = await mapRequestItems(call, asked, CONCURRENT_TOPICS, async topic => {
     const partitions = await positionsIn(lookup, topic, deadline)
     const said = topics === null ? partitions.filter(saysSomething) : partitions
     return topics === null && said.length === 0 ? [] : [{ name: topic.name, partitions: said }]
@@ -84,7 +84,7 @@ function merged(topics: readonly AskedTopic[]): readonly AskedTopic[] {
 
 async function openTopics({ call, group, error }: Lookup): Promise<readonly AskedTopic[]> {
   if (error !== undefined) return []
-  const found = await mapInPieces(call, storedTopics(call, group), 1, ({ name, partitions }) => {
+  const found = await mapRequestItems(call, storedTopics(call, group), 1, ({ name, partitions }) => {
     if (!call.access.may(Permission.CONSUME, name, group)) return []
     return [{ name, partitionIndexes: partitions.map(({ partition }) => partition) }]
   })
@@ -95,14 +95,14 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
   const { call, group, size } = lookup
   const { name: topic, partitionIndexes } = asked
   const refusal = lookup.error ?? (await topicRefusal(call, topic, group))
-  const pieces = await mapInPieces(call, piecesOf([...new Set(partitionIndexes)]), 1, async piece => {
+  const pieces = await mapRequestItems(call, piecesOf([...new Set(partitionIndexes)]), 1, async piece => {
     const refused = (errorCode: KafkaError): readonly PositionAnswer[] =>
       piece.map(partitionIndex => ({ partitionIndex, committedOffset: NO_OFFSET, metadata: '', errorCode }))
     const known = refusal ?? lookup.error
     const places = piece.map(partition => ({ topic, partition }))
     const answers =
       known === undefined
-        ? (await askPositions(call.node.context, group, places, deadline)).map(answerOf)
+        ? (await fetchPositions(call.node.context, group, places, deadline)).map(answerOf)
         : refused(known)
     // Raise the error to group level: the Java consumer treats any partition error except an authorisation failure as
     // fatal.

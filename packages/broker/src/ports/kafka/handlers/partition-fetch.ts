@@ -3,7 +3,7 @@ import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/k
 import type { Partition } from '@millrace/topics'
 import type { BrokerCounters } from '../../../base/support/counters.ts'
 import { servesReads } from '../../../core/cluster/serves-reads.ts'
-import type { ReadPlace } from '../../../core/read/new-records.ts'
+import type { ReadCursor } from '../../../core/read/new-records.ts'
 import { errorAnswer } from '../kafka-error.ts'
 import type { SentBatch } from '../record-conversion.ts'
 import type { AnswerBatches } from '../records/answer-batches.ts'
@@ -63,7 +63,7 @@ export class PartitionFetch {
   }
 
   /** The next read position, or undefined after `fail`. */
-  get place(): ReadPlace | undefined {
+  get place(): ReadCursor | undefined {
     return this.#partition && { partition: this.#partition, offset: this.#offset }
   }
 
@@ -85,11 +85,11 @@ export class PartitionFetch {
         if (before === 0 && partition.readRefusal !== undefined) throw partition.readRefusal
         return 0
       }
-      const room = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
-      this.isFull = (room <= 0 && !isFirst) || batches.isFull
+      const budget = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
+      this.isFull = (budget <= 0 && !isFirst) || batches.isFull
       if (this.isFull) return 0
-      const { frames } = await partition.read(this.#offset, Math.max(1, room))
-      this.isFull = !(await batches.offer(frames, this.#offset, batch => this.#add(batch, before + room, isFirst)))
+      const { frames } = await partition.read(this.#offset, Math.max(1, budget))
+      this.isFull = !(await batches.offer(frames, this.#offset, batch => this.#add(batch, before + budget, isFirst)))
     } catch (error) {
       this.#error = fetchError(error)
     }

@@ -6,10 +6,10 @@ import { clearTimeout, performance, setTimeout, wallMs } from '@millrace/record/
 import type { AppendBatch, Partition } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import { appendCounted } from '../../../core/append/partition-append.ts'
-import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import { ConnectionEnd, type HandlerOf, type KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
 import { appendBatchOf, conversionBytes, KeylessRecords, receivedBatch } from '../record-conversion.ts'
+import { ITEM_COST_BYTES, WorkMeter } from '../work-meter.ts'
 import { NamedTopics } from './named-topics.ts'
 
 type Request = MessageOf<typeof APIS.produce.request>
@@ -29,7 +29,7 @@ const UNPACK_COST_BYTES = 65_536
 /** The batches of a connection are unpacked and proposed one after the other, and wait for their commits together. */
 export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => {
   const appends = new Appends(call, request)
-  const turn = call.turns.take('produce')
+  const turn = call.sequencer.take('produce')
   try {
     await turn.before
     await appends.proposeAll()
@@ -53,7 +53,7 @@ class Appends {
   readonly #call: KafkaCall
   readonly #request: Request
   readonly #topics: NamedTopics
-  readonly #effort: Effort
+  readonly #work: WorkMeter
   readonly #timeoutMs: number
   /**
    * Deadline for throttling waits. It precedes the client's timeout, so that a batch is not stored after the client has
@@ -70,7 +70,7 @@ class Appends {
     this.#call = call
     this.#request = request
     this.#topics = new NamedTopics(call, Permission.APPEND)
-    this.#effort = call.effort ?? new Effort()
+    this.#work = call.work ?? new WorkMeter()
     this.#timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : TIMEOUT_MS
     this.#waitsUntilMs = performance.now() + this.#timeoutMs / 2
   }
@@ -87,9 +87,9 @@ class Appends {
           partitionResponses[at] = answer
           if (--this.#unanswered === 0) this.#changed.notify()
         })
-        await this.#effort.spend(ITEM_COST_BYTES)
+        await this.#work.spend(ITEM_COST_BYTES)
       }
-      await this.#effort.spend(ITEM_COST_BYTES + name.length)
+      await this.#work.spend(ITEM_COST_BYTES + name.length)
     }
   }
 
@@ -133,7 +133,7 @@ class Appends {
       hold = await this.#hold(conversionBytes(received))
       const notesCompression = node.context.topics.level.allows(RecordSetSchema.field.kafkaCompression)
       const needsKeys = node.context.topics.describe(topic).config.cleanupPolicy !== undefined
-      const batch = await appendBatchOf(received, wallMs(), this.#effort, notesCompression, needsKeys)
+      const batch = await appendBatchOf(received, wallMs(), this.#work, notesCompression, needsKeys)
       hold?.resize(APPEND_BYTES + batch.payload.length)
       // The token may have been revoked during a wait.
       this.#topics.require(topic)
@@ -141,13 +141,13 @@ class Appends {
     } catch (error) {
       reply(this.#refusal(index, error))
       hold?.release()
-      await this.#effort.spend(hold === undefined ? (records?.length ?? 0) : UNPACK_COST_BYTES)
+      await this.#work.spend(hold === undefined ? (records?.length ?? 0) : UNPACK_COST_BYTES)
     }
   }
 
   async #hold(bytes: number): Promise<Hold | undefined> {
     try {
-      return await this.#call.room?.forBatch(bytes, this.#waitLimits)
+      return await this.#call.budget?.forBatch(bytes, this.#waitLimits)
     } catch (error) {
       this.#throttled = error
       throw error

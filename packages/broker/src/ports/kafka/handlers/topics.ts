@@ -10,8 +10,8 @@ import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
 import type { SettingChanges } from '../settings/known-settings.ts'
 import { changesAtLevel, changesOf, describedSettings } from '../settings/topic-settings.ts'
-import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { ManagedTopics } from './managed-topics.ts'
+import { mapRequestItems, onceForEach } from './request-items.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
 
 const calls = TopicService.method
@@ -21,7 +21,7 @@ const DEFAULT = -1
 /** The DeleteRecords offset that means the high watermark. */
 const END = -1
 /** Topics or partitions of one request that are changed concurrently. */
-const AT_A_TIME = 32
+const CONCURRENT_CHANGES = 32
 const PLACED_BY_HAND = new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
 
 type NewTopic = MessageOf<typeof APIS.createTopics.request>['topics'][number]
@@ -47,7 +47,7 @@ export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { 
       return { name, ...createError(error), configs: [] }
     }
   }
-  return { topics: await mapInPieces(call, topics, AT_A_TIME, createOne) }
+  return { topics: await mapRequestItems(call, topics, CONCURRENT_CHANGES, createOne) }
 }
 
 function exists(name: string): KafkaRefusal {
@@ -122,7 +122,7 @@ export const deleteTopics: HandlerOf<typeof APIS.deleteTopics> = async (call, { 
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await mapInPieces(call, wanted, AT_A_TIME, remove) }
+  return { responses: await mapRequestItems(call, wanted, CONCURRENT_CHANGES, remove) }
 }
 
 export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (call, { topics, validateOnly }) => {
@@ -143,7 +143,7 @@ export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (
       return { name, errorCode: isCount ? KafkaError.INVALID_PARTITIONS : errorCode, errorMessage }
     }
   }
-  return { results: await mapInPieces(call, topics, AT_A_TIME, add) }
+  return { results: await mapRequestItems(call, topics, CONCURRENT_CHANGES, add) }
 }
 
 function checkMorePartitions(topic: TopicInfo, count: number): void {
@@ -182,7 +182,9 @@ export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, 
     }
   }
   const places = topics.flatMap(({ name, partitions }) => partitions.map(partition => ({ name, partition })))
-  const trimmed = (await mapInPieces(call, places, AT_A_TIME, ({ name, partition }) => trim(name, partition))).values()
+  const trimmed = (
+    await mapRequestItems(call, places, CONCURRENT_CHANGES, ({ name, partition }) => trim(name, partition))
+  ).values()
   return {
     topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(() => trimmed.next().value!) })),
   }

@@ -1,9 +1,9 @@
 /** Converts frames into the batches of one Fetch response, with bounded work. */
 import { type Frame, FrameCodec } from '@millrace/record'
-import { giveWay } from '../../../base/support/give-way.ts'
-import type { Effort } from '../effort.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import type { KafkaCall } from '../kafka-call.ts'
 import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
+import type { WorkMeter } from '../work-meter.ts'
 import { sentCompression } from './compressed-frames.ts'
 
 /**
@@ -14,12 +14,12 @@ const UNPACKED_BYTES_MAX = 16 * 1_048_576
 
 export class AnswerBatches {
   readonly #call: KafkaCall
-  readonly #effort: Effort
+  readonly #work: WorkMeter
   #unpackedBytes = 0
 
-  constructor(call: KafkaCall, effort: Effort) {
+  constructor(call: KafkaCall, work: WorkMeter) {
     this.#call = call
-    this.#effort = effort
+    this.#work = work
   }
 
   get isFull(): boolean {
@@ -34,12 +34,12 @@ export class AnswerBatches {
    * @throws MillraceError CORRUPT_BATCH
    */
   async offer(frames: readonly Frame[], from: number, take: (batch: SentBatch) => boolean): Promise<boolean> {
-    const effort = this.#effort
+    const work = this.#work
     for (const frame of frames) {
       if (this.isFull) return false
       // A frame is decoded whole even for one record, and a compressed one may expand greatly, so always yield before
       // those.
-      const turn = frame.header.codec === FrameCodec.none ? effort.spend(frame.bytes.length) : giveWay()
+      const turn = frame.header.codec === FrameCodec.none ? work.spend(frame.bytes.length) : yieldIfDue()
       if (turn !== undefined) await turn
       const compression = sentCompression(frame, this.#call.version)
       const isPlain = compression === 'none'
@@ -50,7 +50,7 @@ export class AnswerBatches {
         if (batch.nextOffset <= from) continue
         if (!take(batch)) return false
         if (!isPlain) this.#unpackedBytes += batch.costBytes
-        const pause = effort.spend(batch.costBytes)
+        const pause = work.spend(batch.costBytes)
         if (pause !== undefined) await pause
       }
     }

@@ -14,8 +14,8 @@ import { FEATURE_LEVEL, FrameKind, framePayload, NO_PRODUCER, RecordSetReader, s
 import { FeatureLevels } from '@millrace/topics/changes'
 import { expect, test, vi } from 'vitest'
 import { startKafkaPort } from '../../../testing/kafka-port.ts'
-import { Effort } from '../effort.ts'
 import { appendBatchOf } from '../record-conversion.ts'
+import { WorkMeter } from '../work-meter.ts'
 import { CompressedFrames } from './compressed-frames.ts'
 
 const orders = (count: number): string[] =>
@@ -82,7 +82,7 @@ test('below feature level 9 the compression is not stored', async () => {
 })
 
 async function frameAt(index: number) {
-  const { count, ...batch } = await appendBatchOf(readBatch(await batchOf(orders(10), 'lz4')), 0, new Effort(), true)
+  const { count, ...batch } = await appendBatchOf(readBatch(await batchOf(orders(10), 'lz4')), 0, new WorkMeter(), true)
   const body = {
     ...batch,
     kind: FrameKind.records,

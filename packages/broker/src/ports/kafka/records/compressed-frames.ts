@@ -4,7 +4,7 @@
  */
 import { COMPRESSIONS, type Compression, compressBatch } from '@millrace/kafka'
 import { type Frame, FrameRecords, kafkaCompressionOf, zstdSupported } from '@millrace/record'
-import { giveWay } from '../../../base/support/give-way.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
 
 const KEPT_BYTES_MAX = 32 * 1_048_576
@@ -82,12 +82,12 @@ export class CompressedFrames {
 
 async function compress(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
   const batches: SentBatch[] = []
-  await giveWay()
+  await yieldIfDue()
   for (const { bytes: plain, nextOffset, costBytes } of kafkaBatchesOf(frame, frame.header.baseOffset)) {
-    await giveWay()
-    const bytes = await compressBatch(plain, compression, giveWay)
+    await yieldIfDue()
+    const bytes = await compressBatch(plain, compression, yieldIfDue)
     batches.push({ bytes, nextOffset, costBytes: costBytes + START_COST_BYTES })
-    await giveWay()
+    await yieldIfDue()
   }
   return batches
 }

@@ -1,6 +1,6 @@
 import { encodeRecordSet, FrameKind, MillraceError, NO_PRODUCER, sealFrame } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { Effort } from '../effort.ts'
+import { WorkMeter } from '../work-meter.ts'
 import { firstSince } from './time-search.ts'
 
 const START_MS = 1_800_000_000_000
@@ -31,7 +31,7 @@ function logOf(minutes: number, leadAt: (offset: number) => number) {
 }
 
 const search = async (log: ReturnType<typeof logOf>, at: number, shortBytes: number): Promise<number> =>
-  (await firstSince(log, minute(at), shortBytes, new Effort())).offset
+  (await firstSince(log, minute(at), shortBytes, new WorkMeter())).offset
 
 test('in a short log a single record that is ahead is found, however far', async () => {
   const log = logOf(100, at => (at === 7 ? 500_000 : 0))

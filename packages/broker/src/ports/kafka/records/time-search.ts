@@ -5,7 +5,7 @@
  */
 import { FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
-import { type Effort, ITEM_COST_BYTES } from '../effort.ts'
+import { ITEM_COST_BYTES, type WorkMeter } from '../work-meter.ts'
 
 export interface Found {
   readonly offset: number
@@ -28,20 +28,20 @@ const RECORD_COST_BYTES = 8
  * @param shortBytes logs up to this size are scanned from their start
  * @returns offset and timestamp -1 if no record matches
  */
-export async function firstSince(log: Log, timeMs: number, shortBytes: number, effort: Effort): Promise<Found> {
+export async function firstSince(log: Log, timeMs: number, shortBytes: number, work: WorkMeter): Promise<Found> {
   const offsetBefore = (leadMs: number): Promise<number> => log.offsetAtTime(Math.max(0, timeMs - leadMs - AHEAD_MS))
   try {
     const isShort = log.logBytes <= shortBytes
-    const from = isShort ? log.logStartOffset : await offsetBefore(await sampledLeadMs(log, timeMs, effort))
-    return await searchFrom(log, from, timeMs, effort)
+    const from = isShort ? log.logStartOffset : await offsetBefore(await sampledLeadMs(log, timeMs, work))
+    return await searchFrom(log, from, timeMs, work)
   } catch (error) {
     if (!(error instanceof MillraceError && error.code === 'RANGE_DAMAGED')) throw error
     // Retry close to the target time: damage long before it must not stop a reader from seeking past the damage.
-    return await searchFrom(log, await offsetBefore(0), timeMs, effort)
+    return await searchFrom(log, await offsetBefore(0), timeMs, work)
   }
 }
 
-async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort): Promise<Found> {
+async function searchFrom(log: Log, from: number, timeMs: number, work: WorkMeter): Promise<Found> {
   let offset = from
   for (let bytes = 0; offset < log.highWatermark; ) {
     // Retention may have trimmed past the scan position.
@@ -55,7 +55,7 @@ async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort
           return { offset: records.offset(i), timestamp: createTime }
       }
       bytes += frame.bytes.length
-      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
+      await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }
     offset = nextOffset
   }
@@ -66,7 +66,7 @@ async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort
  * Estimates how far producers' clocks led the append times, by sampling 1, 2, 4, … minutes before `timeMs`, up to a day
  * and a half.
  */
-async function sampledLeadMs(log: Log, timeMs: number, effort: Effort): Promise<number> {
+async function sampledLeadMs(log: Log, timeMs: number, work: WorkMeter): Promise<number> {
   let leadMs = 0
   let sampled = log.highWatermark
   for (let backMs = AHEAD_MS; sampled > log.logStartOffset && backMs <= SAMPLED_MS; backMs *= 2) {
@@ -79,7 +79,7 @@ async function sampledLeadMs(log: Log, timeMs: number, effort: Effort): Promise<
       const aheadMs = largestLeadIn(records)
       // A sample represents only leads from half to twice its distance from the target time.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
-      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
+      await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }
   }
   return leadMs

@@ -33,24 +33,24 @@ const WAIT_PERIODS = 5
 const DECODED_COPIES = 3
 const KEPT_REQUEST_BYTES_MAX = 65_536
 
-export interface ReadRoomOptions {
+export interface ReadBudgetOptions {
   readonly held: Allowance
   readonly sentAs: SentAs
   readonly idleMs: number
   /** Cancels waits for memory. */
   readonly signal: AbortSignal
   /** Whether to wait for memory without a timeout. Default: false. */
-  readonly isPatient?: boolean
+  readonly waitsIndefinitely?: boolean
 }
 
-export class ReadRoom {
+export class ReadBudget {
   /** When the reader last consumed an event from another node. */
   takenAtMs = 0
-  readonly #options: ReadRoomOptions
+  readonly #options: ReadBudgetOptions
   readonly #reservedBytes: number
   readonly #entering = new Semaphore(1)
 
-  constructor(options: ReadRoomOptions) {
+  constructor(options: ReadBudgetOptions) {
     this.#options = options
     this.#reservedBytes = (options.sentAs === 'stored' ? 1 : 2) * LIMITS.recordSetBytesMax
   }
@@ -84,10 +84,10 @@ export class ReadRoom {
    * @returns undefined if the signal has fired
    * @throws MillraceError THROTTLED
    */
-  async *wait<T>(signOfLife: () => T): AsyncGenerator<T, Hold | undefined> {
+  async *wait<T>(heartbeat: () => T): AsyncGenerator<T, Hold | undefined> {
     const waiting = this.#waitToHold()
     const ended = Promise.allSettled([waiting])
-    while (!(await within(this.#options.idleMs, ended))) yield signOfLife()
+    while (!(await within(this.#options.idleMs, ended))) yield heartbeat()
     try {
       return await waiting
     } catch (error) {
@@ -122,8 +122,11 @@ export class ReadRoom {
   }
 
   #waitToHold(): Promise<Hold> {
-    const { held, idleMs, signal, isPatient } = this.#options
-    return held.waitToHold('answer', this.#reservedBytes, { signal, ...(!isPatient && { ms: WAIT_PERIODS * idleMs }) })
+    const { held, idleMs, signal, waitsIndefinitely } = this.#options
+    return held.waitToHold('answer', this.#reservedBytes, {
+      signal,
+      ...(!waitsIndefinitely && { ms: WAIT_PERIODS * idleMs }),
+    })
   }
 }
 

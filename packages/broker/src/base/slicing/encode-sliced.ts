@@ -13,7 +13,7 @@ import {
 } from '@bufbuild/protobuf'
 import { type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { inPieces, type Steps } from './in-pieces.ts'
+import { runSliced, type Steps } from './run-sliced.ts'
 
 export type Encoding = 'binary' | 'json'
 
@@ -27,16 +27,16 @@ const FIELD_BYTES = 8
 
 /** Whether a message, or its JSON, is too large to convert in one synchronous step. */
 export function isLarge(message: unknown): boolean {
-  return roomAfter(message, PIECE_BYTES) < 0
+  return budgetAfter(message, PIECE_BYTES) < 0
 }
 
 /** Subtracts the estimated size of `value` from a byte budget. Stops walking arrays once the result is negative. */
-function roomAfter(value: unknown, room: number): number {
-  if (typeof value === 'string' || value instanceof Uint8Array) return room - FIELD_BYTES - value.length
-  let left = room - FIELD_BYTES
+function budgetAfter(value: unknown, budget: number): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return budget - FIELD_BYTES - value.length
+  let left = budget - FIELD_BYTES
   if (typeof value !== 'object' || value === null) return left
-  if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at++) left = roomAfter(value[at], left)
-  else for (const name in value) left = roomAfter((value as Readonly<Record<string, unknown>>)[name], left)
+  if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at++) left = budgetAfter(value[at], left)
+  else for (const name in value) left = budgetAfter((value as Readonly<Record<string, unknown>>)[name], left)
   return left
 }
 
@@ -67,14 +67,14 @@ export class Chunks {
   }
 }
 
-export async function encodeInPieces(
+export async function encodeSliced(
   type: DescMessage,
   message: Message,
   encoding: Encoding,
   signal?: AbortSignal,
 ): Promise<Chunks> {
   const chunks = new Chunks()
-  await inPieces((encoding === 'json' ? writeJson : writeBinary)(reflect(type, message, false), chunks), signal)
+  await runSliced((encoding === 'json' ? writeJson : writeBinary)(reflect(type, message, false), chunks), signal)
   return chunks
 }
 
@@ -97,9 +97,9 @@ function* partsOf(message: ReflectMessage, list: List): Generator<{ readonly run
   const items = (message.message as unknown as Readonly<Record<string, readonly unknown[]>>)[list.localName]!
   for (let start = 0; start < items.length; ) {
     let end = start
-    for (let room = PIECE_BYTES; end < items.length; end++) {
-      room = roomAfter(items[end], room)
-      if (room < 0) break
+    for (let budget = PIECE_BYTES; end < items.length; end++) {
+      budget = budgetAfter(items[end], budget)
+      if (budget < 0) break
     }
     if (end === start) yield { item: message.get(list).get(end++) as Bulk }
     else yield { run: { ...create(message.desc), [list.localName]: items.slice(start, end) } }

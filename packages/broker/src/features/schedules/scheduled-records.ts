@@ -3,7 +3,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
 import { checkIdPrefix, checkRecordId, schedulePartitionOf } from '@millrace/record'
 import { recordHash, type TopicInfo, type WaitingContent, type WaitingList } from '@millrace/topics'
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -59,7 +59,7 @@ export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.lis
   split: inPartition,
   handle: async (_context, partition, { afterDue, after, size }) => {
     const place = { dueMs: Number(afterDue), number: Number(after) }
-    return listMessage(await partition.schedules.listNext(place, pageSize(size), giveWay))
+    return listMessage(await partition.schedules.listNext(place, pageSize(size), yieldIfDue))
   },
   join: ([answer]) => answer!,
 }

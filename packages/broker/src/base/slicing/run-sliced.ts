@@ -1,7 +1,7 @@
 /** Runs long computations in time slices. A computation is a generator that yields wherever other calls may run. */
 import { MillraceError } from '@millrace/record'
 import { resultInPieces } from '@millrace/topics'
-import { giveWay } from '../support/give-way.ts'
+import { yieldIfDue } from '../support/yield-if-due.ts'
 
 export type Steps<T> = Generator<undefined, T, undefined>
 
@@ -11,12 +11,12 @@ export type Steps<T> = Generator<undefined, T, undefined>
  * @param signal cancels the work
  * @throws MillraceError CANCELLED
  */
-export function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
-  if (signal === undefined) return resultInPieces(steps, giveWay)
+export function runSliced<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
+  if (signal === undefined) return resultInPieces(steps, yieldIfDue)
   const checkSignal = (): undefined => {
     if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
   }
-  return resultInPieces(steps, () => giveWay()?.then(checkSignal) ?? checkSignal())
+  return resultInPieces(steps, () => yieldIfDue()?.then(checkSignal) ?? checkSignal())
 }
 
 /** List items processed between two yields, assuming that each takes microseconds. */

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { expect, test, vi } from 'vitest'
-import { Crowd, StrangerConnections } from './strangers.ts'
+import { EvictionPool, UnauthenticatedConnections } from './unauthenticated-connections.ts'
 
 let nextPort = 1
 
@@ -20,14 +20,14 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-function connect(strangers: StrangerConnections, address: string, isPortFull = false): FakeSocket {
+function connect(strangers: UnauthenticatedConnections, address: string, isPortFull = false): FakeSocket {
   const socket = new FakeSocket(address)
   strangers.add(socket, isPortFull)
   return socket
 }
 
 test('a crowd ends the oldest member of an address that has too many, and none that has left', () => {
-  const crowd = new Crowd(10, 2)
+  const crowd = new EvictionPool(10, 2)
   const ends = [vi.fn(), vi.fn(), vi.fn(), vi.fn(), vi.fn()] as const
   crowd.add('10.0.0.2', ends[0])
   crowd.add('10.0.0.1', ends[1])()
@@ -36,7 +36,7 @@ test('a crowd ends the oldest member of an address that has too many, and none t
 })
 
 test('strangers of one address close their own oldest connections, and not those of others or known ones', () => {
-  const strangers = new StrangerConnections()
+  const strangers = new UnauthenticatedConnections()
   const other = connect(strangers, '10.0.0.2')
   const known = connect(strangers, '10.0.0.1')
   strangers.markKnown({ remoteAddress: known.remoteAddress, remotePort: known.remotePort })
@@ -47,7 +47,7 @@ test('strangers of one address close their own oldest connections, and not those
 })
 
 test('on a full port a stranger makes room, but not the connection that has just come', () => {
-  const strangers = new StrangerConnections()
+  const strangers = new UnauthenticatedConnections()
   const first = connect(strangers, '10.0.0.1', true)
   expect(first.isOpen).toBe(true)
   const second = connect(strangers, '10.0.0.1', true)

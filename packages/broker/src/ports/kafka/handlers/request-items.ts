@@ -1,5 +1,5 @@
 /** Processes a Kafka request's list with bounded concurrency, yielding to the event loop between items. */
-import { giveWay } from '../../../base/support/give-way.ts'
+import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { ConnectionEnd, type KafkaCall } from '../kafka-call.ts'
 
 /** Items still processed after the client has disconnected, since it may send a request and close immediately. */
@@ -10,7 +10,7 @@ const UNATTENDED_ITEMS_MAX = 1_024
  * @returns the results in input order
  * @throws ConnectionEnd, or the error of `work`
  */
-export async function mapInPieces<T, R>(
+export async function mapRequestItems<T, R>(
   { signal }: Pick<KafkaCall, 'signal'>,
   items: readonly T[],
   width: number,
@@ -21,7 +21,7 @@ export async function mapInPieces<T, R>(
   const workOn = async (): Promise<void> => {
     while (next < items.length) {
       const at = next++
-      if (at > 0) await giveWay()
+      if (at > 0) await yieldIfDue()
       if (at >= UNATTENDED_ITEMS_MAX && signal.aborted) throw new ConnectionEnd('the client has gone')
       results[at] = await work(items[at]!)
     }

@@ -3,7 +3,7 @@ import { ResultService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { expect, test, vi } from 'vitest'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { onPartitionLeaders } from './places.ts'
+import { onPartitionLeaders } from './routing.ts'
 
 const time = vi.hoisted(() => ({ nowMs: 0 }))
 vi.mock('@millrace/record/real-timers', async original => ({

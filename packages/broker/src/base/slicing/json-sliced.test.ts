@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { atOnce } from '../../testing/at-once.ts'
-import { countJsonValues, parseJsonInPieces, quoteMembers } from './json-pieces.ts'
+import { countJsonValues, parseJsonSliced, quoteMembers } from './json-sliced.ts'
 
 const LONG = 'x'.repeat(20_000)
 const ITEMS = Array.from({ length: 3_000 }, (_, n) => ({ n, text: 'a,"]}\\', list: [n, {}] }))
-const parse = (text: string): unknown => atOnce(parseJsonInPieces(text))
+const parse = (text: string): unknown => atOnce(parseJsonSliced(text))
 
 test.each<[string, unknown]>([
   ['a list', ITEMS],
@@ -25,7 +25,7 @@ test.each(['[L,]', '[,L]', '[L,,L]', '[L L]', '[L}', '[L', '[L]]', '{"a"L}', '{a
 
 test('a long list takes many steps, and its values are counted without parsing', () => {
   const text = JSON.stringify(ITEMS)
-  expect([...parseJsonInPieces(text)].length).toBeGreaterThan(5)
+  expect([...parseJsonSliced(text)].length).toBeGreaterThan(5)
   expect(atOnce(countJsonValues(text))).toBe(1 + ITEMS.length * 6)
 })
 

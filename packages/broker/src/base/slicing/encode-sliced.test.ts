@@ -1,7 +1,7 @@
 import { create, type DescMessage, fromBinary, type Message, toBinary, toJsonString } from '@bufbuild/protobuf'
 import { GetRecordsResponseSchema, ListTopicsResponseSchema, ReadResponseSchema } from '@millrace/proto'
 import { expect, test } from 'vitest'
-import { encodeInPieces, isLarge, JSON_OPTIONS } from './encode-in-pieces.ts'
+import { encodeSliced, isLarge, JSON_OPTIONS } from './encode-sliced.ts'
 
 const bytes = (length: number): Uint8Array => Uint8Array.from({ length }, (_, at) => at % 251)
 const record = {
@@ -27,9 +27,9 @@ test.each<[string, DescMessage, Message]>([
   ['lists', ListTopicsResponseSchema, create(ListTopicsResponseSchema, { topics: [{ partitions, config: {} }, {}] })],
 ])('%s: the encoding is that of protobuf-es', async (_name, type, message) => {
   expect(isLarge(message)).toBe(true)
-  const json = await encodeInPieces(type, message, 'json')
+  const json = await encodeSliced(type, message, 'json')
   expect(Buffer.concat(json.all()).toString()).toBe(toJsonString(type, message, JSON_OPTIONS))
-  const binary = await encodeInPieces(type, message, 'binary')
+  const binary = await encodeSliced(type, message, 'binary')
   const again = toBinary(type, fromBinary(type, Buffer.concat(binary.all())))
   expect(Buffer.compare(again, toBinary(type, message))).toBe(0)
   expect(binary.bytes).toBe(again.length)

@@ -3,22 +3,22 @@ import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition, TopicInfo } from '@millrace/topics'
+import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import { retry } from '../../base/support/retry.ts'
-import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
 import { within } from '../../base/support/timing.ts'
-import { levelHasRisen } from '../catalogue/level-rise.ts'
+import { awaitFeatureLevel } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { confirmLeadership } from '../cluster/leader-confirmation.ts'
 import type {
   HandledCall,
   Handler,
-  LeaderWiseRead,
   PartitionMethod,
+  PerLeaderRead,
   RequestOf,
-  SharedMethod,
+  ScatterGatherMethod,
 } from '../cluster/node-call.ts'
-import { isLeaderMoved, LEADER_WAITS, notLeader } from '../cluster/not-leader.ts'
+import { isLeaderMoved, LEADER_BACKOFF, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
@@ -43,10 +43,10 @@ type Check<M extends DescMethodUnary> = (
 export function onCatalogueLeader<M extends DescMethodUnary>(method: M, handle: Handler<M>, check?: Check<M>): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     await check?.(context, request, call)
-    return whileLeaderMoves(context, call, async () => {
+    return retryOnLeaderChange(context, call, async () => {
       const { leading, leaderNode, term } = context.topics.catalogue
       if (leading) {
-        await levelHasRisen(context, call.signal)
+        await awaitFeatureLevel(context, call.signal)
         return handle(context, request, call)
       }
       const refusal = notLeader(context.directory, { what: 'the catalogue', leaderNode, term })
@@ -59,7 +59,7 @@ export function onCatalogueLeader<M extends DescMethodUnary>(method: M, handle: 
 }
 
 /** Partitions that one call queries concurrently, so that it cannot exhaust the forwarding limit. */
-const PARTITIONS_AT_ONCE = 16
+const CONCURRENT_PARTITIONS = 16
 
 /** Splits a call by partition and runs each part on that partition's leader. The first failure fails the call. */
 export function onPartitionLeaders<M extends DescMethodUnary>(
@@ -68,7 +68,7 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
-    const answers = await mapSomeAtOnce([...requests], PARTITIONS_AT_ONCE, ([partition, own]) => {
+    const answers = await mapConcurrently([...requests], CONCURRENT_PARTITIONS, ([partition, own]) => {
       const attempt = () =>
         atLeader(context, {
           topic,
@@ -78,7 +78,7 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
           here: local => withConfirmedRange(local, () => handle(context, local, own, call)),
           there: leader => call.pass(leader, own, { isBackground }),
         })
-      return isBackground ? attempt() : whileLeaderMoves(context, call, attempt)
+      return isBackground ? attempt() : retryOnLeaderChange(context, call, attempt)
     })
     return join(answers)
   })
@@ -106,7 +106,7 @@ async function withConfirmedRange<T>(partition: Partition, handle: () => Promise
  */
 export function onLeadingNodes<M extends DescMethodUnary>(
   method: M,
-  { split, handle, join }: LeaderWiseRead<M>,
+  { split, handle, join }: PerLeaderRead<M>,
 ): Row<M> {
   type Answer = MessageInitShape<M['output']>
   return onThisNode(method, async (context, request, call) => {
@@ -117,7 +117,7 @@ export function onLeadingNodes<M extends DescMethodUnary>(
       return locals.every(isServed) ? handle(context, locals, requestFor(some)) : undefined
     }
     const askOne = (partition: number): Promise<Answer> =>
-      whileLeaderMoves(context, call, () =>
+      retryOnLeaderChange(context, call, () =>
         atLeader<Answer>(context, {
           topic,
           partition,
@@ -134,7 +134,7 @@ export function onLeadingNodes<M extends DescMethodUnary>(
     const byNode = Map.groupBy(partitions, partition => likelyLeader(context, topic, partition))
     const answers = Array.from(byNode, async ([node, some]) => {
       const answer = await askNode(node, some).catch(askAgain)
-      return answer ?? join(await mapSomeAtOnce(some, PARTITIONS_AT_ONCE, askOne))
+      return answer ?? join(await mapConcurrently(some, CONCURRENT_PARTITIONS, askOne))
     })
     return join(await Promise.all(answers))
   })
@@ -157,7 +157,10 @@ function likelyLeader({ topics, nodeId, isConnected }: BrokerContext, topic: Top
 const OTHERS_MS = 1_000
 
 /** Scatter-gather routing: merges this node's partial response with those of other nodes. */
-export function onAllNodes<M extends DescMethodUnary>(method: M, { handle, others, join }: SharedMethod<M>): Row<M> {
+export function onAllNodes<M extends DescMethodUnary>(
+  method: M,
+  { handle, others, join }: ScatterGatherMethod<M>,
+): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const own = await handle(context, request, call)
     if (call.forwarded) return own
@@ -193,7 +196,7 @@ export function onNamedNode<M extends DescMethodUnary>(
 }
 
 /** Retries a call that stored nothing because the leader changed. Throws the last error at the deadline. */
-export function whileLeaderMoves<T>(
+export function retryOnLeaderChange<T>(
   { stopping }: BrokerContext,
   { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,
   attempt: () => Promise<T> | T,
@@ -202,5 +205,5 @@ export function whileLeaderMoves<T>(
     const isOver = signal.aborted || stopping.aborted || performance.now() + delayMs > deadline - ANSWER_MS
     return !forwarded && isLeaderMoved(error) && !isOver
   }
-  return retry(attempt, { ...LEADER_WAITS, signal, mayRetry })
+  return retry(attempt, { ...LEADER_BACKOFF, signal, mayRetry })
 }

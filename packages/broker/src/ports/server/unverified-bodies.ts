@@ -14,7 +14,7 @@ const BYTES_MAX = 8 * STREAM_WINDOW_BYTES
 const CHECK_MS = 5
 
 /** The body of a request whose token is being looked up. */
-export interface Doubt {
+export interface UnverifiedBody {
   discard(): void
   /**
    * Stops tracking the request.
@@ -23,27 +23,27 @@ export interface Doubt {
   end(): boolean
 }
 
-export class DoubtedBodies {
+export class UnverifiedBodies {
   /** HTTP/2 streams whose bodies have not been discarded. */
-  readonly #streams = new Map<Doubt, Readable>()
+  readonly #streams = new Map<UnverifiedBody, Readable>()
   #isCheckDue = false
 
-  add(request: NodeRequest): Doubt {
+  add(request: NodeRequest): UnverifiedBody {
     let isKept = true
-    const doubt: Doubt = {
+    const body: UnverifiedBody = {
       discard: () => {
-        this.#streams.delete(doubt)
+        this.#streams.delete(body)
         isKept = false
         request.resume()
       },
       end: () => {
-        this.#streams.delete(doubt)
+        this.#streams.delete(body)
         return isKept
       },
     }
-    if ('stream' in request) this.#streams.set(doubt, request.stream)
+    if ('stream' in request) this.#streams.set(body, request.stream)
     this.#checkLater()
-    return doubt
+    return body
   }
 
   #checkLater(): void {
@@ -56,11 +56,11 @@ export class DoubtedBodies {
   #check(): void {
     this.#isCheckDue = false
     let bytes = 0
-    for (const [doubt, { readableLength }] of [...this.#streams].sort(
+    for (const [body, { readableLength }] of [...this.#streams].sort(
       ([, a], [, b]) => a.readableLength - b.readableLength,
     )) {
       bytes += readableLength
-      if (bytes > BYTES_MAX) doubt.discard()
+      if (bytes > BYTES_MAX) body.discard()
     }
     this.#checkLater()
   }

@@ -1,23 +1,23 @@
-import { giveWay } from './give-way.ts'
+import { yieldIfDue } from './yield-if-due.ts'
 
 /**
  * Like `Promise.all(items.map(work))` with bounded concurrency. Yields to the event loop between items.
  *
  * @throws the first error; calls in flight continue
  */
-export async function mapSomeAtOnce<T, R>(
+export async function mapConcurrently<T, R>(
   items: readonly T[],
-  atOnce: number,
+  concurrency: number,
   work: (item: T) => Promise<R>,
 ): Promise<readonly R[]> {
   const results: R[] = []
   const waiting = items.entries()
-  const workOff = async (): Promise<void> => {
+  const runWorker = async (): Promise<void> => {
     for (const [at, item] of waiting) {
-      if (at >= atOnce) await giveWay()
+      if (at >= concurrency) await yieldIfDue()
       results[at] = await work(item)
     }
   }
-  await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, workOff))
+  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, runWorker))
   return results
 }

@@ -11,7 +11,7 @@ const ANSWER_BYTES_MAX = 100 * 1_048_576
 
 type Limits = Parameters<Allowance['waitToHold']>[2]
 
-export class RequestRoom {
+export class RequestBudget {
   readonly #held: Allowance
   #request: Hold | undefined
   #lists: Hold | undefined

@@ -1,5 +1,5 @@
 /** Parses request JSON incrementally: `JSON.parse` blocks for a tenth of a second on megabytes of small values. */
-import type { Steps } from './in-pieces.ts'
+import type { Steps } from './run-sliced.ts'
 
 /** Characters parsed in one step. */
 const PIECE = 16_384
@@ -76,7 +76,7 @@ export function* quoteMembers(text: string, name: string, depth: number): Steps<
  * Incremental `JSON.parse`.
  * @throws SyntaxError for invalid JSON, excessive nesting or too many members
  */
-export function* parseJsonInPieces(json: string, depth: number = 0): Steps<unknown> {
+export function* parseJsonSliced(json: string, depth: number = 0): Steps<unknown> {
   if (json.length <= PIECE) return JSON.parse(json)
   const text = json.trim()
   const brackets = `${text[0]}${text.at(-1)}`
@@ -92,7 +92,7 @@ export function* parseJsonInPieces(json: string, depth: number = 0): Steps<unkno
     yield
     if (run === undefined) continue
     if (run.trim() === '') throw new SyntaxError('a value is missing beside a comma')
-    if (run.length > PIECE) parts.push(yield* isArray ? parseJsonInPieces(run, depth + 1) : parseMember(run, depth + 1))
+    if (run.length > PIECE) parts.push(yield* isArray ? parseJsonSliced(run, depth + 1) : parseMember(run, depth + 1))
     else parts.push(...(isArray ? (JSON.parse(`[${run}]`) as unknown[]) : Object.entries(JSON.parse(`{${run}}`))))
     if (!isArray && parts.length > MEMBERS_MAX) throw new SyntaxError(`an object has more than ${MEMBERS_MAX} members`)
   }
@@ -105,7 +105,7 @@ function* parseMember(member: string, depth: number): Steps<[string, unknown]> {
   const name: unknown = JSON.parse(text.slice(0, nameEnd))
   const rest = text.slice(nameEnd).trimStart()
   if (typeof name !== 'string' || !rest.startsWith(':')) throw new SyntaxError('a member needs a name and a colon')
-  return [name, yield* parseJsonInPieces(rest.slice(1), depth)]
+  return [name, yield* parseJsonSliced(rest.slice(1), depth)]
 }
 
 /**

@@ -1,6 +1,6 @@
 import { nextTurn, performance } from '@millrace/record/real-timers'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { giveWay } from './give-way.ts'
+import { yieldIfDue } from './yield-if-due.ts'
 
 test('many long calls share the time of each turn, and all of them end', async () => {
   let nowMs = performance.now()
@@ -9,7 +9,7 @@ test('many long calls share the time of each turn, and all of them end', async (
   let steps = 0
   const work = async () => {
     for (let i = 0; i < 50; i++) {
-      await giveWay()
+      await yieldIfDue()
       nowMs++
       steps++
     }
@@ -29,10 +29,10 @@ test('short work that had to wait does not take a turn each', async () => {
   let nowMs = performance.now()
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
   onTestFinished(() => clock.mockRestore())
-  void giveWay()
+  void yieldIfDue()
   nowMs += 100
   let done = 0
-  for (let i = 0; i < 100; i++) void giveWay()?.then(() => done++)
+  for (let i = 0; i < 100; i++) void yieldIfDue()?.then(() => done++)
   await nextTurn()
   await nextTurn()
   expect(done).toBe(100)

@@ -5,8 +5,8 @@
  */
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { Hold } from '../../access/allowance.ts'
+import type { ReadBudget } from './read-budget.ts'
 import type { ReadEvent } from './read-event.ts'
-import type { ReadRoom } from './read-room.ts'
 
 /** A reader counts as stalled after consuming nothing for this long. */
 const STALLED_MS = 1_000
@@ -17,7 +17,7 @@ const STALLED_MS = 1_000
 const TURN_MS = 5_000
 
 /** Signals that a remote read was cancelled to free memory and must be reopened at its next offset. */
-export class NoRoomError extends Error {}
+export class BudgetExhaustedError extends Error {}
 
 /**
  * Charges a remote read's events to the memory budget. While the read is behind, the next batch is in flight and is
@@ -25,15 +25,15 @@ export class NoRoomError extends Error {}
  *
  * @param reserved memory for the first batch, if records already exist
  * @param over cancels the call to the other node
- * @throws NoRoomError
+ * @throws BudgetExhaustedError
  */
-export async function* whileThereIsRoom(
+export async function* withinBudget(
   events: AsyncGenerator<ReadEvent>,
-  room: ReadRoom,
+  budget: ReadBudget,
   reserved: Hold | undefined,
   over: AbortController,
 ): AsyncGenerator<ReadEvent> {
-  if (over.signal.aborted) throw new NoRoomError()
+  if (over.signal.aborted) throw new BudgetExhaustedError()
   const turnEndMs = performance.now() + TURN_MS
   let hold = reserved
   let expectedBytes = Number.POSITIVE_INFINITY
@@ -43,7 +43,7 @@ export async function* whileThereIsRoom(
   let watch: NodeJS.Timeout | undefined
   const checkStalled = (): void => {
     const isOffered = Number.isFinite(offeredAtMs)
-    if (isOffered && performance.now() - Math.max(offeredAtMs, room.takenAtMs) < STALLED_MS) return
+    if (isOffered && performance.now() - Math.max(offeredAtMs, budget.takenAtMs) < STALLED_MS) return
     // Stop the timer here, because a disconnected reader never finishes this generator.
     clearInterval(watch)
     watch = undefined
@@ -53,10 +53,10 @@ export async function* whileThereIsRoom(
     for await (const event of events) {
       const isBehind = event.type !== 'idle' && event.nextOffset < event.highWatermark
       if (event.type !== 'idle') {
-        const bytes = room.bytesOf(event)
-        if (hold !== undefined && bytes > expectedBytes && !room.hasRoom(bytes)) throw new NoRoomError()
-        hold ??= room.hold(event)
-        if (hold === undefined) throw new NoRoomError()
+        const bytes = budget.bytesOf(event)
+        if (hold !== undefined && bytes > expectedBytes && !budget.hasRoom(bytes)) throw new BudgetExhaustedError()
+        hold ??= budget.hold(event)
+        if (hold === undefined) throw new BudgetExhaustedError()
         expectedBytes = 2 * bytes
         hold.resize(isBehind ? expectedBytes : bytes)
       }
@@ -64,8 +64,9 @@ export async function* whileThereIsRoom(
       watch ??= setInterval(checkStalled, STALLED_MS).unref()
       yield event
       offeredAtMs = Number.POSITIVE_INFINITY
-      room.takenAtMs = performance.now()
-      if (over.signal.aborted || (isBehind && room.takenAtMs > turnEndMs && !room.hasRoom())) throw new NoRoomError()
+      budget.takenAtMs = performance.now()
+      if (over.signal.aborted || (isBehind && budget.takenAtMs > turnEndMs && !budget.hasRoom()))
+        throw new BudgetExhaustedError()
       if (isBehind) continue
       hold?.release()
       hold = undefined

@@ -1,5 +1,5 @@
 /** Orders operations that are prepared concurrently: each proceeds once its predecessor of the same name has ended. */
-export class Turns {
+export class Sequencer {
   readonly #last = new Map<string, Promise<void>>()
 
   /** Joins the named queue, in call order. The caller must call `end` on every path. */

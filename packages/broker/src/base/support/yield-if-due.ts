@@ -3,36 +3,36 @@
  * slice per event loop iteration, so a hundred large calls block the loop no longer than one does.
  *
  *     for (const name of names) {
- *       await giveWay()
+ *       await yieldIfDue()
  *       // work that takes well under a millisecond
  *     }
  */
 import { nextTurn, performance, queueMicrotask } from '@millrace/record/real-timers'
 
-const PIECE_MS = 8
+const SLICE_MS = 8
 
 /** End of the current time slice. Undefined while no long computation runs. */
-let pieceEndMs: number | undefined
+let sliceEndMs: number | undefined
 const waiting = new Set<() => void>()
 
 /**
  * @returns undefined while the current time slice lasts; otherwise a promise that resolves in a later slice, in FIFO
  * order
  */
-export function giveWay(): Promise<void> | undefined {
-  if (pieceEndMs === undefined) return beginPiece()
-  return performance.now() < pieceEndMs ? undefined : new Promise(resolve => waiting.add(resolve))
+export function yieldIfDue(): Promise<void> | undefined {
+  if (sliceEndMs === undefined) return beginSlice()
+  return performance.now() < sliceEndMs ? undefined : new Promise(resolve => waiting.add(resolve))
 }
 
-function beginPiece(): undefined {
-  pieceEndMs = performance.now() + PIECE_MS
-  void nextTurn().then(endPiece)
+function beginSlice(): undefined {
+  sliceEndMs = performance.now() + SLICE_MS
+  void nextTurn().then(endSlice)
 }
 
-function endPiece(): void {
-  pieceEndMs = undefined
+function endSlice(): void {
+  sliceEndMs = undefined
   if (waiting.size === 0) return
-  beginPiece()
+  beginSlice()
   wakeNext()
 }
 
@@ -48,7 +48,7 @@ function wakeNext(): void {
   // again.
   queueMicrotask(() =>
     process.nextTick(() => {
-      if (pieceEndMs !== undefined && performance.now() < pieceEndMs) wakeNext()
+      if (sliceEndMs !== undefined && performance.now() < sliceEndMs) wakeNext()
     }),
   )
 }

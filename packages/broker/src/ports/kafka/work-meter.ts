@@ -1,12 +1,12 @@
 /** Yields to the event loop while handling large Kafka requests. Small requests never yield. */
-import { giveWay } from '../../base/support/give-way.ts'
+import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 
 /** Work between two yields, about half a millisecond. The unit is the time to convert one byte of records. */
 const FREE_BYTES = 65_536
 /** Work charged for looking up and authorising one topic name or partition. */
 export const ITEM_COST_BYTES = 1_024
 
-export class Effort {
+export class WorkMeter {
   #bytes = 0
 
   /**
@@ -17,6 +17,6 @@ export class Effort {
     this.#bytes += bytes
     if (this.#bytes < FREE_BYTES) return undefined
     this.#bytes = 0
-    return giveWay()
+    return yieldIfDue()
   }
 }

@@ -19,7 +19,7 @@ export interface Committer {
 }
 
 /** A standalone consumer: one connection committing for one consumer group in one topic. */
-interface LoneConsumer {
+interface StandaloneConsumer {
   readonly shown: ShownMember
   readonly partitions: Set<number>
   readonly hold: Hold
@@ -31,9 +31,9 @@ const SILENT_MS = 300_000
 const CONSUMER_BYTES = 2_048
 const PARTITION_BYTES = 32
 
-export class LoneConsumers {
+export class StandaloneConsumers {
   /** Standalone consumers by topic and consumer group, then by connection. */
-  readonly #consumers = new Map<string, Map<AbortSignal, LoneConsumer>>()
+  readonly #consumers = new Map<string, Map<AbortSignal, StandaloneConsumer>>()
 
   /**
    * Tracks the committing connection, unless its memory budget is exhausted.
@@ -48,7 +48,7 @@ export class LoneConsumers {
     for (const [topic, places] of Map.groupBy(kept, place => place.topic)) {
       if (!access.held.hasRoom('kept', CONSUMER_BYTES + places.length * PARTITION_BYTES)) return
       const key = keyOf(topic, group)
-      const connections = this.#consumers.get(key) ?? new Map<AbortSignal, LoneConsumer>()
+      const connections = this.#consumers.get(key) ?? new Map<AbortSignal, StandaloneConsumer>()
       const consumer = connections.get(signal) ?? {
         shown: shownMember(clientId, access),
         partitions: new Set<number>(),

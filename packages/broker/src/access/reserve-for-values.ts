@@ -5,13 +5,13 @@ import type { Allowance, Hold } from './allowance.ts'
 export const VALUE_BYTES = 256
 /** Requests with at most this many values need no memory reservation. */
 export const FEW_VALUES = 256
-const ROOM_MS = 10_000
+const MEMORY_WAIT_MS = 10_000
 
 /**
  * Reserves memory for decoded values. It is released at the latest when the call ends.
  *
  * @throws MillraceError THROTTLED, CANCELLED
  */
-export function roomForValues(held: Allowance, values: number, signal: AbortSignal): Promise<Hold> {
-  return held.waitToHold('unpacked', values * VALUE_BYTES, { ms: ROOM_MS, signal })
+export function reserveForValues(held: Allowance, values: number, signal: AbortSignal): Promise<Hold> {
+  return held.waitToHold('unpacked', values * VALUE_BYTES, { ms: MEMORY_WAIT_MS, signal })
 }

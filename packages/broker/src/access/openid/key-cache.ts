@@ -3,7 +3,7 @@ import type { NotesFile } from '@millrace/topics'
 import type { Logger } from 'pino'
 import { type SigningKey, signingKeysIn } from './signing-key.ts'
 
-export class KeptKeys {
+export class KeyCache {
   readonly #file: NotesFile
   readonly #log: Pick<Logger, 'warn'>
   /** Key sets by issuer, as stored once all queued writes have finished. Never rejects. */

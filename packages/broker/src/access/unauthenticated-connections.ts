@@ -23,7 +23,7 @@ const OLD_CONNECTIONS_PER_ADDRESS_MAX = 32
 /**
  * A bounded pool of entries grouped by address. When full, it evicts the oldest entry of the address that has the most.
  */
-export class Crowd {
+export class EvictionPool {
   readonly #max: number
   readonly #perAddressMax: number
   /** Eviction callbacks by network, oldest first. */
@@ -41,8 +41,8 @@ export class Crowd {
    */
   add(address: string, end: () => void): () => void {
     const network = networkOf(address)
-    if ((this.#networks.get(network)?.size ?? 0) >= this.#perAddressMax) this.#endOldest(network)
-    else if (this.#size >= this.#max) this.endOne()
+    if ((this.#networks.get(network)?.size ?? 0) >= this.#perAddressMax) this.#evictOldest(network)
+    else if (this.#size >= this.#max) this.evictOne()
     this.#networks.set(network, (this.#networks.get(network) ?? new Set<() => void>()).add(end))
     this.#size++
     return () => this.#remove(network, end)
@@ -52,14 +52,14 @@ export class Crowd {
    * Evicts one entry.
    * @returns false if the pool is empty
    */
-  endOne(): boolean {
+  evictOne(): boolean {
     let largest: { readonly network: string; readonly size: number } | undefined
     for (const [network, { size }] of this.#networks) if (size > (largest?.size ?? 0)) largest = { network, size }
-    if (largest !== undefined) this.#endOldest(largest.network)
+    if (largest !== undefined) this.#evictOldest(largest.network)
     return largest !== undefined
   }
 
-  #endOldest(network: string): void {
+  #evictOldest(network: string): void {
     const [end] = this.#networks.get(network) ?? []
     if (end === undefined) return
     this.#remove(network, end)
@@ -87,9 +87,9 @@ interface AcceptedSocket extends ConnectionEnds {
 }
 
 /** Tracks a port's connections that have not authenticated yet. Used only if authentication is enabled. */
-export class StrangerConnections {
-  readonly #new = new Crowd(NEW_CONNECTIONS_MAX)
-  readonly #old = new Crowd(OLD_CONNECTIONS_MAX, OLD_CONNECTIONS_PER_ADDRESS_MAX)
+export class UnauthenticatedConnections {
+  readonly #new = new EvictionPool(NEW_CONNECTIONS_MAX)
+  readonly #old = new EvictionPool(OLD_CONNECTIONS_MAX, OLD_CONNECTIONS_PER_ADDRESS_MAX)
   /** Functions that stop tracking a connection, keyed by its endpoints. */
   readonly #forget = new Map<string, () => void>()
 
@@ -100,7 +100,7 @@ export class StrangerConnections {
    * evicted
    */
   add(socket: AcceptedSocket, isPortFull: boolean): void {
-    if (isPortFull && !this.#old.endOne()) this.#new.endOne()
+    if (isPortFull && !this.#old.evictOne()) this.#new.evictOne()
     const { remoteAddress = '' } = socket
     const key = keyOf(socket)
     const end = (): void => void socket.destroy()

@@ -6,29 +6,34 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { retry } from '../../base/support/retry.ts'
 import type { HandledCall } from '../cluster/node-call.ts'
-import { LEADER_WAITS } from '../cluster/not-leader.ts'
-import { ANSWER_MS } from './places.ts'
+import { LEADER_BACKOFF } from '../cluster/not-leader.ts'
+import { ANSWER_MS } from './routing.ts'
 
 /**
  * @param attempt must be idempotent. It receives the milliseconds since the first attempt, which are 0 only for the
  * first
  * @throws the first error with an unknown outcome, unless a later attempt succeeds
  */
-export async function untilCertain<T>(
+export async function retryUnknownOutcome<T>(
   { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,
   attempt: (afterMs: number) => Promise<T> | T,
 ): Promise<T> {
   const firstMs = performance.now()
-  let doubt: MillraceError | undefined
+  let unknownOutcome: MillraceError | undefined
   const mayRetry = (error: unknown, delayMs: number): boolean => {
     if (!(error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp)) return false
-    if (error.outcome === 'unknown') doubt ??= error
-    return doubt !== undefined && !forwarded && !signal.aborted && performance.now() + delayMs < deadline - ANSWER_MS
+    if (error.outcome === 'unknown') unknownOutcome ??= error
+    return (
+      unknownOutcome !== undefined &&
+      !forwarded &&
+      !signal.aborted &&
+      performance.now() + delayMs < deadline - ANSWER_MS
+    )
   }
-  const next = () => attempt(doubt === undefined ? 0 : Math.ceil(performance.now() - firstMs))
+  const next = () => attempt(unknownOutcome === undefined ? 0 : Math.ceil(performance.now() - firstMs))
   try {
-    return await retry(next, { ...LEADER_WAITS, signal, mayRetry })
+    return await retry(next, { ...LEADER_BACKOFF, signal, mayRetry })
   } catch (error) {
-    throw doubt ?? error
+    throw unknownOutcome ?? error
   }
 }
