@@ -171,7 +171,7 @@ export class AccessControl {
    */
   #failed(error: unknown, address: string): Caller {
     this.log.warn({ from: address, reason: String(error) }, 'a token or a certificate could not be checked')
-    return { type: 'unknown', reason: 'this node has failed to check who calls: its log says why', isAttempt: true }
+    return { type: 'unknown', reason: 'this node could not authenticate the caller: its log says why', isAttempt: true }
   }
 
   #lookUp(caller: Caller, address: string, onInvalid: Sender['onInvalid']): Caller | Promise<Caller> {

@@ -50,7 +50,7 @@ const NOTHING_PRESENTED =
   'this cluster needs a token or a client certificate: send the header Authorization: Bearer TOKEN (--token, MILLRACE_TOKEN)'
 
 const NOT_SIGNED =
-  'token in the URL must be a signed token, as signStreamToken makes it. URLs end up in logs, so other tokens count only in the header Authorization'
+  'token in the URL must be a signed token, as signStreamToken makes it. URLs end up in logs, so other tokens are accepted only in the header Authorization'
 
 /**
  * @param authorization the Authorization header

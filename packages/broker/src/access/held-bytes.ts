@@ -187,7 +187,7 @@ export class HeldBytes {
 
   #throttled(caller: string): MillraceError {
     const own = this.#callers.get(caller)?.bytes ?? 0
-    const message = `this node holds ${own} bytes for calls of ${caller} and ${this.bytes} for all calls; it allows ${this.callerBytesMax} and ${this.bytesMax} (limits.heldBytesMax): read the answers that wait, or send less at a time`
+    const message = `this node holds ${own} bytes for calls of ${caller} and ${this.bytes} for all calls; it allows ${this.callerBytesMax} and ${this.bytesMax} (limits.heldBytesMax): read pending responses, or send less at a time`
     const details = { limit: 'heldBytesMax', value: this.bytesMax }
     return new MillraceError('THROTTLED', message, { details, outcome: 'not_stored' })
   }

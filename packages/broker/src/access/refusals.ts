@@ -12,7 +12,7 @@ export const NO_IDENTITIES =
   'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
 
 export function outOfTouch(nodeId: number): string {
-  return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
+  return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot check permissions: try again, or use another node`
 }
 
 /**
@@ -39,7 +39,7 @@ export function unknownIdentity(caller: Caller, identities: Identities): string 
   const { name } = caller
   const identity = identities.named(name)
   if (identity !== undefined)
-    return `identity ${name} ${identity.signerKey === undefined ? 'has a token' : 'is a signer'}: a client certificate does not count for it`
+    return `identity ${name} ${identity.signerKey === undefined ? 'has a token' : 'is a signer'}: it cannot use a client certificate`
   return `the client certificate is that of ${JSON.stringify(name)}, which is no identity of this cluster: add it with millrace tokens create ${name} --certificate`
 }
 

@@ -22,7 +22,7 @@ const TOKEN_CHARS_MAX = 4_096
 const SIGNER_CHARS_MAX = 200
 const { alg: ALGORITHM, typ: TYPE } = STREAM_TOKEN_HEADER
 const OF_PROVIDER =
-  'it seems to be of an OpenID provider, and such tokens count only with the setting auth.openid, in the header Authorization'
+  'it looks like an OpenID token, which is accepted only with the setting auth.openid, in the header Authorization'
 
 /** Whether a JWT's `typ` header declares it a signed stream token. */
 export function isForStreams(token: string): boolean {
@@ -59,7 +59,7 @@ function checkedClaims(claims: Readonly<Record<string, unknown>>, nowMs: number)
   if (typeof iss !== 'string' || iss.length > SIGNER_CHARS_MAX) return 'its claim iss must be the name of the signer'
   if (!isSeconds(iat) || !isSeconds(exp) || !isSeconds(nbf))
     return 'it needs the claims iat and exp, and its times must be seconds since 1970'
-  if (aud !== undefined) return 'it is for an audience (aud), and a cluster is none: leave the claim out'
+  if (aud !== undefined) return 'it must not have an audience (aud): leave the claim out'
   if ((exp - iat) * 1_000 > STREAM_TOKEN_TTL_MS_MAX) return 'it is for more than one hour, from iat to exp'
   // Reject a future `iat`, which would bypass the limit on token lifetime.
   const earlyMs = Math.max(iat, nbf) * 1_000 - nowMs

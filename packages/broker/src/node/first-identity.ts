@@ -28,11 +28,11 @@ export async function registerFirstIdentity(context: BrokerContext, notes: Notes
     } catch (reason) {
       const error = toMillraceError(reason)
       if (error.code === 'INVALID_ARGUMENT') {
-        log.warn({ reason: error.message }, 'the token that init made does not count')
+        log.warn({ reason: error.message }, 'the token that init made was not registered')
         return await notes.save('')
       }
       // Keep retrying: a new cluster needs a few seconds to reach its feature level.
-      if (error.message !== reported) log.info({ reason: error.message }, 'the first administrator waits')
+      if (error.message !== reported) log.info({ reason: error.message }, 'the first administrator cannot be added yet')
       reported = error.message
     }
   }

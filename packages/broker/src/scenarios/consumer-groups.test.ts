@@ -238,7 +238,7 @@ test('wrong requests name what is wrong', async () => {
   await take(0)
   const settle = (body: object) => call(0, '/jobs/groups/billing/settle', body)
   expect((await settle({ acks: [] })).error.message).toContain('did you mean ack?')
-  expect((await settle({ ack: ['x'] })).error.message).toContain('receipt: "x" is none')
+  expect((await settle({ ack: ['x'] })).error.message).toContain('receipt: "x" is not valid')
   expect((await call(0, '/jobs/groups/billing/seek', { to: 'soon' })).error.message).toContain('to: "soon" is none of')
   expect((await call(0, '/jobs/groups', { name: 'g', order: 'fifo' })).error.message).toContain('order: must be key')
 })

@@ -21,7 +21,7 @@ export class KeyCache {
     try {
       return keySet === undefined ? [] : signingKeysIn(keySet)
     } catch (error) {
-      this.#log.warn({ issuer, reason: String(error) }, 'the kept keys of an OpenID provider cannot be used')
+      this.#log.warn({ issuer, reason: String(error) }, 'the cached keys of an OpenID provider cannot be used')
       return []
     }
   }
@@ -54,7 +54,7 @@ export class KeyCache {
     try {
       return new Map(Object.entries(JSON.parse((await this.#file.load()) || '{}')))
     } catch (error) {
-      this.#log.warn({ reason: String(error) }, 'the kept keys of OpenID providers cannot be read')
+      this.#log.warn({ reason: String(error) }, 'the cached keys of OpenID providers cannot be read')
       return new Map()
     }
   }

@@ -35,7 +35,7 @@ test('keys stay while the provider is away, and the log says once since when', a
   expect([kidsOf(keys), keys.awaySinceMs]).toEqual([['a'], awaySinceMs])
   const awaySince = new Date(awaySinceMs!).toISOString()
   expect(log.warn.mock.calls).toEqual([
-    [{ issuer, awaySince, reason: 'refused' }, expect.stringContaining('still count')],
+    [{ issuer, awaySince, reason: 'refused' }, expect.stringContaining('stay valid')],
   ])
   fetch.mockResolvedValueOnce(published('b'))
   await keys.refresh()
@@ -95,7 +95,7 @@ test.each(['{"', 'null', JSON.stringify({ [issuer]: 7 })])('a file with %s is re
   const { keys, log } = open(away, notesInMemory(text))
   await keys.started
   expect(kidsOf(keys)).toEqual([])
-  expect(log.warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining('the kept keys'))
+  expect(log.warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining('the cached keys'))
 })
 
 test('keys count although the disk is full, and are written later', async () => {

@@ -129,7 +129,7 @@ export class ProviderKeys {
     if (reason === this.#warned.reason && nowMs - this.#warned.atMs < this.#timing.remindMs) return
     this.#warned = { reason, atMs: nowMs }
     const effect =
-      this.#keys.length > 0 ? 'tokens with known keys still count' : 'none of its tokens count until it answers'
+      this.#keys.length > 0 ? 'tokens with known keys stay valid' : 'its tokens are refused until it answers'
     const awaySince = new Date(this.#awaySinceMs).toISOString()
     log.warn({ issuer, awaySince, reason }, `the OpenID provider is away: ${effect}`)
   }

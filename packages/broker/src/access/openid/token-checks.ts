@@ -49,7 +49,7 @@ export function accountOf(provider: ProviderConfig, claims: Claims, key: string,
   if (!isSubject(sub))
     return `its subject (${subjectClaim.join(', ')}) is ${shown(sub)}, and must be text with ${SUBJECT_RULE}`
   if (!isSeconds(exp) || !isSeconds(iat) || !isSeconds(nbf))
-    return 'it needs an end (exp), and its times must be seconds since 1970'
+    return 'it needs an expiry (exp), and its times must be seconds since 1970'
   const earlyMs = Math.max(iat, nbf) * 1_000 - nowMs
   if (earlyMs > clockToleranceMs)
     return `it begins in ${Math.ceil(earlyMs / 1_000)} s (iat, nbf): compare the clocks of the provider and of this node`

@@ -164,10 +164,7 @@ function assemble(given: ReadonlyMap<string, Given>): NodeConfig {
 /** Validates constraints between pairs of settings. */
 function checkTogether({ raft, auth }: NodeConfig): void {
   if (auth.openid.length > 0 && !auth.enabled)
-    throw new StartError(
-      'CONFIG_INVALID',
-      'auth.openid does nothing while everybody may do everything: set auth.enabled',
-    )
+    throw new StartError('CONFIG_INVALID', 'auth.openid has no effect without authentication: set auth.enabled')
   if (raft.electionTimeoutMinMs >= 2 * raft.heartbeatMs) return
   throw new StartError(
     'CONFIG_INVALID',
@@ -184,7 +181,7 @@ function checkedValue(setting: Setting, given: Given | undefined): unknown {
     throw new StartError('CONFIG_INVALID', `${given.where}${providerProblem(issue, given.value)}`)
   const path = issue.path === undefined ? '' : ` at ${issue.path.map(item => String(item.key)).join('.')}`
   const isSecret = setting.name === 'tls.key' || mayBeSecret(JSON.stringify(given.value) ?? '')
-  const found = isSecret ? 'what is there, which is not shown' : show(given.value)
+  const found = isSecret ? 'the given value, which is not shown' : show(given.value)
   throw new StartError('CONFIG_INVALID', `${given.where}${path}: ${issue.message}, not ${found}`)
 }
 

@@ -32,7 +32,7 @@ export class NodeTls {
   private constructor({ cert, key, ca, mode }: TlsConfig, owner: CertifiedNode, log: Log) {
     const check = (certificate: X509Certificate): void => checkOwner(certificate, owner)
     const onProblem = (reason: string): void => {
-      log.warn({ reason }, 'the TLS files have changed and cannot be used: the previous ones still count')
+      log.warn({ reason }, 'the TLS files have changed and cannot be used: the previous ones stay in use')
     }
     const onRenewed = (validUntil: Date): void => log.info({ validUntil }, 'the TLS files were renewed')
     this.files = new TlsFiles({ cert, key, ca }, { check, onProblem, onRenewed })

@@ -18,7 +18,7 @@ export function checkTls({ tls, auth, cluster }: NodeConfig, isModeGiven: boolea
     throw invalid(`tls.mode: ${tls.mode} needs a certificate: add tls.cert, tls.key and tls.ca, or remove tls.mode`)
   }
   if (!auth.enabled || cluster.nodes.length < 2) return
-  const reason = 'auth.enabled: in a cluster of several nodes, these recognise each other by their certificates'
+  const reason = 'auth.enabled: the nodes of a cluster authenticate each other by their certificates'
   if (tls.cert === '') throw invalid(`${reason}: add tls.cert, tls.key and tls.ca`)
   if (tls.mode === 'accept') {
     throw invalid(`${reason}, and tls.mode: accept calls the others without TLS: set tls.mode to dial or require`)

@@ -101,7 +101,7 @@ export function fromConnectError(error: ConnectError): MillraceError {
   }
   // The other node runs an older version that lacks this RPC.
   if (error.code === Code.Unimplemented) {
-    const message = error.rawMessage || 'the node that leads is of an older version, which does not know this call'
+    const message = error.rawMessage || 'the leader runs an older version, which does not know this call'
     return new MillraceError('UNSUPPORTED', message, options)
   }
   if (error.code === Code.InvalidArgument) return new MillraceError('INVALID_ARGUMENT', error.rawMessage, options)

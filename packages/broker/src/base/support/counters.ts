@@ -21,6 +21,6 @@ export class BrokerCounters {
   kafkaConnections = 0
   readonly appendSeconds: LatencyHistogram = new LatencyHistogram(
     'millrace_append_seconds',
-    'Time from taking a batch on the leader to knowing that it is committed.',
+    'Time from accepting a batch on the leader to its commit.',
   )
 }

@@ -111,7 +111,7 @@ export class JsonItems implements Splitter {
     if (kind === 'blank') return undefined
     if (kind === 'closing') return this.#close(byte)
     if (kind === 'separator') {
-      if (this.#last !== 'value') throw this.#error(`is not JSON: nothing stands before ${show(byte)}`)
+      if (this.#last !== 'value') throw this.#error(`is not JSON: a value is missing before ${show(byte)}`)
       this.#last = 'separator'
       return this.#depth === 1 && this.#outermost === ARRAY ? 'before' : undefined
     }
@@ -123,7 +123,7 @@ export class JsonItems implements Splitter {
   }
 
   #close(byte: number): End | undefined {
-    if (this.#last === 'separator') throw this.#error(`is not JSON: nothing stands before ${show(byte)}`)
+    if (this.#last === 'separator') throw this.#error(`is not JSON: a value is missing before ${show(byte)}`)
     const isEmpty = this.#last === 'opening'
     this.#last = 'value'
     this.#depth -= 1

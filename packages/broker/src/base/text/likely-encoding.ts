@@ -49,7 +49,7 @@ function isMostlyUtf8(sample: Buffer): boolean {
 
 /** Describes text that is not UTF-8, for messages. Begins with a verb. */
 export function describeOtherText(likely: LikelyEncoding | undefined): string {
-  if (likely === undefined) return 'has bytes that are not UTF-8 among text that is'
+  if (likely === undefined) return 'is UTF-8 with some invalid bytes'
   return `is not UTF-8 but probably ${likely.name}, which reads "${likely.word}"`
 }
 

@@ -61,8 +61,8 @@ describe.each([1, 2, 3, 1000])('in chunks of %d bytes', pieceBytes => {
   test.each([
     ['{"a":1\n{"a":2}\n{"a":3}\n', 1, 'a comma or a bracket is missing'],
     ['[\n1,\n2\n', 2, 'a closing bracket is missing'],
-    ['[\n1,\n,2]', 2, 'nothing stands before ","'],
-    ['[\n1,\n]', 2, 'nothing stands before "]"'],
+    ['[\n1,\n,2]', 2, 'a value is missing before ","'],
+    ['[\n1,\n]', 2, 'a value is missing before "]"'],
     ['[\n1}', 1, 'closes another bracket'],
     ['[\n"a\nb"]', 1, 'line break'],
     ['[\n1\n]\n2', 2, 'neither an object nor an array'],

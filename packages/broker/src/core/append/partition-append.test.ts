@@ -34,8 +34,8 @@ test.each([
   expect({ expect: batch.expect, conditions: batch.conditions }).toEqual(expected)
 })
 
-test('records for later cannot have conditions', () => {
+test('scheduled records cannot have conditions', () => {
   const command = create(PartitionCommandSchema, { command: { case: 'schedule', value: { recordSet: payload } } })
   const parts = { payload: toBinary(PartitionCommandSchema, command), keyConditions: [create(KeyConditionSchema)] }
-  expect(() => checkBatch(parts)).toThrow('records for later cannot have conditions')
+  expect(() => checkBatch(parts)).toThrow('scheduled records cannot have conditions')
 })

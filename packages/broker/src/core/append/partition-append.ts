@@ -85,7 +85,7 @@ export function checkBatch(parts: BatchParts): AppendBatch {
   const expect = expectation(parts.expect)
   const conditions = conditionsOf(parts.keyConditions, parts.expect)
   if (conditions !== undefined && batch.isCommand === true)
-    throw new MillraceError('INVALID_ARGUMENT', 'key_conditions: records for later cannot have conditions')
+    throw new MillraceError('INVALID_ARGUMENT', 'key_conditions: scheduled records cannot have conditions')
   const owned = parts.payloadOwned === true && { payloadOwned: true }
   return {
     ...batch,

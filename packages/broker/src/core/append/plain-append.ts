@@ -154,7 +154,7 @@ function partlyStored(
   const partitions = stored.map(({ partition }) => partition).join(',')
   return new MillraceError(
     error.code,
-    `${error.message} (partitions that took their records: ${partitions || 'none known'})`,
+    `${error.message} (partitions that stored their records: ${partitions || 'none known'})`,
     {
       cause: error,
       outcome: 'unknown',

@@ -40,11 +40,13 @@ export function cutoffsOf({ deadline, signal }: Pick<HandledCall, 'deadline' | '
   return [
     {
       deadline: deadline - ANSWER_MS,
-      error: () => new MillraceError('APPEND_TIMEOUT', 'no answer within the time limit: the call may still count'),
+      error: () =>
+        new MillraceError('APPEND_TIMEOUT', 'no answer within the time limit: the call may still take effect'),
     },
     {
       signal,
-      error: () => new MillraceError('CANCELLED', 'the call has ended, and may still count', { outcome: 'unknown' }),
+      error: () =>
+        new MillraceError('CANCELLED', 'the call has ended, and may still take effect', { outcome: 'unknown' }),
     },
   ]
 }

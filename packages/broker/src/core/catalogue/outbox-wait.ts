@@ -147,7 +147,7 @@ class Outboxes {
     const { name } = this.#topic
     return new MillraceError(
       'CHANGE_IN_PROGRESS',
-      `topic ${name} was not deleted, since results of its jobs have not reached their topics. Stop its workers and see millrace topics describe ${name}. millrace topics delete waits ${waitMs / 1_000} s for them, and then gives them up`,
+      `topic ${name} was not deleted, since results of its jobs have not reached their topics. Stop its workers and see millrace topics describe ${name}. millrace topics delete waits ${waitMs / 1_000} s for them, and then discards them`,
     )
   }
 }

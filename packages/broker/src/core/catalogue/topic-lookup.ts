@@ -48,7 +48,7 @@ function withId(topic: TopicInfo, id: bigint): TopicInfo {
 export function topicReplaced(name: string, ids: { readonly id: number; readonly now: number }): MillraceError {
   return new MillraceError(
     'TOPIC_REPLACED',
-    `topic ${name} was deleted and created again, or restored to an earlier state: positions in the old one do not count in the new one. Read from "earliest" to get all that it holds`,
+    `topic ${name} was deleted and created again, or restored to an earlier state: positions in the old one are not valid in the new one. Read from "earliest" to get all that it holds`,
     { details: { topic: name, topicId: ids.id, newTopicId: ids.now } },
   )
 }

@@ -35,6 +35,6 @@ function refuseIfNeeded(topic: TopicInfo, partition: Partition, beforeOffset: nu
   const behind = partition.groups.behind(topic.id, Math.min(beforeOffset, partition.highWatermark))
   if (behind.length === 0) return
   const groups = behind.map(({ group, records }) => `${group} (${records} records)`).join(', ')
-  const message = `${topic.name}/${partition.partition}: consumer groups have not done all of that: ${groups}. Remove it all the same with force`
+  const message = `${topic.name}/${partition.partition}: consumer groups have not processed these records: ${groups}. Use force to trim anyway`
   throw new MillraceError('GROUP_BEHIND', message, { details: { groups: behind.map(({ group }) => group).join(',') } })
 }

@@ -96,7 +96,7 @@ function providersAway({ providers }: BrokerContext): readonly NodeProblem[] {
     return [
       {
         code: 'PROVIDER_AWAY',
-        message: `it has got no keys from ${issuer} since ${since}, and goes on with those that it knows: ${reason}`,
+        message: `it could not fetch keys from ${issuer} since ${since}, and keeps using the cached ones: ${reason}`,
       },
     ]
   })

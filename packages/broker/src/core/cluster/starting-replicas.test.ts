@@ -67,7 +67,9 @@ test('does not wait for a partition that has halted, and names it', async () => 
 test('waits until each replica has what its leader had committed', async () => {
   replicas.get(2)!.committed = 900
   await poll()
-  expect(starting.waiting(nowMs)).toEqual([{ topic: 'orders', partition: 1, what: 'is not level with its leader yet' }])
+  expect(starting.waiting(nowMs)).toEqual([
+    { topic: 'orders', partition: 1, what: 'has not caught up with its leader yet' },
+  ])
   replicas.get(2)!.applied = 900
   await poll()
   expect(starting.areCaughtUp).toBe(true)

@@ -79,7 +79,7 @@ export class StartingReplicas {
       else {
         const { applied, lastIndex, receiving } = handle.status()
         if (replica.target !== undefined && applied >= replica.target) this.#left.delete(group)
-        note(replica, 'is not level with its leader yet', applied + lastIndex + (receiving?.bytes ?? 0), nowMs)
+        note(replica, 'has not caught up with its leader yet', applied + lastIndex + (receiving?.bytes ?? 0), nowMs)
         this.#ask(replica, handle)
       }
     }

@@ -22,7 +22,7 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
     const wanted = request.partitions.length === 0 ? all : [...new Set(request.partitions)].sort((a, b) => a - b)
     for (const partition of wanted) checkPartition(topic, partition)
     if (request.controlFrom !== undefined && wanted.length > 1)
-      throw new MillraceError('INVALID_ARGUMENT', 'control_from: an offset counts within one partition; name one')
+      throw new MillraceError('INVALID_ARGUMENT', 'control_from: an offset applies to one partition; name one')
     const topicId = BigInt(topic.id)
     return { topic, requests: new Map(wanted.map(at => [at, { ...request, topicId, partitions: [at] }])) }
   },

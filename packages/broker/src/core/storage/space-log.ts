@@ -52,6 +52,6 @@ const REASONS: Readonly<Record<SpaceChange['reason'], (change: SpaceChange) => s
 
 function refusal(change: SpaceChange): string {
   const more = change.reason === 'quota' ? 'or raise the quota and restart the node' : 'or give the disk more space'
-  const advice = `Delete topics, shorten their retention (which does not count with cleanupPolicy compact), ${more}; appends are accepted again as soon as there is space`
+  const advice = `Delete topics, shorten their retention (which has no effect with cleanupPolicy compact), ${more}; appends are accepted again as soon as there is space`
   return `appends are refused: ${REASONS[change.reason](change)}. ${advice}`
 }

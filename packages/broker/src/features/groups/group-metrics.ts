@@ -9,7 +9,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_unsettled_records',
     type: 'gauge',
-    help: 'Records that a consumer group has not done, in partitions that this node leads.',
+    help: 'Records that a consumer group has not completed, in partitions that this node leads.',
     read: ({ unsettled }) => unsettled,
   },
   {
@@ -21,7 +21,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_oldest_seconds',
     type: 'gauge',
-    help: 'How long ago the oldest of them was appended that is not parked; 0: there is none.',
+    help: 'Age of the oldest unsettled record that is not parked; 0 if none.',
     read: ({ oldestMs }) => Math.max(0, wallMs() - oldestMs) / 1_000,
   },
   {
@@ -39,13 +39,13 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_handed_out_records',
     type: 'gauge',
-    help: 'Records that workers have.',
+    help: 'Records leased to workers.',
     read: ({ handedOut }) => handedOut,
   },
   {
     name: 'millrace_group_held_seconds',
     type: 'gauge',
-    help: 'How long a worker has had the first of them; 0: there is none.',
+    help: 'Age of the oldest hand-out still held; 0 if none.',
     read: ({ heldSinceMs }) => Math.max(0, wallMs() - heldSinceMs) / 1_000,
   },
   {
@@ -63,13 +63,13 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_done_records_total',
     type: 'counter',
-    help: 'Records that a consumer group has done in partitions that this node led.',
+    help: 'Records that a consumer group completed in partitions that this node led.',
     read: ({ doneHere }) => doneHere,
   },
   {
     name: 'millrace_group_removed_records',
     type: 'gauge',
-    help: 'Records that retention removed before the group had done them.',
+    help: 'Records that retention removed before the group completed them.',
     read: ({ removed }) => removed,
   },
   {

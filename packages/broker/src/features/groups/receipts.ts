@@ -23,5 +23,5 @@ export function parseReceipt(text: string): Receipt {
   if (partition !== undefined && fence !== undefined && offset !== undefined && parts.every(Number.isSafeInteger))
     return { partition, fence, offset }
   const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text)
-  throw new MillraceError('INVALID_ARGUMENT', `receipt: ${shown} is none; use the text that came with the record`)
+  throw new MillraceError('INVALID_ARGUMENT', `receipt: ${shown} is not valid; use the text that came with the record`)
 }

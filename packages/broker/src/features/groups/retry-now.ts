@@ -9,7 +9,7 @@ import { inOneOrAll } from './group-moves.ts'
 export const retryNow: PartitionMethod<typeof ConsoleService.method.retryNow> = {
   split: (context, request) => {
     if (request.offsets.length > 0 && request.partition === undefined)
-      throw new MillraceError('INVALID_ARGUMENT', 'offsets: they count within a partition, so name one')
+      throw new MillraceError('INVALID_ARGUMENT', 'offsets: they apply to one partition, so name one')
     return inOneOrAll(context, request)
   },
   handle: async (context, partition, request) => {

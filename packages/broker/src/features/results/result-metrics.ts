@@ -9,13 +9,13 @@ const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   {
     name: 'millrace_outbox_records',
     type: 'gauge',
-    help: 'Results that partitions of a topic have accepted, and that wait for their own partitions.',
+    help: 'Results that partitions of a topic have committed and not yet delivered.',
     read: ({ records }) => records,
   },
   {
     name: 'millrace_outbox_oldest_seconds',
     type: 'gauge',
-    help: 'How long the oldest of them has waited; 0: there is none.',
+    help: 'Age of the oldest undelivered result; 0 if none.',
     read: ({ oldestMs }) => oldestMs / 1_000,
   },
   {
@@ -37,7 +37,7 @@ const STALLED: LabelledMetric<ResultProgress> = {
 }
 
 export const addResultMetrics: AddMetrics = (registry, { results }) => {
-  const help = 'Results that this node has dropped, since the topic that they were meant for was deleted.'
+  const help = 'Results that this node has dropped, since their target topic was deleted.'
   addCounter(registry, 'millrace_outbox_dropped_records_total', help, () =>
     [...results.dropped.values()].reduce((total, records) => total + records, 0),
   )

@@ -14,13 +14,17 @@ const sum = (progress: readonly ScheduleProgress[], read: (one: ScheduleProgress
 const GAUGES: readonly (readonly [string, string, (progress: readonly ScheduleProgress[]) => number])[] = [
   [
     'millrace_scheduled_records',
-    'Scheduled records that wait in partitions which this node leads.',
+    'Unreleased scheduled records in partitions that this node leads.',
     progress => sum(progress, ({ waiting }) => waiting),
   ],
-  ['millrace_scheduled_bytes', 'What they take in the log.', progress => sum(progress, ({ bytes }) => bytes)],
+  [
+    'millrace_scheduled_bytes',
+    'Log bytes of unreleased scheduled records.',
+    progress => sum(progress, ({ bytes }) => bytes),
+  ],
   [
     'millrace_scheduled_late_seconds',
-    'How long the next one of them has been due.',
+    'How overdue the next scheduled record is.',
     progress => Math.max(0, ...progress.map(({ lateMs }) => lateMs)) / 1_000,
   ],
 ]
@@ -34,7 +38,7 @@ export const addScheduleMetrics: AddMetrics = (registry, { schedules, contradict
   )
   new Counter({
     name: 'millrace_contradictions_total',
-    help: 'Entries that contradicted a part of what a partition knows beside its records, which it then forgot.',
+    help: 'Entries that contradicted a part of the partition state, which was then discarded.',
     labelNames: ['part'],
     registers: [registry],
     collect() {

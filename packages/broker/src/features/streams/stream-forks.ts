@@ -93,7 +93,7 @@ async function nextAppend(
  */
 function withPrefix(contentType: string, chunks: readonly StoredChunk[], count: number, body: Uint8Array): Uint8Array {
   const tooFar = (size: number, unit: string): MillraceError =>
-    new MillraceError('INVALID_ARGUMENT', `sub-offset ${count}: the append behind the offset has ${size} ${unit}`)
+    new MillraceError('INVALID_ARGUMENT', `sub-offset ${count}: the append after the offset has ${size} ${unit}`)
   if (!isJsonType(contentType)) {
     const bytes = Buffer.concat(chunks.map(({ data }) => data))
     if (count > bytes.length) throw tooFar(bytes.length, 'bytes')

@@ -146,7 +146,7 @@ export async function* serveStreamRead(
     }
     // End with an error: the client would mistake a clean end of the call for the end of the stream.
     if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
-    throw new MillraceError('CANCELLED', 'the read was given up')
+    throw new MillraceError('CANCELLED', 'the read was cancelled')
   } finally {
     signal.removeEventListener('abort', close)
     close()

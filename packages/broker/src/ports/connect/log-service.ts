@@ -96,7 +96,10 @@ async function appendBody(
     }
     case 'recordSet': {
       if (partition === undefined) {
-        throw new MillraceError('INVALID_ARGUMENT', 'partition: must be set with record_set, whose keys stay unopened')
+        throw new MillraceError(
+          'INVALID_ARGUMENT',
+          'partition: must be set with record_set, whose keys are not decoded',
+        )
       }
       const batch = checkBatch({ payload: body.value, producer, expect, keyConditions, forwarded: call.forwarded })
       return [{ partition, ...(await appendToLeader(context, topic, partition, batch, call)) }]

@@ -35,7 +35,7 @@ export function parseQuery(text: string, known: readonly string[]): Query {
     const name = decodeParameter(mark < 0 ? part : part.slice(0, mark))
     const value = mark < 0 ? '' : decodeParameter(part.slice(mark + 1))
     if (!known.includes(name)) throw unknownParameter(name, known)
-    if (Object.hasOwn(query, name)) throw new MillraceError('INVALID_ARGUMENT', `parameter ${name}: comes twice`)
+    if (Object.hasOwn(query, name)) throw new MillraceError('INVALID_ARGUMENT', `parameter ${name}: is given twice`)
     query[name] = value
   }
   return query

@@ -111,9 +111,9 @@ export class KafkaConnection {
     if (!isKnown) return nowMs - this.#openedMs > loginMs ? `no login within ${loginMs} ms` : undefined
     const isStalled = ({ stalledSinceMs = nowMs }: RequestIntake | AnswerQueue) => nowMs - stalledSinceMs > stallMs
     if (!isStalled(this.#intake) && !isStalled(this.#answers)) return undefined
-    const shortage = `for ${stallMs} ms, and the caller has no room for other calls (limits.heldBytesMax)`
-    if (isStalled(this.#intake) && !held.hasRoom('request', BATCH_BYTES)) return `a request has not gone on ${shortage}`
-    if (isStalled(this.#answers) && !held.hasRoom('answer', BATCH_BYTES)) return `no answer was taken ${shortage}`
+    const shortage = `for ${stallMs} ms, and the caller has no memory budget left (limits.heldBytesMax)`
+    if (isStalled(this.#intake) && !held.hasRoom('request', BATCH_BYTES)) return `a request has stalled ${shortage}`
+    if (isStalled(this.#answers) && !held.hasRoom('answer', BATCH_BYTES)) return `no response was read ${shortage}`
     return undefined
   }
 

@@ -49,8 +49,8 @@ const COUNTERS: readonly (readonly [string, string, (counters: BrokerCounters) =
   ['millrace_refused_appends_total', 'Batches that this node refused or lost.', c => c.appendsRefused],
   ['millrace_read_records_total', 'Records sent to readers.', c => c.recordsRead],
   ['millrace_read_bytes_total', 'Bytes of frames sent to readers.', c => c.bytesRead],
-  ['millrace_forwards_total', 'Calls passed on to the node that leads.', c => c.forwards],
-  ['millrace_failed_forwards_total', 'Calls passed on that failed.', c => c.forwardsFailed],
+  ['millrace_forwards_total', 'Calls forwarded to leaders.', c => c.forwards],
+  ['millrace_failed_forwards_total', 'Forwarded calls that failed.', c => c.forwardsFailed],
   ['millrace_refused_origins_total', 'Requests refused for their Host or Origin.', c => c.refusedOrigins],
 ]
 
@@ -65,51 +65,43 @@ const SNAPSHOT_COUNTERS: readonly (readonly [string, string, (snapshots: Snapsho
 type Retained = ReturnType<Topics['retention']>
 
 const RETENTION_COUNTERS: readonly (readonly [string, string, (retained: Retained) => number])[] = [
-  ['millrace_log_trims_total', 'Trims of logs here behind their log start.', r => r.trims],
-  ['millrace_trimmed_records_total', 'Records that left logs here with those.', r => r.recordsTrimmed],
+  ['millrace_log_trims_total', 'Log trims on this node.', r => r.trims],
+  ['millrace_trimmed_records_total', 'Records removed by log trims.', r => r.recordsTrimmed],
 ]
 
 type Repairs = ReturnType<RaftNode['repairs']>
 
 const SNAPSHOT_GAUGES: readonly (readonly [string, string, (snapshots: Snapshots) => number])[] = [
-  ['millrace_snapshots_sending', 'Transfers of snapshots to other nodes under way.', s => s.sending],
-  ['millrace_snapshots_waiting', 'Transfers of snapshots that wait for their turn.', s => s.waiting],
+  ['millrace_snapshots_sending', 'Outgoing snapshot transfers in progress.', s => s.sending],
+  ['millrace_snapshots_waiting', 'Queued snapshot transfers.', s => s.waiting],
   [
     'millrace_snapshot_remaining_bytes',
-    'Bytes that the transfers under way still have to send.',
+    'Bytes that running snapshot transfers still have to send.',
     s => s.transfers.reduce((bytes, transfer) => bytes + transfer.bytesTotal - transfer.bytes, 0),
   ],
 ]
 
 const REPAIR_COUNTERS: readonly (readonly [string, string, (repairs: Repairs) => number])[] = [
-  [
-    'millrace_repaired_entries_total',
-    'Log entries fetched from other nodes in place of damage.',
-    r => r.framesRepaired,
-  ],
-  ['millrace_repaired_bytes_total', 'Bytes of log entries fetched in place of damage.', r => r.bytesRepaired],
+  ['millrace_repaired_entries_total', 'Log entries fetched from other nodes to repair damage.', r => r.framesRepaired],
+  ['millrace_repaired_bytes_total', 'Bytes of log entries fetched to repair damage.', r => r.bytesRepaired],
   ['millrace_repair_entries_served_total', 'Log entries given to other nodes for repairs.', r => r.framesServed],
   ['millrace_states_fetched_total', 'Lost states that were replaced by those of other nodes.', r => r.statesFetched],
   [
     'millrace_state_fetched_bytes_total',
-    'Bytes of states received for that, including failed attempts.',
+    'Bytes fetched to replace lost states, including failed attempts.',
     r => r.stateBytesFetched,
   ],
   ['millrace_states_served_total', 'States given to other nodes that had lost theirs.', r => r.statesServed],
 ]
 
 const GAUGES: readonly (readonly [string, string, (sources: MetricSources) => number])[] = [
-  [
-    'millrace_repairs_running',
-    'Replicas that repair their logs, or wait for their turn.',
-    s => s.node.repairs().running,
-  ],
+  ['millrace_repairs_running', 'Replicas with a running or queued log repair.', s => s.node.repairs().running],
   [
     'millrace_clock_in_doubt',
     '1 while the clocks of other nodes contradict that of this node.',
     s => Number(s.topics.retention().isClockInDoubt),
   ],
-  ['millrace_held_bytes', 'Bytes that calls make this node hold.', s => s.access?.held.bytes ?? 0],
+  ['millrace_held_bytes', 'Memory held by calls on this node.', s => s.access?.held.bytes ?? 0],
   ['millrace_state_memory_limit_bytes', 'The value of `limits.stateBytesMax`.', s => s.topics.memory.bytesMax],
   ['millrace_read_streams', 'Open reads.', s => s.counters.readStreams],
   ['millrace_append_streams', 'Open append streams.', s => s.counters.appendStreams],
@@ -120,12 +112,12 @@ const GAUGES: readonly (readonly [string, string, (sources: MetricSources) => nu
 const NODE_COUNTERS: readonly (readonly [string, string, (sources: MetricSources) => number])[] = [
   [
     'millrace_unauthenticated_calls_total',
-    'Calls refused because their sender is not known.',
+    'Calls refused as unauthenticated.',
     s => s.access?.refused.UNAUTHENTICATED ?? 0,
   ],
   [
     'millrace_forbidden_calls_total',
-    'Calls refused because their sender may not make them.',
+    'Calls refused for a missing permission.',
     s => s.access?.refused.PERMISSION_DENIED ?? 0,
   ],
   [
@@ -152,7 +144,7 @@ const STORED_DATA: readonly DiskMetric[] = [
   ],
   [
     'millrace_stored_data_bytes',
-    'Bytes of logs that this check will read.',
+    'Log bytes that the current background check covers.',
     store => store.stats().storedData?.bytesTotal ?? 0,
   ],
   [
@@ -162,7 +154,7 @@ const STORED_DATA: readonly DiskMetric[] = [
   ],
   [
     'millrace_stored_data_damaged_places',
-    'Damaged places that these checks found since the start.',
+    'Damaged ranges that background checks found since the start.',
     store => store.stats().storedData?.damaged ?? 0,
   ],
 ]
@@ -182,9 +174,9 @@ const DISK_COUNTERS: readonly DiskMetric[] = [
 ]
 
 const DISK_GAUGES: readonly DiskMetric[] = [
-  ['millrace_disk_stuck_seconds', 'Age of the oldest write that runs.', store => store.stats().stuckMs / 1_000],
+  ['millrace_disk_stuck_seconds', 'Age of the oldest unfinished disk write.', store => store.stats().stuckMs / 1_000],
   ['millrace_disk_free_bytes', 'Free space of the data folder.', store => store.stats().diskFreeBytes],
-  ['millrace_disk_size_bytes', 'Size of its file system.', store => store.stats().diskSizeBytes ?? 0],
+  ['millrace_disk_size_bytes', 'Size of the data disk.', store => store.stats().diskSizeBytes ?? 0],
   ['millrace_accepts_appends', '0 while the disk reserve is reached.', store => Number(store.acceptsAppends)],
   [
     'millrace_journal_open',
@@ -218,7 +210,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   addProcessMetrics(registry)
   if (sources.providers !== undefined) addProviderMetrics(registry, sources.providers)
   if (tls !== undefined) {
-    const help = 'When the certificate of this node ends, in seconds since 1970.'
+    const help = 'When the certificate of this node expires, in seconds since 1970.'
     addGauge(
       registry,
       'millrace_certificate_expiry_seconds',
@@ -285,7 +277,7 @@ function addLoopGauges(registry: Registry, oldNames: boolean): { disable(): void
   addGauge(
     registry,
     'millrace_loop_delay_seconds',
-    '99th percentile of the event loop delay since the last look.',
+    '99th percentile of the event loop delay since the last scrape.',
     () => {
       const seconds = delay.percentile(99) / 1e9
       delay.reset()

@@ -34,7 +34,7 @@ export const OLD_DISK_METRICS: readonly (OldName & { readonly read: (stats: LogS
   {
     name: 'millrace_disk_stuck_milliseconds',
     newName: 'millrace_disk_stuck_seconds',
-    help: 'Age of the oldest write that runs.',
+    help: 'Age of the oldest unfinished disk write.',
     read: stats => stats.stuckMs,
   },
 ]
@@ -48,7 +48,7 @@ export const OLD_MEMORY_METRIC: OldName = {
 export const OLD_LOOP_METRIC: OldName = {
   name: 'millrace_loop_saturation',
   newName: 'millrace_loop_busy_ratio',
-  help: 'Share of time that the event loop was busy since the last look.',
+  help: 'Share of time that the event loop was busy since the last scrape.',
 }
 
 export function oldHelp({ newName, help }: OldName): string {

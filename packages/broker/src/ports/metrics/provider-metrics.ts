@@ -7,7 +7,7 @@ type Label = 'issuer' | 'digest'
 const GAUGES: readonly (readonly [string, string, readonly Label[], (state: ProviderState) => number])[] = [
   [
     'millrace_openid_away_since_seconds',
-    'Since when this node gets no keys from the provider, in seconds since 1970; 0 while it does.',
+    'When key fetches from the provider began to fail, in seconds since 1970; 0 while they succeed.',
     ['issuer'],
     ({ awaySinceMs = 0 }) => awaySinceMs / 1_000,
   ],

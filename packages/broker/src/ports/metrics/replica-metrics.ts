@@ -41,7 +41,7 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
   [
     'millrace_log_missing_entries',
-    'Entries in those ranges.',
+    'Entries in unreadable log ranges.',
     all => sum(all, ({ status }) => status.damage?.entriesMissing ?? 0),
   ],
   [

@@ -102,7 +102,10 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
   server.maxConnections = connectionsMax
   const drops = new CallerLog(log)
   server.on('drop', () => {
-    drops.warn({ connectionsMax }, `a connection to listen.${options.name} was refused: it has as many as it may have`)
+    drops.warn(
+      { connectionsMax },
+      `a connection to listen.${options.name} was refused: the connection limit is reached`,
+    )
   })
   const address = await bind(server, options.name, options.address, log)
   return {

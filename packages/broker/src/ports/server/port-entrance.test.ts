@@ -123,6 +123,6 @@ test('a token with a deeply nested header is refused for its signature', async (
 test('a check that fails refuses its call, and nothing else', async () => {
   const { provider, session } = await start()
   vi.spyOn(Providers.prototype, 'verify').mockRejectedValueOnce(new RangeError('unforeseen'))
-  expect(await answerOf(begin(session, provider.token()).end('{}'))).toMatch(/^401.*failed to check/)
+  expect(await answerOf(begin(session, provider.token()).end('{}'))).toMatch(/^401.*could not authenticate/)
   expect(await answerOf(begin(session, provider.token()).end('{}'))).toMatch(/^200/)
 })

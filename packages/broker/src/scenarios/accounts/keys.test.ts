@@ -86,7 +86,7 @@ describe('keys', { concurrent: true, tags: ['slow'] }, () => {
     await node.accepts(node.adminToken)
     const token = provider.token()
     await node.defers(token, 'gets no keys from')
-    expect(linesAbout(node, 'none of its tokens count')).toHaveLength(1)
+    expect(linesAbout(node, 'its tokens are refused')).toHaveLength(1)
     const status = async (): Promise<string> => (await node.fetch('/v1/cluster', node.adminToken)).text()
     expect(await status()).toMatch(/PROVIDER_KEYS_MISSING.*openid-configuration/)
     await provider.comeBack()

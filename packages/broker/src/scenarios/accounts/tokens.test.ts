@@ -40,7 +40,7 @@ test.each<[string, () => string]>([
 
 test.each<[string, () => string, string]>([
   ['has expired', () => provider.token({}, { lifetimeSeconds: -61 }), 'the token expired at'],
-  ['has no end', () => provider.token({ exp: undefined }), 'it needs an end (exp)'],
+  ['has no end', () => provider.token({ exp: undefined }), 'it needs an expiry (exp)'],
   ['ends in milliseconds', () => provider.token({ exp: Date.now() }), 'seconds since 1970'],
   ['is early', () => provider.token({ nbf: inSeconds(600) }), 'it begins in'],
   ['was issued in the future', () => provider.token({ iat: inSeconds(600) }), 'it begins in'],

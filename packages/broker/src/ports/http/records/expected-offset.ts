@@ -12,9 +12,9 @@ import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
 export function expectedOffset(query: Query): number | undefined {
   const { expect, key } = query
   if (expect === undefined) return undefined
-  if (key === undefined) throw invalid('it is about a key; add key=')
+  if (key === undefined) throw invalid('needs a key; add key=')
   const later = SCHEDULE_PARAMETERS.find(name => query[name] !== undefined)
-  if (later !== undefined) throw invalid(`records for later (${later}) cannot have a condition`)
+  if (later !== undefined) throw invalid(`scheduled records (${later}) cannot have a condition`)
   if (expect === 'none') return NO_RECORD
   if (/^\d{1,16}$/.test(expect) && Number.isSafeInteger(Number(expect))) return Number(expect)
   throw invalid(`${JSON.stringify(expect)} is neither an offset nor none`)

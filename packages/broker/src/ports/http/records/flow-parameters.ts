@@ -28,7 +28,7 @@ export function flowOfJobs(query: Query): FlowName | undefined {
   const { partOf } = query
   if (partOf === undefined) return undefined
   const later = SCHEDULE_PARAMETERS.find(name => query[name] !== undefined)
-  if (later !== undefined) throw invalid('partOf', `records for later (${later}) cannot be jobs of a flow`)
+  if (later !== undefined) throw invalid('partOf', `scheduled records (${later}) cannot be jobs of a flow`)
   const flow = parseFlowName(partOf)
   if (flow === undefined) throw invalid('partOf', `${JSON.stringify(partOf)} is not ${FLOW_NAME_FORM}`)
   return flow

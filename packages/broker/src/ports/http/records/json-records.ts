@@ -49,7 +49,7 @@ function recordSchema(schema: v.GenericSchema<unknown, JsonRecord>): v.GenericSc
   return v.lazy(record => {
     const name = isObject(record) ? NOT_TOGETHER.find(name => Object.hasOwn(record, name)) : undefined
     if (name === undefined) return schema
-    return v.never(`records that count together cannot have ${name}; append this one by a request of its own`)
+    return v.never(`atomically appended records cannot have ${name}; append this one by a request of its own`)
   })
 }
 

@@ -38,9 +38,8 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   const [name] = given
   if (name === undefined || given.length > 1)
     throw invalid(`parameters ${given.join(', ') || others.join(', ')}: say one of ${WHEN.join(', ')}`)
-  if (query.partition !== undefined)
-    throw invalid('parameter partition: a scheduled record waits where its key belongs')
-  if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: what is scheduled under an id replaces it')
+  if (query.partition !== undefined) throw invalid('parameter partition: a scheduled record is partitioned by its key')
+  if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: does not apply to scheduled records')
   const { id } = query
   if (id !== undefined) checkSingle(records)
   const [cron, timeZone] = [query.cron ?? '', query.timeZone ?? '']

@@ -53,7 +53,7 @@ function conditionsOf(records: readonly JsonRecord[], first: PartitionRecords): 
     if (expect === undefined) return []
     const invalid = (problem: string) => new MillraceError('INVALID_ARGUMENT', `records.${index}.expect: ${problem}`)
     const record = positions.get(index)
-    if (key == null) throw invalid('it is about a key; add "key"')
+    if (key == null) throw invalid('needs a key; add "key"')
     if (record === undefined) throw invalid('only records in the partition of the first record can have a condition')
     return [conditionMessage({ record, count: 1, after: expect === 'none' ? NO_RECORD : expect })]
   })

@@ -117,7 +117,7 @@ test.each([
   ['POST', 'chats/records?expect=none', 400, 'add key='],
   ['POST', 'chats/records?key=a&expect=-1', 400, 'neither an offset nor none'],
   ['POST', 'chats/records?key=a&expect=9999999999999999', 400, 'neither an offset nor none'],
-  ['POST', 'chats/records?key=a&expect=none&delayMs=1s', 400, 'records for later (delayMs)'],
+  ['POST', 'chats/records?key=a&expect=none&delayMs=1s', 400, 'scheduled records (delayMs)'],
   ['GET', 'plain/latest?key=a', 501, 'millrace topics alter plain --keys'],
   ['GET', 'plain/records?key=a', 501, 'millrace topics alter plain --keys'],
   ['POST', 'plain/records?key=a&expect=none', 501, 'millrace topics alter plain --keys'],

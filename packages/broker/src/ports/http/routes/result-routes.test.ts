@@ -134,7 +134,7 @@ describe('POST /v1/records', () => {
       [{ partition: 3 }, 404, 'has partitions 0 to 2, not 3'],
       [{ value: undefined }, 400, 'records.1.value: is missing'],
       [{ kye: 'a' }, 400, 'records.1.kye: is an unknown member'],
-      [{ id: 'a' }, 400, 'records.1: records that count together cannot have id'],
+      [{ id: 'a' }, 400, 'records.1: atomically appended records cannot have id'],
       [{ delayMs: 5 }, 400, 'cannot have delayMs'],
       [{ encoding: 'text' }, 400, 'records.1.value: must be a string'],
       [{ value: 'a b', encoding: 'base64' }, 400, 'records.1.value: is not base64'],

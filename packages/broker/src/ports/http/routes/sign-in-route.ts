@@ -6,10 +6,7 @@ import type { RouteCall } from '../route-call.ts'
 export function signInRoute({ context, response }: RouteCall): void {
   const signIn = context.providers?.signIn
   if (signIn === undefined)
-    throw new RouteError(
-      404,
-      'people do not sign in at a provider here: that takes a clientId in the setting auth.openid',
-    )
+    throw new RouteError(404, 'OpenID sign-in is not configured: it needs a clientId in the setting auth.openid')
   const { issuer, clientId, scopes, audience, redirectUri, parameters } = signIn
   sendJson(response, 200, { issuer, clientId, scopes, audience, redirectUri, parameters })
 }

@@ -20,7 +20,7 @@ const RFC_3339 = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d
 export function streamQuery(query: string): StreamQuery {
   const parameters = new URLSearchParams(query)
   const [offset, second] = parameters.getAll('offset')
-  if (second !== undefined) throw invalid('parameter offset: comes twice')
+  if (second !== undefined) throw invalid('parameter offset: is given twice')
   const live = parameters.get('live') ?? undefined
   if (live !== undefined && live !== 'long-poll' && live !== 'sse') {
     throw invalid('parameter live: must be long-poll or sse')

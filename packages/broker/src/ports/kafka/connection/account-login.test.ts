@@ -32,7 +32,7 @@ test('a connection cannot change to or from an account', async () => {
     expect(await logIn(client, first)).toMatchObject({ errorCode: NONE })
     expect(await logIn(client, second)).toMatchObject({
       errorCode: SASL_AUTHENTICATION_FAILED,
-      errorMessage: expect.stringMatching(/belongs to .*(#ada|admin), and cannot go on as/),
+      errorMessage: expect.stringMatching(/belongs to .*(#ada|admin), and cannot switch to/),
     })
     await closed
   }

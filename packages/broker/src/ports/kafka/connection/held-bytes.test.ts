@@ -106,7 +106,7 @@ test('consumers that take nothing have one answer each, and lose it when others 
     for (let i = 0; i < 100; i++) deaf.client.tell(APIS.fetch, fetchOf(), 12)
   }
   await client.ask(APIS.heartbeat, HEARTBEAT)
-  await vi.waitUntil(() => port.lines.some(line => line.includes('no answer was taken')), POLL)
+  await vi.waitUntil(() => port.lines.some(line => line.includes('no response was read')), POLL)
   const { responses } = await client.ask(APIS.fetch, fetchOf(), 12)
   expect(responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(4_000_000)
   expect(peak()).toBeLessThanOrEqual(SHARE + 5 * MIB)

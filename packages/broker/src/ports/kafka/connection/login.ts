@@ -153,7 +153,7 @@ export class Login {
       throw refusal(`the login asks to act as somebody other than ${identity}: leave the authorization identity out`)
     const before = this.#session ?? { caller, identity }
     if (before.identity !== identity && (isOfProvider(before.caller) || isOfProvider(caller)))
-      throw refusal(`this connection belongs to ${before.identity}, and cannot go on as ${identity}: open another one`)
+      throw refusal(`this connection belongs to ${before.identity}, and cannot switch to ${identity}: open another one`)
     this.#session = { caller, identity }
     this.#know(access)
   }

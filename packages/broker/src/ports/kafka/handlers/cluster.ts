@@ -45,6 +45,6 @@ async function coordinatorOf({ node: { context, addresses } }: KafkaCall) {
   const { leaderNode } = context.topics.catalogue
   const address = leaderNode === 0 ? undefined : await addresses.of(leaderNode)
   if (address !== undefined) return { errorCode: KafkaError.NONE, errorMessage: null, nodeId: leaderNode, ...address }
-  const errorMessage = 'no node leads the catalogue that this one knows; try again'
+  const errorMessage = 'this node knows no leader of the catalogue; try again'
   return { errorCode: KafkaError.COORDINATOR_NOT_AVAILABLE, errorMessage, nodeId: -1, host: '', port: -1 }
 }

@@ -80,7 +80,8 @@ async function findOffsets(
     if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
     if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
     hasRoom ??= (await budget?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: MEMORY_WAIT_MS, signal })) ?? true
-    if (!hasRoom || signal.aborted) throw new MillraceError('THROTTLED', 'the caller has no room for a search')
+    if (!hasRoom || signal.aborted)
+      throw new MillraceError('THROTTLED', 'the caller has no memory budget left for a search')
     return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, work)
   }
   for (const [partition, { timestamp, answer, confirmed }] of queries) {

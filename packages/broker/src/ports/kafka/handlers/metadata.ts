@@ -144,7 +144,10 @@ async function reserveAnswer({ budget, signal }: KafkaCall, topics: readonly Top
   const bytes = topics.reduce((sum, topic) => sum + bytesOf(topic), 0)
   if (budget === undefined || bytes <= SMALL_ANSWER_BYTES) return
   if (await budget.forAnswer(0, bytes, { ms: MEMORY_WAIT_MS, signal })) return
-  throw new MillraceError('THROTTLED', 'the caller has no room for the description of its topics (limits.heldBytesMax)')
+  throw new MillraceError(
+    'THROTTLED',
+    'the caller has no memory budget left to describe its topics (limits.heldBytesMax)',
+  )
 }
 
 function bytesOf({ partitions }: TopicInfo): number {

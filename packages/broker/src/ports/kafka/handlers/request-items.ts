@@ -22,7 +22,7 @@ export async function mapRequestItems<T, R>(
     while (next < items.length) {
       const at = next++
       if (at > 0) await yieldIfDue()
-      if (at >= UNATTENDED_ITEMS_MAX && signal.aborted) throw new ConnectionEnd('the client has gone')
+      if (at >= UNATTENDED_ITEMS_MAX && signal.aborted) throw new ConnectionEnd('the client has disconnected')
       results[at] = await work(items[at]!)
     }
   }
