@@ -1,4 +1,4 @@
-/** Makes the `millrace` command of the package `@millrace/cli`: `pnpm build` and whatever packs that package run it. */
+/** Bundles the `millrace` command of `@millrace/cli`. Runs in `pnpm build` and when that package is packed. */
 import { join } from 'node:path'
 import { bundleCommand, ROOT } from './bundle.mjs'
 

@@ -1,4 +1,4 @@
-/** Makes the file of the package `@millrace/console`: whatever packs that package runs it. */
+/** Builds `dist/files.js` of `@millrace/console`. Runs when that package is packed. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from './bundle.mjs'

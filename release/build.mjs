@@ -1,7 +1,7 @@
 /**
- * Makes `dist` and `program` of the package `millrace` out of the sources. npm and pnpm run it before they pack the root.
+ * Builds `dist` and `program` of the `millrace` package. npm and pnpm run it before they pack the repository root.
  *
- *     node release/build.mjs [FOLDER]      FOLDER: where to, instead of the root
+ *     node release/build.mjs [FOLDER]      FOLDER: output folder (default: the root)
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,21 +10,25 @@ import { bundle, bundleCommand, chunkName, ROOT, writeLicences } from './bundle.
 
 const FOLDER = process.argv[2] ?? ROOT
 const DIST = join(FOLDER, 'dist')
-/** Of the user's own: Observables that meet theirs, and what finds files beside its code. */
+/** Unbundled packages: rxjs must be shared with the application, and lmdb and pino load files next to their code. */
 const EXTERNAL = ['rxjs', 'lmdb', 'pino']
 const TRACES = '@opentelemetry/api'
 /**
- * Traces are for programs that have OpenTelemetry. The metrics need a part of it in any case, and so bring it along.
+ * Tracing uses the application's OpenTelemetry API. The metrics library always needs that API, so its copy is bundled.
  *
  * @param {string} id
  * @param {string | undefined} importer
  */
 const isExternal = (id, importer) =>
   EXTERNAL.includes(id) || (id === TRACES && !/[\\/]node_modules[\\/]/.test(importer ?? ''))
-/** The oldest Node for each entry. @type {Readonly<Record<string, number>>} */
+/**
+ * Minimum Node version of each entry point.
+ *
+ * @type {Readonly<Record<string, number>>}
+ */
 const NODE_MAJOR_MIN = { index: 22, opentelemetry: 22, broker: 24, testing: 24, raft: 24 }
 const FOR_NODE = Object.keys(NODE_MAJOR_MIN)
-/** CommonJS is for `require` where it cannot load ES modules: in Jest, and in Node before 22.12. */
+/** The CommonJS build serves runtimes whose `require` cannot load ES modules: Jest, and Node before 22.12. */
 const FORMATS = /** @type {const} */ ([
   { format: 'es', extension: 'js', load: 'import' },
   { format: 'cjs', extension: 'cjs', load: 'require' },
@@ -34,7 +38,7 @@ const FORMATS = /** @type {const} */ ([
 const entries = names => Object.fromEntries(names.map(name => [name, join(ROOT, `release/${name}.ts`)]))
 
 async function buildLibraries() {
-  // An older Node can read them, and say that it is too old.
+  // Target older syntax, so that an unsupported Node can parse the bundles and reach the version check.
   const transform = { target: 'es2022' }
   const files = []
   for (const { format, extension, load } of FORMATS) {
@@ -63,7 +67,10 @@ async function buildLibraries() {
   await writeLicences(join(DIST, 'THIRD_PARTY_LICENSES.txt'), files)
 }
 
-/** Comes before everything that an older Node stumbles over. @param {number} major */
+/**
+ * Returns the source of the Node version check, which runs before any other code.
+ * @param {number} major
+ */
 function guard(major) {
   return `const { node } = process.versions
 if (Number.parseInt(node, 10) < ${major}) throw new Error(\`millrace needs Node.js ${major} or newer; this is \${node}\`)
@@ -78,7 +85,7 @@ async function buildTypes() {
       platform: 'node',
       external: ['rxjs', TRACES],
       plugins: [
-        // Its own types need those of Node.
+        // Replace pino's types, which depend on Node's.
         {
           name: 'logger',
           resolveId: {
@@ -95,7 +102,7 @@ async function buildTypes() {
   )
   for (const { fileName, ...file } of files) {
     if (file.type !== 'chunk') continue
-    // A name that only the DOM library has.
+    // Declare `HeadersInit`, which otherwise exists only in TypeScript's DOM library.
     const headersInit = 'type HeadersInit = ConstructorParameters<typeof Headers>[0];\n'
     const code = /\bHeadersInit\b/.test(file.code) ? `${file.code}${headersInit}` : file.code
     writeFileSync(join(DIST, fileName), code)

@@ -1,6 +1,6 @@
 /**
- * Bundles sources of the workspace: the command for `@millrace/cli`, everything for `millrace`. JavaScript, because npm also
- * builds the package for people who install it from git, with the Node that they have.
+ * Bundles the workspace's sources: the command for `@millrace/cli`, and everything for `millrace`. Written in
+ * JavaScript because an install from git runs it with the user's own Node version.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,8 +11,8 @@ import { consoleFiles, consoleModule } from './console.mjs'
 export const ROOT = fileURLToPath(new URL('..', import.meta.url))
 
 /**
- * Finds `@millrace/…` in the checkout. pnpm links these packages; npm, which installs only what the root's manifest names,
- * does not.
+ * Resolves `@millrace/…` to the checkout's sources. pnpm links these packages, but npm installs only the root
+ * manifest's dependencies.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -26,7 +26,7 @@ export const workspaceSources = {
       const folder = join(ROOT, 'packages', name)
       const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
       const source = join(folder, exports[['.', ...path].join('/')]['millrace-source'])
-      // By the plugins behind this one, too: that of the types has its own names for sources.
+      // Let later plugins resolve the source too, because the dts plugin maps sources to its own ids.
       return this.resolve(source, importer, { ...options, skipSelf: true })
     },
   },
@@ -35,7 +35,7 @@ export const workspaceSources = {
 const CONSOLE = join(ROOT, 'packages/console/console-files.js')
 
 /**
- * The console as it was built, in place of the module that builds it.
+ * Replaces the module that builds the web console with the prebuilt console.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -46,7 +46,7 @@ const builtConsole = {
 }
 
 /**
- * Generated code has its protobuf descriptors in base64, which hides their repeated names from gzip. Browsers get them as text.
+ * Converts base64 protobuf descriptors to text in browser bundles, so that gzip can compress their repeated names.
  *
  * @type {import('rolldown').Plugin}
  */
@@ -56,7 +56,7 @@ const textDescriptors = {
     filter: { id: /_pb\.ts$/ },
     handler: code =>
       code.replace(/(?<=fileDesc\()"([\w+/=]+)"/, (_, base64) => {
-        // Only ASCII, so that the character set of a page cannot change it.
+        // Escape non-ASCII bytes, so that the page's character set cannot corrupt the descriptor.
         const text = JSON.stringify(atob(base64).replace(/[%\x7f-\xff]/g, encodeURIComponent))
         return `/*@__PURE__*/ btoa(/*@__PURE__*/ decodeURIComponent(${text}))`
       }),
@@ -78,7 +78,7 @@ const withoutWebSockets = {
 }
 
 /**
- * Writes bundles into `dir`, and the licences of the packages in them beside it.
+ * Writes bundles into `output.dir`.
  *
  * @param {import('rolldown').InputOptions} input
  * @param {import('rolldown').OutputOptions & { dir: string }} output
@@ -94,10 +94,10 @@ export async function bundle(input, output) {
       input.plugins,
     ],
     resolve: { conditionNames: ['millrace-source', input.platform === 'browser' ? 'browser' : 'node'] },
-    // It finds nothing wrong, and times itself.
+    // Rolldown's plugin timing warnings are only noise here.
     checks: { pluginTimings: false },
     onLog(level, log, show) {
-      // The bundle would lack a package, and nobody would notice before it runs.
+      // Fail the build on an unresolved import, which would otherwise surface only at run time.
       if (log.code === 'UNRESOLVED_IMPORT') throw new Error(log.message)
       show(level, log)
     },
@@ -108,7 +108,7 @@ export async function bundle(input, output) {
 }
 
 /**
- * What the licences of the packages in a bundle ask for: their texts beside it.
+ * Writes the licence texts of all bundled packages, as those licences require.
  *
  * @param {string} file
  * @param {readonly (import('rolldown').OutputChunk | import('rolldown').OutputAsset)[]} files
@@ -127,8 +127,8 @@ export async function writeLicences(file, files) {
 }
 
 /**
- * The name under which stack traces show a file that several entries share: that of a module, or of its package where the
- * module has none of its own.
+ * Names a shared chunk for readable stack traces: after its module, or after its package if the module's name is
+ * generic.
  *
  * @type {(chunk: { name: string, moduleIds: string[] }) => string}
  */
@@ -142,7 +142,7 @@ function withSlashes(id) {
   return id.replaceAll('\\', '/')
 }
 
-/** Modules of the command that are started by their names: processes and worker threads. */
+/** The command's entry points, which are started by file name as processes or worker threads. */
 const PROGRAMS = [
   'main',
   'process/fold-thread',
@@ -152,8 +152,8 @@ const PROGRAMS = [
 ]
 
 /**
- * The `millrace` command as a few files instead of nearly a thousand, since finding and reading those is half of the time in
- * which a node starts: docs/decisions/0016-the-command-is-bundled.md.
+ * Bundles the `millrace` command into a few files. Loading nearly a thousand separate modules would take half of a
+ * node's startup time (docs/decisions/0016-the-command-is-bundled.md).
  *
  * @param {string} dir
  */
@@ -163,14 +163,14 @@ export async function bundleCommand(dir) {
     {
       input: Object.fromEntries(PROGRAMS.map(module => [module, join(ROOT, `packages/cli/src/${module}.ts`)])),
       platform: 'node',
-      // They find files of their own beside their code: a native module, the code of a worker thread.
+      // lmdb and pino load files next to their own code: a native module and a worker script.
       external: ['lmdb', 'pino'],
       transform: { target: 'es2024' },
     },
     {
       dir,
       entryFileNames: '[name].js',
-      // One folder below, as in the sources: what is found relative to a module stays where it was.
+      // Shared chunks are one folder deep, like the sources, so that module-relative paths still resolve.
       chunkFileNames: chunkName,
     },
   )

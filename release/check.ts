@@ -1,6 +1,6 @@
 /**
- * The package `millrace` as it would be published: built and packed in a folder of its own, read by the linters of
- * packages, and measured as browsers get it.
+ * Checks the `millrace` package as it would be published: builds and packs it in a temporary folder, runs the package
+ * linters, and measures the browser bundles.
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { consoleFiles } from './console.mjs'
 import { packMillrace } from './pack.ts'
 
 const BROWSER_KIB_MAX = 110
-/** Of the page that nodes serve, with everything that belongs to it. */
+/** Gzipped size limit of the web console, including all its assets. */
 const CONSOLE_KB_MAX = 100
 
 interface Manifest {
@@ -23,7 +23,7 @@ interface Manifest {
   readonly devDependencies: Readonly<Record<string, string>>
 }
 
-/** @returns what is wrong, for people; undefined where nothing is */
+/** @returns a description of the package's problems, or undefined if there are none */
 export async function packageTrouble(): Promise<string | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'millrace-package-'))
   try {
@@ -62,7 +62,10 @@ async function consoleBytes(): Promise<number> {
   return [page, ...files.values()].reduce((sum, { gzip }) => sum + gzip.length, 0)
 }
 
-/** npm cannot read the catalog, so the root's manifest repeats its versions. */
+/**
+ * Finds versions in the root manifest that differ from pnpm's catalog. The manifest repeats them because npm cannot
+ * read the catalog.
+ */
 function otherVersions(): string[] {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
   const { catalog } = parse(readFileSync(join(ROOT, 'pnpm-workspace.yaml'), 'utf8')) as {
@@ -70,7 +73,7 @@ function otherVersions(): string[] {
   }
   return (
     Object.entries({ ...dependencies, ...devDependencies })
-      // A range is for users, who may have an older one.
+      // Skip version ranges, which deliberately allow users to have an older version.
       .filter(([name, version]) => !version.startsWith('^') && catalog[name] !== version)
       .map(([name, version]) => `package.json has ${name} ${version}, pnpm-workspace.yaml ${catalog[name]}`)
   )

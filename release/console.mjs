@@ -1,6 +1,6 @@
 /**
- * Builds the page that every node serves, out of packages/console. Packages hold the result as a module of text, so that no
- * bundler or archive has to find files beside the code.
+ * Builds the web console from packages/console. Published packages embed the result in a JavaScript module, so that no
+ * asset files have to be located at run time.
  */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -68,7 +68,7 @@ function fileOf(extension, text) {
   return { type: TYPES[extension] ?? '', gzip: gzipSync(text, { level: 9 }) }
 }
 
-/** A module with the same function for packages. */
+/** Returns the source of a module whose `consoleFiles` returns the prebuilt console. */
 export async function consoleModule() {
   const { page, files } = await consoleFiles()
   /** @param {{ type: string, gzip: Uint8Array }} file */

@@ -1,4 +1,7 @@
-/** What Millrace calls of a logger of pino. The declarations of `millrace` have this instead of pino's, which need Node's. */
+/**
+ * The subset of pino's logger that Millrace uses. The published declarations use it because pino's types depend on
+ * Node's.
+ */
 
 interface Log {
   (message: string): void

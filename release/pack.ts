@@ -5,9 +5,9 @@ import { promisify } from 'node:util'
 import { ROOT } from './bundle.mjs'
 
 /**
- * Builds and packs `millrace` out of the sources as they are now, and leaves the checkout as it is.
+ * Builds and packs `millrace` from the current sources without modifying the checkout.
  *
- * @param folder gets the built package and its tarball
+ * @param folder receives the built package and its tarball
  * @returns the path of the tarball
  */
 export async function packMillrace(folder: string): Promise<string> {

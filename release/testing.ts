@@ -1,2 +1,2 @@
-/** `millrace/testing`: a broker in this process, and nothing else. */
+/** `millrace/testing`: exports only the in-process broker. */
 export { type Broker, type IdleOptions, type StartBrokerOptions, startBroker } from '@millrace/broker'

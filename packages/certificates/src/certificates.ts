@@ -1,6 +1,6 @@
 /**
- * A CA for one cluster, and the certificates that it signs: for a node with its host names, and for a client with the
- * name of its identity. Keys are on the curve P-256, which every TLS 1.2 client knows.
+ * Creates a cluster's CA, and issues node certificates (with host names) and client certificates (with an identity
+ * name). Keys use P-256, which every TLS 1.2 client supports.
  */
 import 'reflect-metadata'
 import { randomBytes, webcrypto } from 'node:crypto'
@@ -8,7 +8,7 @@ import { isIP } from 'node:net'
 import { certifiedCluster, clusterUri, nodeUri } from '@millrace/credentials'
 import * as x509 from '@peculiar/x509'
 
-/** In PEM. */
+/** A certificate and its private key, in PEM. */
 export interface Issued {
   readonly cert: string
   readonly key: string
@@ -22,17 +22,17 @@ export interface Authority {
 
 export interface NodeSubject {
   readonly node: number
-  /** Host names and IP addresses under which clients and other nodes reach it. */
+  /** Host names and IP addresses at which clients and peers reach the node. */
   readonly hosts: readonly string[]
 }
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const DAY_MS = 86_400_000
-/** Clocks of machines differ. */
+/** Certificates are backdated by this much to tolerate clock skew. */
 const EARLIER_MS = 3_600_000
 const { KeyUsageFlags, ExtendedKeyUsage } = x509
 
-/** @param days of validity */
+/** Creates a self-signed CA that is valid for `days`. */
 export async function createAuthority(clusterId: string, days: number): Promise<Issued> {
   const keys = await newKeys()
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -74,7 +74,7 @@ export function createNodeCertificate(authority: Authority, subject: NodeSubject
   return sign(authority, `node ${node}`, days, [ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth], names)
 }
 
-/** @param name of the identity */
+/** Issues a client certificate for the identity `name`. */
 export function createClientCertificate(authority: Authority, name: string, days: number): Promise<Issued> {
   return sign(authority, name, days, [ExtendedKeyUsage.clientAuth], [])
 }
@@ -110,14 +110,14 @@ function newKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
 }
 
-/** Positive, as RFC 5280 demands. */
+/** Generates a random serial number, positive as RFC 5280 requires. */
 function serialNumber(): string {
   const bytes = randomBytes(16)
   bytes[0] = (bytes[0]! & 0x7f) | 0x40
   return bytes.toString('hex')
 }
 
-/** A certificate is not valid for longer than that of its CA. */
+/** Computes a validity period, capped at `latest`, the CA's expiry. */
 function validity(days: number, latest?: Date): { notBefore: Date; notAfter: Date } {
   const end = new Date(Date.now() + days * DAY_MS)
   const notAfter = latest !== undefined && latest < end ? latest : end

@@ -1,4 +1,4 @@
-/** Makes certificates for clusters that have no PKI of their own. */
+/** Creates certificates for clusters that have no PKI of their own. */
 export {
   type Authority,
   createAuthority,

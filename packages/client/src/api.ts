@@ -1,4 +1,4 @@
-/** What both kinds of client export. */
+/** Exports shared by the Node client and the browser client. */
 export type { TlsSources } from '@millrace/credentials/tls-sources'
 export type { ErasureStatus, StreamDescription } from '@millrace/proto'
 export type {

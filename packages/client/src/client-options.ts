@@ -1,4 +1,4 @@
-/** Options of a client, with their defaults; docs/concepts/append.md has a table of them, checked against this. */
+/** Client options and their defaults. A test checks the table in docs/concepts/append.md against this file. */
 import { mayBeSecret } from '@millrace/credentials/secret-text'
 import type { TlsSources } from '@millrace/credentials/tls-sources'
 import { checkOptions, definedOnly, isInRange, MillraceError, type NumberName, rangeText } from '@millrace/record'
@@ -8,49 +8,56 @@ import type { Compression } from './producer/append-batch.ts'
 import { checkedToken, type TokenRefusal } from './transport/client-token.ts'
 import type { Dial } from './transport/connection.ts'
 
+/** Timeouts, limits and routing of a client. */
 export interface ClientOptions {
-  /** `leader`: go to each partition's leader. `any`: the given URLs only, as through a load balancer. */
+  /**
+   * `leader` (default) connects to each partition's leader. `any` uses only the given URLs, as a load balancer
+   * requires.
+   */
   readonly routing?: Routing | undefined
-  /** An append without an acknowledgement after this time is rejected with APPEND_TIMEOUT. */
+  /** An append that is not acknowledged within this time rejects with APPEND_TIMEOUT. Default 10 s. */
   readonly appendTimeoutMs?: number | undefined
-  /** Bytes of appends that may be unacknowledged; above that they are refused with BUFFER_FULL. */
+  /** Maximum bytes of unacknowledged appends. Further appends reject with BUFFER_FULL. Default 32 MiB. */
   readonly bufferBytesMax?: number | undefined
-  /** Bytes to which a batch may grow while as many as possible are in flight; before, 256 KiB are sent as they are. */
+  /**
+   * Size to which a batch may grow while the limit of in-flight batches is reached. Otherwise a batch is sent at 256
+   * KiB at the latest. Default 1 MiB.
+   */
   readonly batchBytesMax?: number | undefined
-  /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. */
+  /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. Default `none`. */
   readonly compression?: Compression | undefined
   /**
-   * How long `latest` may take, and a read may wait for the repair of damaged records or look for its first connection; one
-   * that is lost later is retried indefinitely.
+   * Timeout for `latest`, for a read's first connection, and for a read that waits for damaged records to be repaired.
+   * A connection lost later is retried indefinitely. Default 10 s.
    */
   readonly connectTimeoutMs?: number | undefined
-  /** Time limit of one attempt at one node, for appends and calls. */
+  /** Timeout of one attempt on one node, for appends and other calls. Default 3 s. */
   readonly attemptTimeoutMs?: number | undefined
-  /** Age at which the client asks again how many partitions a topic has. */
+  /** How long the client caches a topic's partition count. Default 60 s. */
   readonly topicAgeMaxMs?: number | undefined
-  /** How long `close` waits for appends to be acknowledged. */
+  /** How long `close` waits for workers to stop, and then for appends to be acknowledged. Default 10 s. */
   readonly closeTimeoutMs?: number | undefined
-  /** Time without a settlement after which a full window of deliveries is reported as stalled. */
+  /** The status becomes `stalled` when a delivery window is full and nothing is settled for this long. Default 10 s. */
   readonly stallMs?: number | undefined
 }
 
 type FoundToken = string | undefined | PromiseLike<string | undefined>
 
-/** What `connect` takes: the options that have a default, and who the client is. */
+/** Options of `connect`: the client options, plus credentials and tracing. */
 export interface ConnectOptions extends ClientOptions {
   /**
-   * For `https://` URLs: PEM text or paths of files, which are read again for each connection. `ca`: the CAs to trust
-   * instead of those of Node. `cert` and `key`: a client certificate.
+   * TLS settings for `https://` URLs, as PEM text or file paths. Files are reread for each connection. `ca` replaces
+   * Node's trusted CAs; `cert` and `key` supply a client certificate.
    */
   readonly tls?: TlsSources | undefined
   /**
-   * Who the client is, in clusters that ask. A function is asked at each call, so that a renewed token counts, and with
-   * `{ refused }` right after a node has refused a token. If it returns a promise that is rejected, or takes about
-   * `attemptTimeoutMs`, the attempt fails with a retryable UNAUTHENTICATED. To give up instead, reject with a `MillraceError`
-   * that is not retryable.
+   * Access token, for clusters that require authentication. A function is called for each request, so it can return a
+   * renewed token, and receives `{ refused }` right after a node rejects a token. If its promise rejects or takes about
+   * `attemptTimeoutMs`, the attempt fails with a retryable UNAUTHENTICATED. To stop the retries, reject with a
+   * non-retryable `MillraceError`.
    */
   readonly token?: string | ((refusal?: TokenRefusal) => FoundToken) | (() => FoundToken) | undefined
-  /** Spans around appends and handlers: `openTelemetry()` of `millrace/opentelemetry`. */
+  /** Creates spans around appends and handlers. Pass `openTelemetry()` from `millrace/opentelemetry`. */
   readonly tracing?: Tracing | undefined
 }
 
@@ -69,37 +76,38 @@ export const CLIENT_DEFAULTS: ResolvedOptions = {
   stallMs: 10_000,
 }
 
-/** Defaults of single calls. */
+/** Defaults of per-call options. */
 export const CALL_DEFAULTS: {
   readonly readBatchBytesMax: number
   readonly windowCount: number
   readonly windowBytes: number
   readonly keysMax: number
 } = {
-  /** Bytes of frames per batch of a read. */
+  /** Maximum bytes of frames in one batch of a read. */
   readBatchBytesMax: 262_144,
-  /** Unsettled deliveries of an observed topic, by number and bytes. */
+  /** Limits on the unsettled deliveries of `observe`, by count and by bytes. */
   windowCount: 1_000,
   windowBytes: 8 * 1_048_576,
-  /** Keys of a table. */
+  /** Maximum number of keys in a `topic.table()`. */
   keysMax: 100_000,
 }
 
-/** Nodes and how to reach them, for transports of one's own. */
+/** Node URLs with an optional custom transport. */
 export interface ConnectTarget {
   readonly urls: readonly string[]
-  /** Default: HTTP/2 in Node, fetch in browsers. */
+  /** Creates the transport for a URL. Defaults to HTTP/2 in Node and `fetch` in browsers. */
   readonly dial?: Dial | undefined
 }
 
-/** Where to connect to: URLs of any nodes (more than one: any may be down), or a broker in this process. */
+/** The cluster to connect to: one or more node URLs (give several in case a node is down), or an in-process broker. */
 export type Target = string | readonly string[] | { readonly url: string } | ConnectTarget
 
-/** Stands for infinity: 285,000 years, or 8 PiB. Differences of times remain numbers. */
+/** Finite substitute for `Infinity` (285,000 years, or 8 PiB), so that subtracting deadlines never yields NaN. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER
 
 /**
- * @param target may be any object with a URL, and must not hold options that would go unnoticed
+ * Validates the options of `connect` and applies defaults.
+ * @param target checked for misplaced options, which would otherwise be ignored
  * @throws INVALID_ARGUMENT naming the option
  */
 export function resolveOptions(options: ConnectOptions, target: Target): ResolvedOptions {
@@ -164,7 +172,7 @@ function asTarget(target: Target | null | undefined): ConnectTarget {
 
 function checkedUrl(url: string): string {
   const parsed = URL.canParse(url) ? new URL(url) : undefined
-  // Messages show addresses, so the user and password that some have are left out. They count nowhere.
+  // Strip the user name and password: they are never used, and URLs appear in error messages.
   const plain = String(url).replace(/^([^/?#]*\/\/)[^/?#]*@/, '$1')
   if (parsed?.protocol === 'http:' || parsed?.protocol === 'https:') return plain.replace(/\/+$/, '')
   const shown = mayBeSecret(plain) ? 'the address, which is not shown,' : JSON.stringify(plain)

@@ -1,6 +1,6 @@
 /**
- * A client of a cluster: owns its connections, producers and status. Closing it settles every append and ends every
- * read; a closed client refuses everything.
+ * The cluster client, which owns the connections, producers and status. Closing it settles every append and ends every
+ * read; a closed client rejects all calls.
  */
 
 import { checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
@@ -38,10 +38,10 @@ import { Topic, type TopicContext, type TopicOptions } from './topic.ts'
 import { ClientToken, type TokenSource } from './transport/client-token.ts'
 import { ConnectionPool, type Dial } from './transport/connection.ts'
 
-/** How this kind of client reaches brokers; Node and browsers differ here and nowhere else. */
+/** Everything that differs between the Node client and the browser client. */
 export interface ClientPlatform {
   readonly dial: Dial
-  /** Undefined: appends are unary calls. */
+  /** Opens an append stream. If undefined, appends use unary calls. */
   readonly appendStream: LinkPoolOptions['openStream']
   readonly reads: 'frames' | 'records'
   readonly token: TokenSource | undefined
@@ -52,26 +52,27 @@ export interface ClientPlatform {
     topics: readonly Topic<unknown, unknown>[],
     options: ConsumeTopicsOptions,
   ) => Consumption<unknown, unknown>
-  /** What members of consumer groups are called that have no name. */
+  /** Default name of consumer group members. */
   readonly memberName: string
-  /** Whether connections are scarce, so that each read takes only one. */
+  /** Whether connections are scarce, so that a read must use one stream for all partitions. */
   readonly fewConnections: boolean
 }
 
 type ValueOf<AnyTopic> = AnyTopic extends Topic<infer T, infer _> ? T : never
 type KeyOf<AnyTopic> = AnyTopic extends Topic<infer _, infer K> ? K : never
 
-/** With `routing: 'any'`, a read of at least this many partitions takes one stream for all of them. */
+/** With `routing: 'any'`, a read of at least this many partitions uses one stream for all of them. */
 const MERGE_MIN = 16
 
+/** A client of a Millrace cluster, created by `connect`. Close it when you are done. */
 export class Client {
-  /** Topics: ensure, create, list, describe, alter, delete. */
+  /** Manages topics: ensure, create, list, describe, alter, delete. */
   readonly topics: TopicAdmin
-  /** Consumer groups: create, list, describe, alter, seek, release, delete. */
+  /** Manages consumer groups: create, list, describe, alter, seek, release, delete. */
   readonly groups: GroupAdmin
-  /** Flows: get, list, cancel, finish. */
+  /** Manages flows: get, list, cancel, finish. */
   readonly flows: Flows
-  /** How the client is doing; replays its last value. Completes when the client is closed. */
+  /** Emits the client's current status on subscription, then each change. Completes when the client is closed. */
   readonly status$: Observable<ClientStatus>
   readonly #options: ResolvedOptions
   readonly #status = new StatusBoard()
@@ -93,12 +94,12 @@ export class Client {
   readonly #closed = new AbortController()
   #closing: Promise<void> | null = null
 
-  /** Use `connect`. */
+  /** Use `connect` to create a client. */
   constructor(urls: readonly string[], options: ResolvedOptions, platform: ClientPlatform) {
     const { attemptTimeoutMs, routing } = options
     const openStream = routing === 'any' ? undefined : platform.appendStream
     this.#options = options
-    // Less than an attempt, so that a function that hangs is not taken for a node that does not answer.
+    // Time out the token function before the attempt, so that a hanging function is not mistaken for a dead node.
     const token = platform.token === undefined ? undefined : new ClientToken(platform.token, attemptTimeoutMs * 0.9)
     this.#connections = new ConnectionPool(platform.dial, token)
     this.#directory = new ClusterDirectory(this.#connections, {
@@ -171,13 +172,13 @@ export class Client {
     this.#platform = platform
   }
 
-  /** How the client is doing now. */
+  /** The client's current status, for health checks. */
   get status(): ClientStatus {
     return this.#status.current
   }
 
   /**
-   * A handle on a topic; asks the cluster nothing.
+   * Returns a typed handle for a topic. Sends no request and does not create the topic.
    *
    * @throws INVALID_NAME
    */
@@ -200,12 +201,13 @@ export class Client {
   }
 
   /**
-   * As `topic.consume`, for several topics: when a handler is free, it gets a record of the first topic that has one. With
-   * `weights` the topics take turns instead. Each topic has a group of this name.
+   * Consumes several topics, like `topic.consume`. A free handler gets a record from the first topic that has one; with
+   * `weights`, the topics take turns instead. Each topic has its own consumer group with the given name.
    *
    * @example
-   * const worker = client.consume([urgent, normal], { group: 'mail' }).run(({ value }) => send(value), { concurrency: 8 })
-   * @param topics topics of this client, the preferred one first
+   * const worker = client.consume([urgent, normal], { group: 'mail' })
+   *   .run(({ value }) => send(value), { concurrency: 8 })
+   * @param topics topics of this client, highest priority first
    * @throws INVALID_NAME, INVALID_ARGUMENT; UNSUPPORTED in browsers
    */
   consume<AnyTopic extends Topic<unknown, unknown>>(
@@ -217,32 +219,36 @@ export class Client {
   }
 
   /**
-   * Appends records of any topics and partitions, all or none. Resolves when all can be read. Only records in the partition of
-   * the first one may have `expect`. Calls that overlap are stored in any order.
+   * Atomically appends records to any topics and partitions. Resolves when all records are readable. Only records in
+   * the first record's partition may have `expect`. Concurrent calls are stored in no particular order.
    *
    * @example
    * await client.appendAll([orders.record({ key, value: order }), audit.record({ value: entry })])
    * @returns one result per record, in the order given
-   * @throws MillraceError as `append`, with one outcome for all records; UNSUPPORTED while nodes of the cluster are too old
+   * @throws MillraceError the errors of `append`, with one outcome for all records; UNSUPPORTED until the cluster is
+   * upgraded
    */
   async appendAll(records: readonly OutgoingRecord[], options: CallOptions = {}): Promise<AppendedTo[]> {
     checkOptions('appendAll()', options, ['signal'])
     return await this.#atomic.appendAll(records, options.signal).catch(toCaller)
   }
 
-  /** The cluster as the node that answers sees it. */
+  /** Describes the cluster as the responding node sees it. */
   async cluster(options: CallOptions = {}): Promise<ClusterDescription> {
     checkOptions('cluster()', options, ['signal'])
     return await this.#admin.describe(options.signal)
   }
 
-  /** Resolves when half of the append buffer is free: for writers that would rather wait than get BUFFER_FULL. */
+  /** Resolves when half of the append buffer is free. Await it for backpressure instead of handling BUFFER_FULL. */
   async writable(options: CallOptions = {}): Promise<void> {
     checkOptions('writable()', options, ['signal'])
     return await this.#buffer.writable(options.signal)
   }
 
-  /** Resolves when every append so far has its result, good or bad. @throws APPEND_TIMEOUT */
+  /**
+   * Resolves when every earlier append has succeeded or failed.
+   * @throws APPEND_TIMEOUT after `timeoutMs`
+   */
   async flush(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkOptions('flush()', options, ['timeoutMs'])
     const writers = [...this.#producers.values(), this.#streamWriters, this.#results.calls]
@@ -250,12 +256,13 @@ export class Client {
   }
 
   /**
-   * Stops workers of consumer groups and waits for appends, each at most `closeTimeoutMs`, and settles the rest. Reads
-   * end with SHUTTING_DOWN, live observables complete. Resolves at once for the handler of a worker, which is finished first.
+   * Closes the client. Stops its workers, then waits for pending appends, each for at most `closeTimeoutMs`, and
+   * rejects the appends that remain. Reads fail with SHUTTING_DOWN and live observables complete. When called from a
+   * worker's handler, it resolves immediately, and the client closes after the handler ends.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
-    // It would wait for the handler that calls it.
+    // Closing waits for handlers, so a handler that awaited it would deadlock.
     return isCalledByHandlerOf(this.#consumers.workers) ? Promise.resolve() : this.#closing
   }
 
@@ -292,7 +299,7 @@ export class Client {
     try {
       await this.flush({ timeoutMs: this.#options.closeTimeoutMs })
     } catch (reason) {
-      // What is left is settled below, each with its own outcome.
+      // After a flush timeout, closing the producers rejects each remaining append with its own outcome.
       if (!(reason instanceof MillraceError && reason.code === 'APPEND_TIMEOUT')) throw reason
     }
     await Promise.all(this.#consumers.leaving)

@@ -1,4 +1,4 @@
-/** `topic.consume()`, and `client.consume()` for several topics. Browsers have no workers, and leave this out. */
+/** Implements `topic.consume()` and `client.consume()`. The browser bundle has no workers and omits this module. */
 import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
 import { Consumption } from './features/groups/consumer/consumption.ts'
 import {
@@ -12,7 +12,10 @@ import {
 import { joinTopics } from './features/groups/consumer/join-topics.ts'
 import { Topic } from './topic.ts'
 
-/** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
+/**
+ * Implements `topic.consume()`.
+ * @throws INVALID_NAME, INVALID_ARGUMENT naming the option
+ */
 export function consumeTopic<T, K>(
   scope: ConsumerScope,
   topic: ConsumedTopic<T, K>,
@@ -21,7 +24,10 @@ export function consumeTopic<T, K>(
   return new Consumption(scope, joinTopic(scope, topic, options), options)
 }
 
-/** @throws INVALID_NAME, INVALID_ARGUMENT naming what is wrong in the list, or the option */
+/**
+ * Implements `client.consume()`.
+ * @throws INVALID_NAME, INVALID_ARGUMENT naming the invalid topic or option
+ */
 export function consumeTopics(
   scope: ConsumerScope,
   topics: readonly Topic<unknown, unknown>[],
@@ -48,7 +54,10 @@ export function consumeTopics(
   return new Consumption(scope, joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)), ofEach)
 }
 
-/** @returns a copy. @throws INVALID_ARGUMENT */
+/**
+ * Validates the topic weights and returns a copy.
+ * @throws INVALID_ARGUMENT
+ */
 function checkWeights(weights: unknown, topics: number): readonly number[] | undefined {
   if (weights === undefined) return undefined
   if (!Array.isArray(weights) || weights.length !== topics)

@@ -19,13 +19,13 @@ export { type StreamTokenOptions, signStreamToken } from '@millrace/credentials/
 export * from './api.ts'
 
 /**
- * A client of a cluster. Connects when first used.
+ * Creates a client for a cluster. The client connects on first use.
  *
- * @param target URL or URLs of any nodes (more than one: any may be down), or a broker in this process
+ * @param target one or more node URLs (give several in case a node is down), or an in-process broker
  * @example
  * await using client = connect('http://127.0.0.1:7070')
  * const orders = client.topic('orders', { value: json<Order>() })
- * @throws INVALID_ARGUMENT naming the URL or option; UNSUPPORTED for compression that this Node lacks
+ * @throws INVALID_ARGUMENT naming the URL or option; UNSUPPORTED if this Node version lacks the chosen compression
  */
 export function connect(target: Target, options: ConnectOptions = {}): Client {
   const { urls, dial } = targetOf(target)

@@ -1,7 +1,6 @@
 /**
- * Traces by OpenTelemetry: a span for each call that appends, whose context travels in the headers of its records, and one for
- * each run of a worker's handler. Names follow the conventions for messaging, which are in development and may change, and
- * these spans with them.
+ * OpenTelemetry tracing: one span per append call, propagated in record headers, and one span per handler call of a
+ * worker. Names follow the messaging semantic conventions, which are still in development, so they may change.
  */
 import { checkOptions } from '@millrace/record'
 import {
@@ -23,7 +22,10 @@ export type { HandledRecord, SentRecords, Tracing } from './base/tracing.ts'
 const utf8 = new TextEncoder()
 const text = new TextDecoder()
 
-/** A name may repeat, as that of `baggage`. Where only one counts, it is the last one, as with Kafka's headers. */
+/**
+ * Reads trace headers. Repeated headers such as `baggage` are returned last first, so that the last one wins, as in
+ * Kafka.
+ */
 const headerGetter: TextMapGetter<HandledRecord['headers']> = {
   keys: headers => headers.map(({ name }) => name),
   get(headers, key) {
@@ -33,18 +35,18 @@ const headerGetter: TextMapGetter<HandledRecord['headers']> = {
 }
 
 /**
- * For the option `tracing` of `connect`.
+ * Creates OpenTelemetry hooks for the `tracing` option of `connect`.
  *
  * @example
  * const client = connect('http://127.0.0.1:7070', { tracing: openTelemetry() })
- * @param options `tracer`: default is one of the registered provider
+ * @param options `tracer` defaults to a tracer from the registered provider
  */
 export function openTelemetry(options: { readonly tracer?: Tracer | undefined } = {}): Tracing {
   checkOptions('openTelemetry()', options, ['tracer'])
   const { tracer = trace.getTracer('millrace') } = options
   return {
     send({ topic, count }, send) {
-      // Nobody follows what happens here.
+      // Appends outside an active span are not traced.
       if (trace.getActiveSpan() === undefined) return send([])
       const attributes = { ...about(topic, 'send'), 'messaging.batch.message_count': count }
       const span = tracer.startSpan(`send ${topic}`, { kind: SpanKind.PRODUCER, attributes })
@@ -78,7 +80,7 @@ function about(topic: string, operation: 'send' | 'process'): Attributes {
   }
 }
 
-/** Ends the span with what `run` does: when its promise is settled, if it returns one. */
+/** Calls `run`, and ends the span when it returns or throws, or when its promise settles. */
 function ended<R>(span: Span, run: () => R): R {
   let result: R
   try {

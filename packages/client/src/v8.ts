@@ -1,31 +1,32 @@
 /**
- * Settings of V8 for a process that mostly moves records. They last for the whole process, so importing
- * this module changes nothing: a program that owns its process calls them, as the `millrace` command does.
+ * V8 tuning for processes that mostly move records. The flags are process-wide, so importing this module changes
+ * nothing; an application that owns its process opts in, as the `millrace` command does.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
- * The V8 of Node 24. Older ones lack the flags. There is no upper bound: a later V8 that lacks a flag says so on standard error,
- * which is better than a process that is slower without a word.
+ * The V8 version of Node 24; older ones lack the flags. There is no upper bound: a newer V8 reports an unknown flag on
+ * stderr, which is better than a silent slowdown.
  */
 const V8_MAJOR_MIN = 13
 /** From the V8 of Node 26 on, buffers have a growth factor of their own. */
 const BUFFER_FACTOR_V8 = { major: 14, minor: 6 } as const
-/** Above what the last collection of the whole heap has left, buffers included. */
+/** How far the heap, including buffers, may grow beyond its size after the last full collection. */
 const GROWTH_PERCENT = 200
 /**
- * V8 starts marking when the room below its next limit is smaller than the young generation, which has up to 64 MiB whatever
- * `--max-old-space-size` says. A small heap is then marked continuously, so it starts at a share of that room instead.
+ * V8 starts marking when the headroom below its next limit is smaller than the young generation (up to 64 MiB,
+ * regardless of `--max-old-space-size`). A small heap would be marked continuously, so marking starts at a percentage
+ * of the headroom instead.
  */
 const SMALL_HEAP = { bytesMax: 768 * 1_048_576, markingPercent: 50 } as const
 
 /**
- * Suits V8's collector to memory that is mostly buffers outside of the heap, and to buffers that die soon:
- * docs/decisions/0015-young-buffers.md. To be called before anything else; before Node 24 it does nothing.
+ * Tunes V8's garbage collector for short-lived off-heap buffers (docs/decisions/0015-young-buffers.md). Call it first
+ * at startup. Does nothing before Node 24.
  *
- * By default V8 marks the whole heap for each 64 MiB of new buffers, however many of them have died. With buffers counted in
- * the limit of the heap, and that limit at three times of what a collection has left, the collections of the young, which
- * come anyway, find nearly all of them first. The heap may grow to that limit, too, by whatever else the program keeps.
+ * By default V8 marks the whole heap after every 64 MiB of new buffers, even if they are already dead. These flags
+ * count buffers towards the heap limit and set that limit to three times the live size, so young-generation collections
+ * free nearly all buffers first. Other allocations may grow the heap to that limit too.
  */
 export function collectYoungBuffersFirst(): void {
   setV8Flags('--external-memory-accounted-in-global-limit', `--heap-growing-percent=${GROWTH_PERCENT}`)
@@ -35,9 +36,8 @@ export function collectYoungBuffersFirst(): void {
 }
 
 /**
- * Functions that are called again and again are optimised after a quarter of V8's default number of calls, so that
- * the first minute is as fast as later ones. To be called when a process has started: before, its start would wait for
- * the compiler. Before Node 24 it does nothing.
+ * Makes V8 optimise hot functions after about a quarter of its default call count, so that the first minute is as fast
+ * as later ones. Call it after startup, which compilation would otherwise slow down. Does nothing before Node 24.
  */
 export function optimiseSooner(): void {
   setV8Flags('--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=500')

@@ -1,8 +1,10 @@
 /**
- * The Millrace SDK for browsers, over fetch: appends are unary calls, reads are streams of records that the broker has
- * decoded (so zstd needs no decoder here), one stream for all partitions of a read: over HTTP/1.1 a browser opens six
- * connections to a host, for all tabs together. There are no workers of consumer groups, whose streams a browser cannot
- * open. Everything else is as in Node.
+ * The Millrace SDK for browsers, built on `fetch`. It differs from the Node SDK in these ways:
+ *
+ * - Appends are unary calls.
+ * - The broker decodes records for reads, so no zstd decoder is needed.
+ * - A read uses one stream for all partitions, since browsers allow six HTTP/1.1 connections per host across all tabs.
+ * - Consumer group workers are unavailable, because they need bidirectional streams.
  */
 import { createConnectTransport } from '@connectrpc/connect-web'
 import { MillraceError } from '@millrace/record'
@@ -14,10 +16,11 @@ import type { Wire } from './transport/connection.ts'
 export * from './api.ts'
 
 /**
- * A client of a cluster. Connects when first used. The broker must allow this page's origin (`http.allowedOrigins`).
+ * Creates a client for a cluster. The client connects on first use. The broker must allow this page's origin
+ * (`http.allowedOrigins`).
  *
- * @param target URL or URLs of any nodes
- * @throws INVALID_ARGUMENT naming the URL or option; UNSUPPORTED for compression and tls
+ * @param target one or more node URLs
+ * @throws INVALID_ARGUMENT naming the URL or option; UNSUPPORTED for `compression` and `tls`
  */
 export function connect(target: Target, options: ConnectOptions = {}): Client {
   const { urls, dial } = targetOf(target)
@@ -46,11 +49,11 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
 
 function webDial(url: string): Wire {
   const transport = createConnectTransport({ baseUrl: url, useBinaryFormat: true, fetch: fetchWithoutRedirects })
-  // Connections are the browser's; calls end by their own signals.
+  // The browser owns the connections, so there is nothing to reset. Calls end through their own signals.
   return { transport, reset: () => {} }
 }
 
-/** Connect asks for `redirect: 'error'`, which the fetch of Cloudflare's Workers refuses. */
+/** Rejects redirects manually, because Cloudflare Workers do not support Connect's `redirect: 'error'`. */
 const fetchWithoutRedirects: typeof fetch = async (url, init) => {
   const response = await fetch(url, { ...init, redirect: 'manual' })
   // Browsers hide the status of a redirect.

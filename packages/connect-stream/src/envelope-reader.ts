@@ -5,18 +5,20 @@
 
 export const ENVELOPE_HEADER_BYTES = 5
 
-/** Bits of the flags. */
+/** The bits of an envelope's flags byte. */
 export const EnvelopeFlag: { readonly compressed: 1; readonly end: 2 } = { compressed: 1, end: 2 }
 
 export interface Envelope {
   readonly flags: number
-  /** Is not changed later. A small message may keep the memory of its whole chunk alive. */
+  /** The message bytes, which are never modified later. A small message may keep its whole chunk in memory. */
   readonly message: Uint8Array
-  /** The message has memory of its own, which the receiver may use, including the room around the message. */
+  /**
+   * Whether the message has its own buffer, which the receiver may modify, including the padding around the message.
+   */
   readonly owned: boolean
 }
 
-/** A message is longer than allowed. */
+/** Thrown when a message exceeds the size limit. */
 export class EnvelopeTooLongError extends RangeError {
   readonly length: number
   readonly lengthMax: number
@@ -48,12 +50,12 @@ export class EnvelopeReader {
     return this.#headerLength > 0
   }
 
-  /** The length of the message that has begun to arrive. */
+  /** The full length of the partly received message, or 0. */
   get pendingBytes(): number {
     return this.#message?.length ?? 0
   }
 
-  /** Frees the message that has begun to arrive. The reader must not be used afterwards. */
+  /** Frees the partly received message. The reader must not be used afterwards. */
   discard(): void {
     this.#message = null
   }

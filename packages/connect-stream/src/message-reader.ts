@@ -1,6 +1,6 @@
 /**
- * Reads messages from an HTTP/2 stream. Holds up to `aheadBytesMax` bytes of messages that were not taken yet, then
- * pauses the stream, so that HTTP/2's flow control stops the sender.
+ * Reads messages from an HTTP/2 stream. Buffers up to `aheadBytesMax` bytes of unread messages, then pauses the stream
+ * so that flow control stops the sender.
  */
 import type { Http2Stream } from 'node:http2'
 import { type Envelope, EnvelopeReader } from './envelope-reader.ts'
@@ -14,15 +14,15 @@ export interface MessageReaderOptions {
   readonly aheadBytesMax: number
   /** Free bytes before and after each message that is assembled from several chunks. Default: none. */
   readonly room?: { readonly before: number; readonly behind: number }
-  /** Is told what the reader holds whenever that changes. If it throws, the reader ends with that error. */
+  /** Called whenever the buffered amount changes. If it throws, the reader fails with that error. */
   readonly onHeld?: (held: HeldMessages) => void
 }
 
 export interface HeldMessages {
-  /** Of messages that were not taken, including the whole length of one that has begun to arrive. */
+  /** Bytes of unread messages, including the full length of a partly received one. */
   readonly bytes: number
   readonly isIncomplete: boolean
-  /** The stream buffers what arrives meanwhile, up to its window. */
+  /** Whether the HTTP/2 stream is paused. It then buffers incoming data itself, up to its flow-control window. */
   readonly isPaused: boolean
 }
 
@@ -118,7 +118,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
     try {
       this.#onHeld({ bytes: this.#aheadBytes + this.#envelopes.pendingBytes, isIncomplete, isPaused })
     } catch (error) {
-      // Nothing is kept from now on, not even complete messages.
+      // When `onHeld` throws, discard everything, even complete messages.
       this.#ahead.length = 0
       this.#aheadBytes = 0
       this.#end(error instanceof Error ? error : new Error(String(error)))
@@ -147,7 +147,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
     return new Error(`the stream was closed (code ${this.#stream.rstCode})`)
   }
 
-  /** Only the first call counts, since a stream that has ended is closed later. */
+  /** Ends the reader. Only the first call has an effect, since a stream emits `close` after `end`. */
   #end(error: Error | null): void {
     if (this.#ended) return
     this.#ended = true

@@ -1,14 +1,16 @@
 /**
- * Writes messages to an HTTP/2 stream without copying them. The caller has to wait while more than `unsentBytesMax`
- * bytes are unsent.
+ * Writes messages to an HTTP/2 stream without copying them. The caller must wait while more than `unsentBytesMax` bytes
+ * are unsent.
  *
- * Node counts the unsent bytes of all streams of a connection, and refuses new streams if there are too many. So while
- * the queue of its connection is full, `send` writes one small piece at a time, and stalled readers cost little.
+ * Node refuses new streams when a connection has too many unsent bytes in total. While the connection's queue is full,
+ * `send` therefore writes one small chunk at a time, so that stalled readers cost little.
  */
 import type { Http2Stream } from 'node:http2'
 import { ENVELOPE_HEADER_BYTES } from './envelope-reader.ts'
 
-/** A first part up to this size is copied into the buffer of the envelope's header, which saves one buffer. */
+/**
+ * A message's first part is copied into the envelope header's buffer if it is at most this size, which saves one write.
+ */
 const JOINED_BYTES_MAX = 512
 
 /** Unsent bytes that each stream may have even if the queue of its connection is full. */
@@ -40,7 +42,7 @@ export class MessageWriter {
 
   /**
    * @param connection shared by all streams of a connection. Default: no limit for the connection
-   * @param onUnsent is told the unsent bytes whenever they change, until the stream is closed
+   * @param onUnsent called whenever the number of unsent bytes changes, until the stream is closed
    */
   constructor(
     stream: Http2Stream,
@@ -70,7 +72,7 @@ export class MessageWriter {
     return this.#unsentBytes < bytesMax
   }
 
-  /** Resolves when another message may be written, or the stream is over. For one caller at a time. */
+  /** Resolves when another message may be written or the stream has ended. Only one caller may wait at a time. */
   async room(): Promise<void> {
     while (!this.roomy && !this.#over) {
       await new Promise<void>(resolve => {
@@ -80,15 +82,15 @@ export class MessageWriter {
   }
 
   /**
-   * Writes a message at once. Does nothing if the stream is over.
+   * Writes a message immediately, ignoring the limits. Does nothing if the stream has ended.
    *
-   * @param passedOn is called when the socket has taken it
+   * @param passedOn called when the socket has accepted the message
    */
   write(flags: number, parts: readonly Uint8Array[], passedOn?: () => void): void {
     if (!this.#over) this.#writeAll(enveloped(flags, parts), passedOn)
   }
 
-  /** Writes a message as the limits allow it. Resolves when another one may be written. For one caller at a time. */
+  /** Writes a message with backpressure, and resolves when another may be written. Calls must not overlap. */
   async send(flags: number, parts: readonly Uint8Array[]): Promise<void> {
     let rest = enveloped(flags, parts)
     while (rest.length > 0 && !this.#over) {

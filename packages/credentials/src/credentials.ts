@@ -1,6 +1,6 @@
 /**
- * What a caller connects with: the CAs that it trusts, its certificate and its token. Everything that dials uses this:
- * the SDK, the command, and nodes that call each other. Read at each connection, so that renewed files and tokens count.
+ * Credentials for outgoing connections: trusted CAs, a certificate and a token. Used by the SDK, the CLI and
+ * node-to-node calls. They are reread for each connection, so renewed files and tokens take effect.
  */
 import { X509Certificate } from 'node:crypto'
 import { Agent, type AgentOptions } from 'node:http'
@@ -13,14 +13,16 @@ import { type CertifiedNode, certifiedNode } from './certificate-names.ts'
 import type { TlsMaterial } from './tls-material.ts'
 
 export interface CredentialsOptions {
-  /** Default: the CAs that Node trusts, and no certificate. */
+  /** Returns the TLS material. Default: Node's trusted CAs and no client certificate. */
   readonly material?: () => TlsMaterial
   readonly token?: () => string | undefined
-  /** The node that must answer. Default: one whose certificate has the host name of the URL. */
+  /**
+   * The node that the server's certificate must identify. By default the certificate must match the URL's host name.
+   */
   readonly node?: CertifiedNode
 }
 
-/** For `tls.connect`, and all that pass their options to it. */
+/** Options for `tls.connect` and the APIs built on it. */
 export interface DialOptions extends TlsMaterial {
   readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined
 }
@@ -32,7 +34,7 @@ export class Credentials {
     this.#options = options
   }
 
-  /** The same for calls to a certain node, which is recognised by its certificate and not by its host name. */
+  /** Returns credentials that verify the server by the node id in its certificate instead of by host name. */
   forNode(node: CertifiedNode): Credentials {
     return new Credentials({ ...this.#options, node })
   }
@@ -44,23 +46,23 @@ export class Credentials {
     return { ...material?.(), checkServerIdentity: check }
   }
 
-  /** Headers of each request. */
+  /** The authorization header for each request, if there is a token. */
   get headers(): Readonly<Record<string, string>> {
     const token = this.#options.token?.()
     return token === undefined ? {} : { authorization: `Bearer ${token}` }
   }
 
-  /** For `http2.connect` to a URL. Each new connection reads the credentials again. */
+  /** Options for `http2.connect`. Each new connection rereads the credentials. */
   http2Options(url: string): Pick<SecureClientSessionOptions, 'createConnection'> {
     if (!url.startsWith('https:')) return {}
     const { hostname, port } = new URL(url)
-    // A URL has an IPv6 address in brackets.
+    // Strip the brackets around an IPv6 address.
     const host = hostname.replace(/^\[|\]$/g, '')
     const target = { host, port: Number(port || 443), ...(isIP(host) === 0 && { servername: host }) }
     return { createConnection: () => connect({ ...target, ...this.dialOptions, ALPNProtocols: ['h2'] }) }
   }
 
-  /** For HTTP/1.1 to a URL. */
+  /** Creates an HTTP/1.1 agent for a URL. */
   agent(url: string, options: AgentOptions = {}): Agent {
     if (!url.startsWith('https:')) return new Agent(options)
     const agent = new SecureAgent(options)
@@ -80,5 +82,5 @@ function checkNode(expected: CertifiedNode, { raw }: PeerCertificate): Error | u
   return Object.assign(new Error(message), { code: WRONG_NODE })
 }
 
-/** Code of the error when another node than the expected one answers. */
+/** Error code for a server certificate that does not identify the expected node. */
 export const WRONG_NODE = 'MILLRACE_WRONG_NODE'

@@ -1,4 +1,4 @@
-/** TLS and tokens: what callers connect with, and how nodes recognise them. Only for Node. */
+/** TLS and tokens: the credentials of callers, and their verification by nodes. Node.js only. */
 export {
   type CertifiedNode,
   certifiedClient,

@@ -1,10 +1,10 @@
 /**
- * PEM texts as people have them: indented, in one line with `\n` or spaces, with the dashes of a word processor. Finds
- * their blocks and writes them as OpenSSL does. No message shows any of the text, since it may be a private key.
+ * A lenient PEM parser. Accepts indentation, `\n` or spaces instead of line breaks, and typographic dashes, and
+ * normalises blocks to OpenSSL's format. Errors never quote the text, which may be a private key.
  */
 
 export interface PemBlock {
-  /** `CERTIFICATE`, `EC PRIVATE KEY`. */
+  /** The block's label, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
   readonly label: string
   readonly text: string
   readonly isEncrypted: boolean
@@ -19,7 +19,7 @@ const LIMIT = new RegExp(`(?:BEGIN|END) [A-Z0-9 ]*[A-Z0-9] *${DASHES}`, 'g')
 const LINE_CHARS = 64
 
 export function pemBlocks(text: string): readonly PemBlock[] {
-  // A variable often has the two characters \n in place of each line break.
+  // Environment variables often contain a literal `\n` instead of each line break.
   const blocks = text.replaceAll(/\\+[nr]/g, '\n').matchAll(BLOCK)
   return [...blocks].map(([, label = '', content = '']) => {
     const isEncrypted = label.startsWith('ENCRYPTED ') || content.includes('ENCRYPTED')
@@ -28,7 +28,7 @@ export function pemBlocks(text: string): readonly PemBlock[] {
   })
 }
 
-/** Whether the first or last line of a block is missing somewhere in a text with several. */
+/** Whether any PEM block in the text lacks its BEGIN or END line. */
 export function isCutOff(text: string, blocks: readonly PemBlock[]): boolean {
   return [...text.matchAll(LIMIT)].length !== 2 * blocks.length
 }
@@ -39,13 +39,13 @@ export function isPemContent(text: string): boolean {
   return /\b(?:BEGIN|END) [A-Z]|[\x01-\x1f{]/.test(text.trim()) || TWICE_ENCODED.test(text.trim())
 }
 
-/** PEM text that was encoded once more, as the secrets of Kubernetes are shown. */
+/** Matches base64-encoded PEM, as Kubernetes displays secrets. */
 const TWICE_ENCODED = /^LS0tLS1CRUdJTi/
 
 /**
- * Why a text has no block of this kind.
+ * Explains why a text has no PEM block of this kind.
  *
- * @param kind `CERTIFICATE` or `PRIVATE KEY`
+ * @param kind the expected label, such as `CERTIFICATE` or `PRIVATE KEY`
  */
 export function pemProblem(text: string, kind: string): string {
   const [other] = pemBlocks(text)

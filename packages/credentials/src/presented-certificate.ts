@@ -5,7 +5,7 @@ import { presentedProblem } from './tls-problem.ts'
 
 export type Presented =
   | { readonly type: 'none' }
-  /** Signed by a CA that is not trusted, expired, or for something else. */
+  /** The certificate is untrusted, expired, or not usable for client authentication. */
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'node'; readonly owner: CertifiedNode }
   | { readonly type: 'client'; readonly name: string }

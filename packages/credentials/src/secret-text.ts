@@ -1,51 +1,53 @@
 /**
- * Tokens and keys in texts: takes them as people have them, from files that Windows PowerShell wrote, from variables, in
- * quotes; and keeps them out of messages. Runs in browsers, too.
+ * Cleans up tokens and keys from files and environment variables (quotes, PowerShell's encodings), and keeps them out
+ * of messages. Also runs in browsers.
  */
 
-/** The marks that begin a text, as they look where it was read as Latin-1. */
+/** Byte order marks, as they appear when decoded as Latin-1. */
 const MARKS = /^(?:\xff\xfe|\xfe\xff|\xef\xbb\xbf)/
 
 /**
- * The characters of a key or token in a text that may have been read in a wrong encoding. UTF-16 that is read as UTF-8 has a
- * NUL beside each of them, and begins with characters that stand for unreadable bytes.
+ * Recovers an ASCII key or token from wrongly decoded text. UTF-16 decoded as UTF-8 has a NUL next to each character
+ * and starts with replacement characters.
  */
 export function plainText(text: string): string {
   return text.replace(MARKS, '').replaceAll(/[\0\uFEFF\uFFFD]/g, '')
 }
 
-/** The token or path in a text: without quotes, and without the line break that files end with. */
+/** Strips surrounding whitespace and quotes from a token or path. */
 export function plainWord(text: string): string {
   const word = plainText(text).trim()
   return /^["'“”](.*)["'“”]$/s.exec(word)?.[1]?.trim() ?? word
 }
 
-/** The token in a text, also where that was copied from the header `Authorization: Bearer TOKEN`. */
+/** Cleans up a token, also stripping a copied `Authorization: Bearer` prefix. */
 export function plainToken(text: string): string {
   return plainWord(plainWord(text).replace(/^(?:authorization: *)?bearer +/i, ''))
 }
 
-/** Why a text is no token; undefined if it can be one. Does not show it. */
+/** Explains why a text cannot be a token, without quoting it. Undefined if it can be one. */
 export function tokenProblem(token: string): string | undefined {
   if (token === '') return 'is empty'
   if (/^[\x21-\x7e]+$/.test(token)) return undefined
   return 'contains spaces, line breaks or other characters that no token has'
 }
 
-/** What the token of an identity begins with. */
+/** The prefix of identity tokens. */
 export const TOKEN_PREFIX = 'millrace_'
 
-/** That of an identity, or a JWT, whose first two parts are JSON objects in base64url. */
+/** Matches an identity token or a JWT, whose first two parts are base64url-encoded JSON objects. */
 const TOKEN = /millrace_[\w-]{32,}|eyJ[\w-]{8,512}\.eyJ[\w.-]+/g
-/** Letters and digits in such a number come from a key. Names are shorter, and most paths have dots or hyphens. */
+/**
+ * Matches PEM markers or 40 consecutive base64 characters. Names are shorter, and most paths contain dots or hyphens.
+ */
 const KEY = /BEGIN |PRIVATE KEY|[A-Za-z0-9+/]{40}/
 
-/** The text with a note in place of each token. */
+/** Redacts all tokens in a text. */
 export function withoutTokens(text: string): string {
   return text.replaceAll(TOKEN, '(a token)')
 }
 
-/** Whether a text may be a token or a key, or have a part of one. */
+/** Whether a text may contain all or part of a token or key. */
 export function mayBeSecret(text: string): boolean {
   return KEY.test(plainText(text)) || withoutTokens(text) !== text
 }

@@ -1,4 +1,4 @@
-/** Signs tokens for streams. The SDK publishes these types, so they must work without those of Node. */
+/** Signs stream tokens. The SDK exports these types, so they must not depend on Node's type declarations. */
 import type { KeyObject, webcrypto } from 'node:crypto'
 import { types } from 'node:util'
 import { checkOptions, MillraceError } from '@millrace/record'
@@ -7,11 +7,13 @@ import { checkEd25519, signerPrivateKey } from './signer-key.ts'
 import { checkedScope, STREAM_TOKEN_HEADER, STREAM_TOKEN_TTL_MS_MAX, type StreamScope } from './stream-token.ts'
 
 export interface StreamTokenOptions extends StreamScope {
-  /** The private Ed25519 key of the signer: PEM as text or bytes, a `KeyObject` or a `CryptoKey`. Not the name of a file. */
+  /**
+   * The signer's private Ed25519 key: PEM text or bytes, a `KeyObject` or a `CryptoKey`. File paths are not accepted.
+   */
   readonly key: string | Uint8Array | { readonly type: string }
   /** The identity that has the public key: the NAME of `millrace tokens create NAME --signer FILE`. */
   readonly signer: string
-  /** How long the token counts, rounded up to a whole second. 1,000 to 3,600,000; default 900,000, which is 15 minutes. */
+  /** The token's lifetime, rounded up to a whole second. From 1,000 to 3,600,000; default 900,000 (15 minutes). */
   readonly ttlMs?: number | undefined
 }
 
@@ -19,8 +21,8 @@ const TTL_MS_DEFAULT = 900_000
 const TTL_MS_MIN = 1_000
 
 /**
- * A short-lived token with which a browser can use the streams of one prefix, and nothing else. Does not call the cluster,
- * so a wrong signer or key shows when the token is used.
+ * Signs a short-lived token that gives a browser access to only the streams under one prefix. It does not contact the
+ * cluster, so a wrong signer or key is detected only when the token is used.
  *
  * @example
  * const token = await signStreamToken({ key, signer: 'chat', topic: 'chats', prefix: 'user-7/', allow: 'read' })
@@ -31,14 +33,14 @@ export async function signStreamToken(options: StreamTokenOptions): Promise<stri
     throw invalid('signStreamToken takes one object: { key, signer, topic, prefix, allow }')
   checkOptions('signStreamToken', options, ['key', 'signer', 'topic', 'prefix', 'allow', 'ttlMs'])
   const { signer, ttlMs = TTL_MS_DEFAULT } = options
-  // Whoever gets the token can read the name.
+  // Reject a secret passed as `signer`, because anyone holding the token can read that field.
   if (typeof signer !== 'string' || signer === '' || isKeyOrToken(signer))
     throw invalid('signer: must be the name of the identity that has the public key, as millrace tokens list shows it')
   if (typeof ttlMs !== 'number' || !(ttlMs >= TTL_MS_MIN && ttlMs <= STREAM_TOKEN_TTL_MS_MAX))
     throw invalid(`ttlMs: must be milliseconds, from ${TTL_MS_MIN} to ${STREAM_TOKEN_TTL_MS_MAX}, which is one hour`)
   const scope = checkedScope(options)
   const key = privateKeyOf(options.key)
-  // Programs that sign nothing do not load it.
+  // Import jose lazily, so that applications that sign nothing do not load it.
   const { SignJWT } = await import('jose/jwt/sign')
   const nowMs = Date.now()
   const iat = Math.floor(nowMs / 1_000)

@@ -1,4 +1,4 @@
-/** The Ed25519 keys of signers, in PEM as people have it. No message shows any of the text. */
+/** Parses the Ed25519 PEM keys of token signers. Errors never quote the key text. */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
 import { MillraceError } from '@millrace/record'
 import { type PemBlock, pemBlocks, pemProblem } from './pem.ts'
@@ -9,8 +9,8 @@ const NEW_KEY =
 const OPENSSH = /\b(?:ssh-(?:ed25519|rsa|dss)|ecdsa-sha2-\w+) AAAA|BEGIN (?:SSH2|OPENSSH) /
 
 /**
- * @param name of the text, for messages
- * @throws MillraceError INVALID_ARGUMENT saying what the text is instead
+ * @param name names the input in error messages
+ * @throws MillraceError INVALID_ARGUMENT unless the text is an Ed25519 private key
  */
 export function signerPrivateKey(name: string, content: string): KeyObject {
   const text = keyText(name, content)
@@ -21,8 +21,8 @@ export function signerPrivateKey(name: string, content: string): KeyObject {
 }
 
 /**
- * @param name of the text, for messages
- * @throws MillraceError INVALID_ARGUMENT saying what the text is instead
+ * @param name names the input in error messages
+ * @throws MillraceError INVALID_ARGUMENT unless the text is an Ed25519 public key
  */
 export function signerPublicKey(name: string, content: string): KeyObject {
   const text = keyText(name, content)
@@ -40,12 +40,12 @@ export function checkEd25519(name: string, algorithm: string | undefined): void 
   throw invalid(`${name} is a key for ${algorithm?.toUpperCase()}, and signers need Ed25519: ${NEW_KEY}`)
 }
 
-/** The 32 bytes that the cluster keeps of a public key. */
+/** The raw 32 bytes of a public key, as the cluster stores them. */
 export function signerKeyBytes(publicKey: KeyObject): Uint8Array {
   return Buffer.from(publicKey.export({ format: 'jwk' }).x ?? '', 'base64url')
 }
 
-/** The reverse of {@link signerKeyBytes}. */
+/** Rebuilds a public key from its raw 32 bytes. */
 export function signerKeyFrom(bytes: Uint8Array): KeyObject {
   const x = Buffer.from(bytes).toString('base64url')
   return createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x } })

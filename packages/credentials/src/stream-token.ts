@@ -1,21 +1,21 @@
-/** Signed tokens for streams: what they say. Those who sign and the nodes that verify them share these rules. Pure. */
+/** The claims of stream tokens, and the rules that signers and verifying nodes share. Pure. */
 import { MillraceError, validateStreamName, validateTopicName } from '@millrace/record'
 
-/** The header of the JWT. Its `typ` tells these tokens from the JWTs of others. */
+/** The JWT header. Its `typ` distinguishes stream tokens from other JWTs. */
 export const STREAM_TOKEN_HEADER = { alg: 'EdDSA', typ: 'millrace-stream+jwt' } as const
 
-/** The longest time from `iat` to `exp`. */
+/** Maximum lifetime of a stream token, from `iat` to `exp`. */
 export const STREAM_TOKEN_TTL_MS_MAX = 3_600_000
 
-/** What a token is for. The claims of the JWT have the same names. */
+/** The access that a stream token grants. The JWT's claims have the same names. */
 export interface StreamScope {
   readonly topic: string
   /**
-   * Counts in whole parts between slashes. `user-7/` is for all streams below it, such as `user-7/chat-1`. `user-7` is for
-   * those and for the stream of this name. Neither is for `user-70/chat-1`.
+   * The stream name prefix, matched in whole path segments. `user-7/` covers all streams below it, such as
+   * `user-7/chat-1`. `user-7` also covers the stream with exactly that name. Neither covers `user-70/chat-1`.
    */
   readonly prefix: string
-  /** `write` is for creating, appending, closing and deleting, and includes `read`. */
+  /** `write` allows creating, appending, closing and deleting, and includes `read`. */
   readonly allow: 'read' | 'write'
 }
 
@@ -26,7 +26,7 @@ export function checkedScope({
   allow,
 }: Readonly<Partial<Record<keyof StreamScope, unknown>>>): StreamScope {
   if (typeof topic !== 'string') throw invalid('topic: must be the name of a topic')
-  // An empty prefix is more often a missing id than the wish to open every stream.
+  // An empty prefix is more likely a missing id than an intent to grant access to every stream.
   if (typeof prefix !== 'string' || prefix === '')
     throw invalid('prefix: must be the name of a stream, or the beginning of names, such as user-7/')
   if (prefix.endsWith('*')) throw invalid('prefix: leave the * out: user-7/ is for all streams below it')

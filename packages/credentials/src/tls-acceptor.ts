@@ -1,6 +1,6 @@
 /**
- * The TLS side of a listener whose port also takes plain connections, or says to them what is wrong. Owns no port: the
- * listener passes it the sockets on which TLS begins.
+ * Performs TLS handshakes for a listener whose port also receives plain connections. It owns no port: the listener
+ * passes in the sockets that start with TLS.
  */
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
@@ -9,11 +9,11 @@ import type { TlsFiles } from './tls-files.ts'
 
 export interface TlsAcceptorOptions {
   readonly files: TlsFiles
-  /** In order of preference. */
+  /** ALPN protocols, in order of preference. */
   readonly protocols: readonly string[]
-  /** A connection is encrypted. Whether its certificate counts is up to the caller. */
+  /** Called after a successful handshake. The callback must check the client certificate if it needs one. */
   readonly secured: (socket: TLSSocket) => void
-  /** The other side gave up, for example because it does not trust the certificate of this node. */
+  /** Called when a handshake fails, for example because the peer does not trust this node's certificate. */
   readonly failed: (socket: Socket, error: Error) => void
 }
 
@@ -27,7 +27,7 @@ export class TlsAcceptor {
       ...files.material,
       minVersion: 'TLSv1.2',
       ALPNProtocols: [...protocols],
-      // Checked by those who need it: other callers have a token, or need nothing.
+      // Request a client certificate but do not require one: callers may use a token or need no authentication.
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: HANDSHAKE_MS_MAX,
@@ -43,13 +43,13 @@ export class TlsAcceptor {
 
   /** Takes over a socket whose first bytes begin a handshake. */
   accept(socket: Socket): void {
-    // Otherwise a caller that ends during the handshake would keep its connection until the handshake times out.
+    // Otherwise a client that half-closes during the handshake would hold the connection until the handshake times out.
     socket.allowHalfOpen = false
     this.#server.emit('connection', socket)
   }
 }
 
-/** First byte of every handshake. No HTTP request begins with it. */
+/** The first byte of every TLS handshake. No HTTP request starts with it. */
 const HANDSHAKE = 0x16
 
 /**

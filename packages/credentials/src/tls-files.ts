@@ -1,6 +1,6 @@
 /**
- * The TLS files of a node, read again while it runs. Files are compared by content every few seconds: secrets of
- * Kubernetes are replaced by links, of which no watcher tells. New files that cannot be used change nothing.
+ * Reloads a node's TLS files while it runs. Polls their content every few seconds, because file watchers miss the
+ * symlink swaps of Kubernetes secrets. Unusable new files are ignored.
  */
 import { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
@@ -9,16 +9,16 @@ import { readMaterial, type TlsMaterial } from './tls-material.ts'
 import type { TlsSources } from './tls-sources.ts'
 
 export interface TlsFilesOptions {
-  /** Default 5,000. */
+  /** Polling interval. Default 5,000. */
   readonly intervalMs?: number
-  /** Throws an error if the certificate is for something else. Called before a certificate is used. */
+  /** Validates a certificate before it is used, and throws to reject it. */
   readonly check?: (certificate: X509Certificate) => void
   /**
-   * The files have changed and cannot be used. Called once for each reason, and only if it remains for two intervals:
-   * certificate and key are often replaced one after the other.
+   * Called once per problem when changed files stay unusable for two polls. The delay allows for certificate and key
+   * being replaced one after the other.
    */
   readonly onProblem: (message: string) => void
-  /** The files have changed, and count from now on. */
+  /** Called when changed TLS files have taken effect. */
   readonly onRenewed: (validUntil: Date) => void
 }
 
@@ -56,7 +56,7 @@ export class TlsFiles {
     this.#listeners.add(listener)
   }
 
-  /** Reads the files again. */
+  /** Rereads the TLS files and applies any change. */
   check(): void {
     try {
       const material = readMaterial(this.#sources) as Required<TlsMaterial>
@@ -84,7 +84,10 @@ export class TlsFiles {
     this.#options.onRenewed(this.#certificate.validToDate)
   }
 
-  /** @throws Error if connections could not be made with the material */
+  /**
+   * Validates TLS material and returns its certificate.
+   * @throws Error if it is unusable
+   */
   #checked(material: Required<TlsMaterial>): X509Certificate {
     try {
       createSecureContext(material)

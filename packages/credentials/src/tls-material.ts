@@ -5,7 +5,7 @@ import { isCutOff, isPemContent, pemBlocks, pemProblem } from './pem.ts'
 import { plainText, plainWord } from './secret-text.ts'
 import type { TlsSources } from './tls-sources.ts'
 
-/** In PEM. Absent: the CAs that Node trusts; no certificate. */
+/** TLS certificates and key as PEM text. Without `ca`, Node's trusted CAs apply. */
 export interface TlsMaterial {
   readonly ca?: string
   readonly cert?: string
@@ -13,10 +13,10 @@ export interface TlsMaterial {
 }
 
 /**
- * Reads files and checks that certificate and key belong together.
+ * Loads TLS material, and checks that the key matches the certificate.
  *
- * @param prefix of names in messages, such as `tls.`
- * @throws Error naming what cannot be used, and why. It never shows a key
+ * @param prefix prepended to option names in errors, such as `tls.`
+ * @throws Error naming the unusable input and the reason, never quoting a key
  */
 export function readMaterial(sources: TlsSources, prefix = 'tls.'): TlsMaterial {
   const material: { ca?: string; cert?: string; key?: string } = {}
@@ -33,12 +33,15 @@ export function readMaterial(sources: TlsSources, prefix = 'tls.'): TlsMaterial 
   return material
 }
 
-/** @param find the part of a text that counts */
+/**
+ * Reads PEM from text or a file.
+ * @param find extracts the wanted PEM blocks
+ */
 function readPem(name: string, source: string | Uint8Array, find: (name: string, text: string) => string): string {
   const text = plainText(typeof source === 'string' ? source : Buffer.from(source).toString())
   if (text.trim() === '' || isPemContent(text)) return find(name, text)
   const path = plainWord(text)
-  // A key without its first line may look like a path.
+  // A key that lacks its BEGIN line may be mistaken for a path, and must not appear in the error.
   const isShown = isSurelyPath(path)
   let content: string
   try {
@@ -47,13 +50,16 @@ function readPem(name: string, source: string | Uint8Array, find: (name: string,
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error'
     const reason = code === 'ENOENT' ? 'there is no such file' : `the file cannot be read (${code})`
     const more = isShown ? `: cannot read ${path}` : ', and this is no PEM text, which begins with -----BEGIN'
-    // Without the error of Node as its cause, which has the path, too.
+    // Omit Node's error as the cause, because it contains the path, which may be a key.
     throw new Error(`${name}: ${reason}${more}`)
   }
   return find(isShown ? `${name} ${path}` : name, plainText(content))
 }
 
-/** Neither base64 nor base64url has both slashes and what else is usual in paths, or the ending of a file. */
+/**
+ * Whether a text is certainly a path and not key material. Neither base64 nor base64url mixes slashes with `.`, `_` or
+ * `-`, or has a file extension.
+ */
 function isSurelyPath(text: string): boolean {
   if (!/^[\p{L}\p{N} ._/\\:~@+,()-]{1,500}$/u.test(text)) return false
   return /[/\\]/.test(text) ? /[._-]/.test(text) || text.length <= 24 : /\.\w{1,8}$/.test(text)
@@ -68,10 +74,11 @@ function keyIn(name: string, text: string): string {
 }
 
 /**
- * The certificates in PEM text, each by itself. OpenSSL ignores a damaged one, and all that follow it.
+ * Splits PEM text into certificates and validates each, because OpenSSL silently ignores a damaged one and all after
+ * it.
  *
- * @param name of the text, for messages
- * @throws Error naming what cannot be read
+ * @param name names the input in error messages
+ * @throws Error naming the unreadable certificate
  */
 export function certificatesIn(name: string, content: string): readonly string[] {
   const text = plainText(content)

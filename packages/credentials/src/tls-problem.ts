@@ -13,12 +13,12 @@ const UNKNOWN_CA: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Why a connection could not be made, for the side that dialled.
+ * Explains a TLS connection failure to the dialling side.
  *
- * @returns undefined if the error has nothing to do with TLS
+ * @returns undefined if the error is unrelated to TLS
  */
 export function dialProblem(reason: unknown): string | undefined {
-  // Causes may lead back to where they came from.
+  // Limit the depth, because a cause chain may be cyclic.
   for (let error = reason, depth = 0; error instanceof Error && depth < 8; error = error.cause, depth++) {
     const found = problemOf(error)
     if (found !== undefined) return found
@@ -54,7 +54,7 @@ function problemOf(error: Error): string | undefined {
   return undefined
 }
 
-/** Why a caller could not finish the handshake, for the log of the side that accepts. */
+/** Explains a client's failed handshake for the server's log. */
 export function acceptProblem(error: Error): string {
   const code = codeOf(error)
   if (/ALERT_(?:UNKNOWN_CA|BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|CERTIFICATE_EXPIRED)/.test(code)) {
@@ -71,9 +71,9 @@ export function acceptProblem(error: Error): string {
 }
 
 /**
- * Why a certificate that a caller presented does not count, for both sides.
+ * Explains why a client certificate was rejected.
  *
- * @param code `authorizationError` of the socket
+ * @param code the socket's `authorizationError`
  */
 export function presentedProblem(code: string): string {
   if (code === 'CERT_HAS_EXPIRED') return 'the client certificate has expired: renew it'

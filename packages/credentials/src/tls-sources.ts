@@ -1,10 +1,10 @@
-/** Apart from the rest of the package, so that types for browsers need none of Node. */
+/** Kept in a separate module so that browser type declarations do not depend on Node's. */
 
-/** Each is PEM text or the path of a file. */
+/** TLS settings. Each value is PEM text or a file path. */
 export interface TlsSources {
-  /** Certificates of the CAs that are trusted. */
+  /** Certificates of the trusted CAs. */
   readonly ca?: string | Uint8Array | undefined
-  /** The own certificate, followed by those between it and the CA. */
+  /** The certificate to present, followed by any intermediate certificates. */
   readonly cert?: string | Uint8Array | undefined
   readonly key?: string | Uint8Array | undefined
 }

@@ -2,17 +2,17 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { TOKEN_PREFIX } from './secret-text.ts'
 
-/** Shown to its owner once. The prefix lets scanners for leaked secrets find it. */
+/** Generates a token, which is shown to its owner once. The prefix lets secret scanners detect leaks. */
 export function newToken(): string {
   return TOKEN_PREFIX + randomBytes(32).toString('base64url')
 }
 
-/** SHA-256: what the cluster keeps. */
+/** The SHA-256 hash that the cluster stores instead of the token. */
 export function hashToken(token: string): Buffer {
   return createHash('sha256').update(token).digest()
 }
 
-/** Whether a text begins as the tokens of `newToken` do. */
+/** Whether a text has the prefix of identity tokens. */
 export function looksLikeToken(text: string): boolean {
   return text.startsWith(TOKEN_PREFIX)
 }

@@ -1,20 +1,19 @@
-/** How long to wait before the next try. Pure; randomness is an argument. */
+/** Computes the backoff between retries. Pure: the caller supplies the random number. */
 
 export interface BackoffConfig {
-  /** Bound of the first wait, in ms; it grows by half from try to try. */
+  /** Upper bound of the first backoff. The bound grows by 50% with each retry. */
   readonly backoffMinMs: number
   readonly backoffMaxMs: number
 }
 
-/** A new leader is there within 100 ms in most cases: doubling would wait for that long again once it is. */
+/** Growth factor of the backoff. Most elections end within 100 ms; doubling could waste as long again afterwards. */
 const GROWTH = 1.5
 
 /**
- * Half fixed, half jitter: never at once, and never all clients together.
+ * Returns a backoff that is half fixed and half jitter, so clients retry neither immediately nor in lockstep.
  *
- * @param failures tries in a row that failed, from 1
+ * @param failures consecutive failed attempts, at least 1
  * @param random 0 ≤ random < 1
- * @returns ms
  */
 export function backoffMs(failures: number, random: number, config: BackoffConfig): number {
   const bound = Math.min(config.backoffMaxMs, config.backoffMinMs * GROWTH ** Math.min(failures - 1, 32))

@@ -1,22 +1,25 @@
-/** Errors of calls that fail while nothing of the caller runs: their stack would only name this library. */
+/** Gives asynchronous errors a stack trace that shows the application's call instead of only SDK internals. */
 import { MillraceError } from '@millrace/record'
 
-/** So many callers of one error get one of their own. When all appends fail at once, the rest must not take long. */
+/**
+ * Maximum number of callers that get their own stack trace for one error. Bounds the cost when all appends fail
+ * together.
+ */
 const OWN_MAX = 100
 
 const waiting = new WeakMap<MillraceError, number>()
 
 /**
- * Rejects with the error, or with one like it whose stack names who waits. To be given to `resolve` of the promise that
- * the caller has, unless that is settled: V8 finds the functions that await it, as long as nothing else hangs on it. Calls
- * that succeed pay nothing for it.
+ * Rejects with the error, or a copy, whose stack trace shows the awaiting functions. Resolve the caller's pending
+ * promise with the result: V8 finds the awaiting functions as long as that promise has no other listener. Successful
+ * calls pay nothing.
  */
 export async function toCaller(reason: unknown): Promise<never> {
   if (!(reason instanceof MillraceError)) throw reason
   const count = (waiting.get(reason) ?? 0) + 1
   waiting.set(reason, count)
   if (count > OWN_MAX) throw reason
-  // Until the promise of the caller hangs on this one.
+  // Yield until the caller's promise is chained to this function's promise.
   await undefined
   await undefined
   const error = count === 1 ? reason : copyOf(reason)
@@ -25,9 +28,9 @@ export async function toCaller(reason: unknown): Promise<never> {
 }
 
 /**
- * Remembers who calls now, for what fails long after and is not awaited by one caller: observables and workers.
+ * Captures the current stack trace for observables and workers, which fail later and have no single awaiting caller.
  *
- * @returns what makes an error like the given one, with the stack of this moment
+ * @returns a function that copies an error and gives the copy the captured stack trace
  */
 export function callSite(): (reason: unknown) => unknown {
   const { stack = '' } = new Error()

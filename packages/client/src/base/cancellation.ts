@@ -1,14 +1,14 @@
-/** Waits that end when their caller gives up. */
+/** Helpers for waits that an `AbortSignal` can cancel. */
 import { abortable, MillraceError, type Outcome } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
-/** The error of a call whose signal fired: the reason itself where it is one of ours. */
+/** Returns the abort reason if it is a `MillraceError`, otherwise a CANCELLED error. */
 export function cancelled(signal: AbortSignal, outcome: Outcome = 'not_stored'): MillraceError {
   if (signal.reason instanceof MillraceError) return signal.reason
   return new MillraceError('CANCELLED', 'the caller gave up', { cause: signal.reason, outcome })
 }
 
-/** The promise, or CANCELLED as soon as the signal fires. */
+/** Waits for the promise, but rejects with CANCELLED as soon as the signal fires. */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   return signal === undefined ? promise : abortable(promise, signal, cancelled)
 }
@@ -26,7 +26,10 @@ export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   }
 }
 
-/** Aborts `controller` when one of the signals fires. @returns what removes the listeners */
+/**
+ * Aborts `controller` when one of the signals fires.
+ * @returns a function that removes the listeners
+ */
 export function abortWith(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): () => void {
   const abort = (): void => controller.abort(signals.find(signal => signal?.aborted)?.reason)
   for (const signal of signals) {

@@ -1,8 +1,8 @@
-/** The JSON codec. It refuses what JSON loses, and what does not fit a schema: both would be noticed when it is too late. */
+/** The JSON codec. Rejects values that JSON cannot represent or that violate the schema, before they are stored. */
 import { MillraceError } from '@millrace/record'
 import { type Codec, strictUtf8 } from './codec.ts'
 
-/** What zod, valibot, arktype and others make: see https://standardschema.dev. */
+/** The schema interface of zod, valibot, arktype and others. See https://standardschema.dev. */
 export interface StandardSchema<T = unknown> {
   readonly '~standard': {
     readonly version: 1
@@ -20,10 +20,10 @@ interface SchemaIssue {
 }
 
 /**
- * JSON. A type with `null` (`json<Order | null>()`) is one whose topic has tombstones.
+ * Creates a JSON codec. For a topic with tombstones, include `null` in the type: `json<Order | null>()`.
  *
- * @param schema any Standard Schema. It gives the type, and values are checked in the form in which JSON stores them, when
- *   they are appended and when they are read
+ * @param schema any Standard Schema. It supplies the type, and validates the JSON form of each value on append and on
+ * read
  * @example client.topic('orders', { value: json<Order>() })
  * @example client.topic('orders', { value: json(z.object({ total: z.number() })) })
  */
@@ -48,7 +48,10 @@ export function json<T>(schema?: StandardSchema<T>): Codec<T> {
   }
 }
 
-/** @throws INVALID_ARGUMENT naming the member that does not fit */
+/**
+ * Validates a value against the schema.
+ * @throws INVALID_ARGUMENT naming the invalid property
+ */
 function fitting<T>({ '~standard': standard }: StandardSchema<T>, value: unknown): T {
   const result = standard.validate(value)
   if (result instanceof Promise) {
@@ -69,18 +72,18 @@ function stringify(value: unknown): string {
   try {
     text = JSON.stringify(value)
   } catch (error) {
-    // A circle, or a BigInt somewhere.
+    // `JSON.stringify` throws on a circular reference or a BigInt.
     refuseLostValues(value, new Set())
     throw error
   }
   if (text === undefined) throw new MillraceError('INVALID_ARGUMENT', `value: ${typeof value} has no JSON form`)
-  // Whatever JSON loses leaves one of these behind, so most values need no closer look.
+  // A lossy conversion always leaves a telltale substring in the JSON, so most values skip the deep check.
   if (text.includes('null') || text.includes('{}') || text.includes('{"0":') || text.includes('Buffer","data'))
     refuseLostValues(value)
   return text
 }
 
-/** @param seen objects that were looked at; needed where there may be a circle */
+/** @param seen objects already visited; required if the value may have circular references */
 function refuseLostValues(value: unknown, seen?: Set<unknown>): void {
   const loss = findLoss(value, seen)
   if (loss !== undefined)
@@ -99,7 +102,7 @@ function findLoss(value: unknown, seen: Set<unknown> | undefined): Loss | undefi
   seen?.add(value)
   if ('toJSON' in value && typeof value.toJSON === 'function') {
     const form: unknown = value.toJSON('')
-    // Node writes `{ type: 'Buffer', data: […] }`, which is read as that object.
+    // Node serialises a Buffer as `{ type: 'Buffer', data: […] }`, which is parsed as a plain object.
     if (ArrayBuffer.isView(value) && typeof form === 'object') return { path: '', what: 'Buffer' }
     return form === null && value instanceof Date ? { path: '', what: 'Invalid Date' } : findLoss(form, seen)
   }
@@ -116,5 +119,5 @@ function findLoss(value: unknown, seen: Set<unknown> | undefined): Loss | undefi
   return undefined
 }
 
-/** Objects without members of their own that are no more than that. */
+/** Built-in types whose instances lose nothing in JSON although they have no enumerable properties. */
 const KEPT: ReadonlySet<string> = new Set(['Object', 'String', 'Number', 'Boolean', 'Arguments'])

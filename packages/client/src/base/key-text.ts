@@ -1,9 +1,9 @@
-/** Bytes of keys as text, for sets and maps, which compare arrays by identity. */
+/** Converts binary keys to strings for use in sets and maps, which compare arrays by identity. */
 
-/** Arguments of a call are limited in number. */
+/** Bytes per `String.fromCharCode` call; engines limit the number of arguments. */
 const PIECE_BYTES = 4_096
 
-/** One character for each byte, so that different keys have different texts. */
+/** Maps each byte to one character, so distinct keys give distinct strings. */
 export function keyText(key: Uint8Array): string {
   let text = ''
   for (let at = 0; at < key.length; at += PIECE_BYTES) {

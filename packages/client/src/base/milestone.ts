@@ -1,15 +1,18 @@
-/** Promises such as `ready`, for which a program may wait or not. */
+/** Promises, such as `ready`, that the application may await or ignore. */
 
 export type Milestone = PromiseWithResolvers<void>
 
-/** Its rejection does not end the program: a caller that does not await it gets the error in another way. */
+/** Creates a promise that never causes an unhandled rejection. Callers that ignore it receive the error another way. */
 export function milestone(): Milestone {
   const made = Promise.withResolvers<void>()
   made.promise.catch(() => {})
   return made
 }
 
-/** A milestone of the latest subscription to an observable; before the first one, of that one. */
+/**
+ * Holds a promise such as `ready` for an observable's latest subscription, or for the first one if it has not started
+ * yet.
+ */
 export class LatestMilestone {
   #latest = milestone()
   #isTaken = false
@@ -18,7 +21,7 @@ export class LatestMilestone {
     return this.#latest.promise
   }
 
-  /** For a subscription that begins. */
+  /** Returns the promise and resolvers for a new subscription. */
   take(): Milestone {
     if (this.#isTaken) this.#latest = milestone()
     this.#isTaken = true

@@ -1,30 +1,30 @@
 /**
- * The clock of every time limit of the SDK. It counts the time in which the program could run: a long computation or a
- * laptop that slept counts as `PAUSE_MS` at most, since the program could not read answers that arrived meanwhile.
- * A limit is reached only after everything that has arrived was read.
+ * The clock for all SDK timeouts. It counts only time in which the event loop could run: a long computation or a system
+ * sleep counts as at most `PAUSE_MS`, because responses could not be read meanwhile. A timeout fires only after pending
+ * input has been read.
  *
- * One clock serves the whole process, which has one event loop.
+ * The whole process shares one clock, since it has one event loop.
  */
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout, wallMs } from '@millrace/record/real-timers'
 
 const realMs = performance.now.bind(performance)
-/** In Node after everything that is there was read. Browsers have nothing like it, but no task waits for long there. */
+/** Runs a callback after Node has processed pending I/O. Browsers lack `setImmediate`, so they use a zero timeout. */
 export const afterInput: (run: () => void) => void = globalThis.setImmediate ?? (run => setTimeout(run, 0))
 
-/** A longer pause of the program counts as this. */
+/** The most that one event-loop pause counts towards a timeout. */
 const PAUSE_MS = 1_000
-/** Interval of the checks for a pause, while a limit is open. */
+/** Interval of the checks for event-loop pauses while a timeout is pending. */
 const HEARTBEAT_MS = 250
 
-/** Time in which the program could not run, beyond `PAUSE_MS` per pause. */
+/** Total time for which the event loop was paused, beyond `PAUSE_MS` per pause. */
 let pausedMs = 0
-/** When the program last ran, updated by heartbeats. */
+/** When the event loop was last seen running. */
 let seenAt = 0
 let heartbeat: ReturnType<typeof setInterval> | undefined
-/** Open time limits that need heartbeats. */
+/** Number of pending timeouts that need pause detection. */
 let waiting = 0
 
-/** Milliseconds since an arbitrary origin. */
+/** Milliseconds since an arbitrary origin, excluding long event-loop pauses. */
 export function runningMs(): number {
   const now = realMs()
   if (heartbeat !== undefined) {
@@ -34,14 +34,14 @@ export function runningMs(): number {
   return now - pausedMs
 }
 
-/** A wall clock that gains so much on the other one was set, or the machine was suspended. */
+/** If the wall clock gains more than this on the monotonic clock, it was set or the machine was suspended. */
 const SUSPENDED_MS = 100
 let wallAheadMs = wallMs() - realMs()
 let suspendedMs = 0
 
 /**
- * Milliseconds since an arbitrary origin, as others see them: pauses of this program count, and so does the time in which
- * the machine was suspended, which only the wall clock shows. May run ahead where somebody sets that clock, and never lags.
+ * Milliseconds since an arbitrary origin, including event-loop pauses and system sleep (which only the wall clock
+ * shows). May run ahead of real time if the wall clock is set, but never lags.
  */
 export function elapsedMs(): number {
   const now = realMs()
@@ -52,18 +52,18 @@ export function elapsedMs(): number {
   return now + suspendedMs
 }
 
-/** A time limit that was started. */
+/** A running timeout. */
 export interface TimeLimit {
-  /** Does nothing once the limit was reached. */
+  /** Does nothing if the timeout has already fired. */
   cancel(): void
 }
 
 export interface TimeLimitOptions {
-  /** Whether a process of Node stays alive until the limit is reached or cancelled. Default true. */
+  /** Whether the pending timeout keeps a Node process alive. Default true. */
   readonly keepsAlive?: boolean
 }
 
-/** Calls `reached` after `ms` in which the program could run. */
+/** Calls `reached` after `ms`, not counting long event-loop pauses. */
 export function timeLimit(ms: number, reached: () => void, { keepsAlive = true }: TimeLimitOptions = {}): TimeLimit {
   if (keepsAlive) startHeartbeat()
   const end = runningMs() + ms
@@ -74,7 +74,7 @@ export function timeLimit(ms: number, reached: () => void, { keepsAlive = true }
     if (keepsAlive) waiting--
   }
   const wait = (leftMs: number): void => {
-    // In steps, since the heartbeat may be gone: at the edge, a timer ends with the request that has started it.
+    // Wait in short steps: edge runtimes cancel the shared pause-detection timer when the request that started it ends.
     timer = setTimeout(() => afterInput(check), Math.ceil(keepsAlive ? Math.min(leftMs, PAUSE_MS) : leftMs))
     if (!keepsAlive) unref(timer)
   }
@@ -88,7 +88,7 @@ export function timeLimit(ms: number, reached: () => void, { keepsAlive = true }
       reached()
     }
   }
-  // Never from within this call, however short the limit is: the caller has no way to cancel it yet.
+  // Never fire synchronously, even for a zero timeout: the caller cannot cancel it yet.
   if (ms > 0) wait(ms)
   else afterInput(check)
   return {
@@ -100,7 +100,7 @@ export function timeLimit(ms: number, reached: () => void, { keepsAlive = true }
   }
 }
 
-/** What the promise gives; `late()` is thrown where that takes longer than `ms`. What is under way then goes on. */
+/** Waits for the promise, or throws `late()` after `ms`. A timeout does not cancel the underlying work. */
 export async function within<T>(ms: number, promise: Promise<T>, late: () => Error): Promise<T> {
   const { promise: isLate, reject } = Promise.withResolvers<never>()
   const limit = timeLimit(ms, () => reject(late()))
@@ -124,7 +124,7 @@ function startHeartbeat(): void {
   unref(heartbeat)
 }
 
-/** Browsers have numbers for timers, and no process to end. */
+/** Browser timers are plain numbers and need no `unref`. */
 function unref(timer: ReturnType<typeof setTimeout>): void {
   if (typeof timer === 'object') timer.unref()
 }

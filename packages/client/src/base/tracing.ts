@@ -1,7 +1,7 @@
-/** What a tracing system does around appends and handlers. `millrace/opentelemetry` makes one. */
+/** Tracing hooks around appends and handlers. `millrace/opentelemetry` implements them. */
 import { MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 
-/** A call of `append`, `appendMany` or `schedule`. */
+/** Describes a traced call of `append`, `appendMany` or `schedule`. */
 export interface SentRecords {
   readonly topic: string
   readonly count: number
@@ -15,18 +15,18 @@ export interface HandledRecord {
   readonly headers: readonly RecordHeader[]
 }
 
+/** Hooks that wrap appends and handlers in spans. `millrace/opentelemetry` implements them. */
 export interface Tracing {
   /**
-   * Must call `send` once and at once, and return what that does.
+   * Wraps an append. Must call `send` exactly once, synchronously, and return its result.
    *
-   * @param send appends the records, with these headers where they have none of that name
+   * @param send appends the records, adding each given header unless a record already has one of that name
    */
   send<R>(records: SentRecords, send: (headers: readonly RecordHeader[]) => Promise<R>): Promise<R>
-  /** Must call `handle` once and at once, and return what that does. */
+  /** Wraps a handler. Must call `handle` exactly once, synchronously, and return its result. */
   handle<R>(record: HandledRecord, handle: () => R): R
 }
 
-/** @throws INVALID_ARGUMENT */
 export function checkTracing(tracing: unknown): void {
   const { send, handle } = (tracing ?? {}) as Partial<Tracing>
   if (tracing === undefined || (typeof send === 'function' && typeof handle === 'function')) return

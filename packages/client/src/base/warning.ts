@@ -1,4 +1,4 @@
-/** What the author of a program should know, and what is no reason to stop it. */
+/** Non-fatal warnings for application developers. */
 
 interface Process {
   emitWarning?(text: string, type: string): void
@@ -7,7 +7,7 @@ interface Process {
 const TEXTS_MAX = 1_000
 const told = new Set<string>()
 
-/** Tells each text once, as a warning of the process, or on the console of a browser. */
+/** Emits each distinct text once, as a process warning in Node or on the console in browsers. */
 export function warnOnce(text: string): void {
   if (told.has(text)) return
   if (told.size >= TEXTS_MAX) told.clear()

@@ -1,6 +1,6 @@
 import { MillraceError, type Outcome } from '@millrace/record'
 
-/** The same error, for a call of which more is known than of its last attempt. */
+/** Copies an error with another outcome, for a call whose overall outcome differs from that of its last attempt. */
 export function withOutcome(error: MillraceError, outcome: Outcome): MillraceError {
   if (error.outcome === outcome) return error
   const { code, message, details, retryable } = error

@@ -1,12 +1,12 @@
 /**
- * Queues for calls about single records, which programs make by the thousand. Sent at once, they would wait at the node until
- * all have reached their time limit; here that limit begins with their turn. A partition or a node that stands still holds up
- * its own calls only.
+ * Limits the concurrency of per-record calls, which applications make by the thousand. Sent together, they would queue
+ * at the node and time out; here an attempt's timeout starts when it leaves the queue. A stalled partition or node
+ * blocks only its own calls.
  */
 import { Semaphore } from '@millrace/record'
 import { untilAborted } from '../base/cancellation.ts'
 
-/** How many calls may be under way. */
+/** Maximum in-flight calls per partition and per node. */
 export interface CallsMax {
   readonly partition: number
   readonly node: number
@@ -15,12 +15,12 @@ export interface CallsMax {
 export interface CallPlace {
   readonly topic: string
   readonly partition: number
-  /** That leads the partition; 0: not known. */
+  /** The partition's leader, or 0 if unknown. */
   readonly node: number
 }
 
 export class CallQueues {
-  /** Only those that are in use. */
+  /** Queues by partition or node. Idle queues are removed. */
   readonly #queues = new Map<string | number, Semaphore>()
   readonly #callsMax: CallsMax
 
@@ -28,7 +28,10 @@ export class CallQueues {
     this.#callsMax = callsMax
   }
 
-  /** @throws what `call` throws; CANCELLED where the signal fires before it was made */
+  /**
+   * Runs `call` when its partition and node have a free slot.
+   * @throws CANCELLED if the signal fires first
+   */
   run<T>({ topic, partition, node }: CallPlace, call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const atNode = (): Promise<T> => this.#inTurn(node, this.#callsMax.node, call, signal)
     return this.#inTurn(`${topic}/${partition}`, this.#callsMax.partition, atNode, signal)
@@ -42,7 +45,7 @@ export class CallQueues {
       await untilAborted(turn, signal)
       return await call()
     } finally {
-      // A caller that has given up gets its turn all the same, and passes it on.
+      // A cancelled caller still acquires the semaphore eventually, and must release it.
       void turn.then(() => {
         queue.release()
         if (queue.size === 0) this.#queues.delete(name)

@@ -1,17 +1,17 @@
 /**
- * The status of the client, for people and health checks: one value, which each new subscriber gets. Parts of the client
- * report problems under their own keys and clear them; the worst one is the status. When a part that waited for a node gives
- * up, its problem stays until a node answers.
+ * The client's status, for display and health checks. Components report and clear problems under their own keys, and
+ * the worst problem is the status. If a component stops while reconnecting, its problem remains until a node responds.
  */
 import { BehaviorSubject, type Observable } from 'rxjs'
 
+/** The state of a client's connections and subscriptions. */
 export type ClientStatus =
-  /** No call was made yet. */
+  /** The client has made no call yet. */
   | { readonly state: 'idle' }
   | { readonly state: 'connected' }
-  /** Work waits for a leader or a connection, and is retried. */
+  /** An operation is being retried while it waits for a leader or a connection. */
   | { readonly state: 'reconnecting'; readonly what: string; readonly reason: string }
-  /** A window of deliveries is full and nothing is settled: something downstream holds or drops them. */
+  /** A delivery window is full and nothing is being settled: the application is holding or dropping deliveries. */
   | {
       readonly state: 'stalled'
       readonly what: string
@@ -29,7 +29,7 @@ export type Problem = Extract<ClientStatus, { state: 'reconnecting' | 'stalled' 
 export class StatusBoard {
   readonly #subject = new BehaviorSubject<ClientStatus>({ state: 'idle' })
   readonly #problems = new Map<object, Problem>()
-  /** Reported by a source that was removed; holds until the cluster answers. */
+  /** The problem of a component that stopped while reconnecting. Cleared when the cluster responds. */
   #lastProblem: Problem | undefined
   readonly status$: Observable<ClientStatus> = this.#subject.asObservable()
 
@@ -37,7 +37,7 @@ export class StatusBoard {
     return this.#subject.value
   }
 
-  /** Whether only an answer of the cluster can change the status, and no call that could bring one is under way. */
+  /** Whether the status is `reconnecting` although no retrying call is left to clear it. */
   get needsAnswer(): boolean {
     return this.current.state !== 'closed' && this.#lastProblem !== undefined && this.#problems.size === 0
   }
@@ -48,19 +48,19 @@ export class StatusBoard {
     this.#publish()
   }
 
-  /** `source` works again, which proves that the cluster answers. */
+  /** Clears the problem of `source`. Its success also proves that the cluster is reachable. */
   clear(source: object): void {
     const hasChanged = this.#problems.delete(source) || this.#lastProblem !== undefined || this.current.state === 'idle'
     this.#lastProblem = undefined
     if (hasChanged) this.#publish()
   }
 
-  /** The cluster has answered a call. */
+  /** Records that the cluster responded to a call. */
   answered(): void {
     this.clear(this)
   }
 
-  /** `source` has ended. */
+  /** Removes a component that has stopped. Its `reconnecting` status remains until the cluster responds. */
   remove(source: object): void {
     const problem = this.#problems.get(source)
     if (problem === undefined) return
@@ -75,7 +75,7 @@ export class StatusBoard {
     this.#subject.complete()
   }
 
-  /** A stall is caused by the application, and is shown first. */
+  /** Publishes the worst problem. `stalled` takes priority, because the application causes it. */
   #publish(): void {
     if (this.current.state === 'closed') return
     const problems = [...this.#problems.values()]
@@ -84,7 +84,7 @@ export class StatusBoard {
   }
 }
 
-/** Each attempt to reconnect reports the same again. */
+/** Detects the duplicate statuses that consecutive reconnection attempts report. */
 export function isSameStatus(a: ClientStatus, b: ClientStatus): boolean {
   return a.state === 'reconnecting' && b.state === a.state && a.what === b.what && a.reason === b.reason
 }

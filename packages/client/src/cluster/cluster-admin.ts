@@ -1,18 +1,18 @@
-/** The cluster as people see it. */
+/** Describes the cluster and its nodes for `client.cluster()`. */
 import type { ClusterDirectory } from './cluster-directory.ts'
 
 export interface ClusterNode {
   readonly node: number
-  /** Base URL of its client port. */
+  /** Base URL of the node's client port. */
   readonly clientUrl: string
   readonly peerAddress: string
-  /** As seen by the node that answers. */
+  /** Whether the responding node can reach this node. */
   readonly reachable: boolean
 }
 
 export interface ClusterDescription {
   readonly clusterId: string
-  /** The node that answers. */
+  /** Id of the responding node. */
   readonly node: number
   readonly nodes: readonly ClusterNode[]
   readonly version: string
@@ -27,7 +27,6 @@ export class ClusterAdmin {
     this.#directory = directory
   }
 
-  /** @throws UNREACHABLE */
   async describe(signal?: AbortSignal): Promise<ClusterDescription> {
     const { clusterId, node, nodes, version, protocolMin, protocolMax } = await this.#directory.call(
       ({ cluster }, options) => cluster.describeCluster({}, options),

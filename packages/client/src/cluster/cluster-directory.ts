@@ -1,7 +1,7 @@
 /**
- * What the client knows about the cluster: its nodes, its topics with their partitions, and the leaders of these. The
- * knowledge comes from any node that answers and from NOT_LEADER errors. It may be stale, which costs a redirect and never
- * correctness. Callers share one lookup per topic, except those of `current`.
+ * The client's metadata cache: nodes, topics, partitions and leaders. It is filled from any responding node and from
+ * NOT_LEADER errors. Stale metadata costs a redirect, never correctness. Concurrent callers share one lookup per topic,
+ * except in `current`.
  */
 import type { DescribeTopicResponse, Partition } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
@@ -18,42 +18,50 @@ import { ClusterIdentity } from './cluster-identity.ts'
 import { LatestBatches } from './latest-batches.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
 
-/** How calls find their node: leaders directly, or any given URL (behind a load balancer), where nodes pass calls on. */
+/**
+ * `leader` sends calls directly to partition leaders. `any` sends them to a given URL, and the node there forwards
+ * them.
+ */
 export type Routing = 'leader' | 'any'
 
 export interface TopicView {
   readonly name: string
-  /** Another topic of this name has a higher one. */
+  /** Topic id. A topic recreated under the same name gets a higher id. */
   readonly id: number
   readonly partitions: number
-  /** Scheduled records wait in one of the first so many. 0: the cluster takes none yet, nor records with ids. */
+  /**
+   * Scheduled records are stored in the first N partitions. 0 if the cluster does not yet support schedules or record
+   * ids.
+   */
   readonly schedulePartitions: number
-  /** Whether it has an index by key. If so, all nodes of the cluster understand conditions on keys. */
+  /** Whether the topic has a key index, which implies that all nodes support conditions on keys. */
   readonly hasKeys: boolean
-  /** Of the cluster. 0: the node that answered does not say, and knows less than level 12. */
+  /** The cluster's feature level. 0 if the responding node predates level 12 and does not report it. */
   readonly featureLevel: number
-  /** When it was asked for, by `runningMs`. */
+  /** When the metadata was fetched, on the `runningMs` clock. */
   readonly at: number
-  /** Base URL of each partition's leader; undefined: not known. */
+  /** Base URL of each partition's leader, or undefined if unknown. */
   readonly leaderUrls: (string | undefined)[]
-  /** Node of each partition's leader when it was asked for; 0: not known. */
+  /** Node id of each partition's leader when the metadata was fetched, or 0 if unknown. */
   readonly leaderNodes: readonly number[]
-  /** Base URLs of each partition's replicas, where the node that answered holds none and so knows nothing of a leader. */
+  /**
+   * Base URLs of each partition's replicas, used if the responding node has no replica and so does not know the leader.
+   */
   readonly replicaUrls: readonly (readonly string[])[]
 }
 
 export interface DirectoryOptions {
   readonly urls: readonly string[]
   readonly routing: Routing
-  /** Time limit of a call to one node, in ms, before the next one is tried. */
+  /** Timeout of a call to one node, after which the next node is tried. */
   readonly callTimeoutMs: number
-  /** Called with each answer of a node. */
+  /** Called whenever a node responds. */
   readonly answered: () => void
 }
 
 /**
- * How old a description may be. `any`: what a node knows without asking others. `recent`: the node tries to catch up with the
- * catalogue first. `current`: it has to succeed.
+ * Required freshness of topic metadata. `any`: the node responds from local state. `recent`: it first tries to catch up
+ * with the catalogue. `current`: it must catch up.
  */
 type Freshness = 'any' | 'recent' | 'current'
 
@@ -72,14 +80,14 @@ export class ClusterDirectory {
   #hasAnswered = false
   readonly #topics = new Map<string, TopicView>()
   readonly #lookups = new Map<string, Promise<TopicView>>()
-  /** Ids of topics that were replaced, by name. */
+  /** Ids of deleted topics whose names were reused, by name. */
   readonly #replaced = new Map<string, number>()
-  /** Number of times that a replica was asked for the leader, by topic and partition. */
+  /** Round-robin counters, by topic and partition, that choose which replica to ask for the leader. */
   readonly #turns = new Map<string, number>()
   readonly #queues = new CallQueues()
-  /** A node makes up to 16 calls at once for each of these, and 256 in all by default. */
+  /** Limits topic-wide calls. A node fans each out to up to 16 concurrent calls, and allows 256 in total by default. */
   readonly #topicQueues = new CallQueues({ partition: 8, node: 12 })
-  /** URLs to ask: given ones first, then those of nodes. The one that answered last is asked first. */
+  /** URLs to try: configured ones, then advertised ones. The URL that last responded moves to the front. */
   #urls: string[]
   #closed: MillraceError | undefined
 
@@ -104,22 +112,25 @@ export class ClusterDirectory {
     return this.#closed !== undefined
   }
 
-  /** What is known of a topic without asking. */
+  /** Returns a topic's cached metadata without a request. */
   known(topic: string): TopicView | undefined {
     return this.#topics.get(topic)
   }
 
-  /** @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED */
+  /**
+   * Returns a topic's metadata, fetching it unless cached.
+   * @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED
+   */
   async topic(topic: string, signal?: AbortSignal): Promise<TopicView> {
     return this.#topics.get(topic) ?? (await this.#lookUp(topic, this.#replaced.has(topic) ? 'recent' : 'any', signal))
   }
 
-  /** Asks again, even if something is known. */
+  /** Fetches a topic's metadata even if it is cached. */
   refresh(topic: string, signal?: AbortSignal): Promise<TopicView> {
     return this.#lookUp(topic, 'recent', signal)
   }
 
-  /** Includes every change that was acknowledged before this call. @throws as `topic` */
+  /** Fetches topic metadata that includes every change acknowledged before this call. */
   current(topic: string, signal?: AbortSignal): Promise<TopicView> {
     return untilAborted(this.#describe(topic, 'current'), signal)
   }
@@ -128,17 +139,18 @@ export class ClusterDirectory {
     this.#topics.delete(topic)
   }
 
-  /** The topic with this id was deleted; nodes that are behind may still describe it. */
+  /** Records that the topic with this id was deleted, since lagging nodes may still describe it. */
   forgetReplaced(topic: string, id: number): void {
     this.#topics.delete(topic)
     this.#replaced.set(topic, id)
   }
 
   /**
-   * The way to the leader of a partition, or to a replica that can say who leads.
+   * Returns a route to a partition's leader, or to a replica that can name the leader.
    *
-   * @param topicId of the topic that the caller means; 0: any
-   * @throws NO_LEADER; UNKNOWN_PARTITION, or TOPIC_REPLACED if a newer topic lacks the partition; and as `topic`
+   * @param topicId the expected topic id, or 0 for any
+   * @throws NO_LEADER; UNKNOWN_PARTITION, or TOPIC_REPLACED if a recreated topic lacks the partition; the errors of
+   * {@link topic}
    */
   async route(topic: string, partition: number, signal?: AbortSignal, topicId = 0): Promise<NodeRoute> {
     if (this.#options.routing === 'any') return { url: this.#urls[0]!, isForwarded: true }
@@ -160,27 +172,26 @@ export class ClusterDirectory {
   }
 
   /**
-   * For calls that any node takes, without asking: the way to the leader where that is known, or else any node. After a
-   * failure, `forgetLeader` makes it another one.
+   * Returns a route to the cached leader, or else to any node, for calls that every node accepts. Sends no request.
+   * After a failure, call `forgetLeader` to get a different route.
    */
   likelyRoute(topic: string, partition: number): NodeRoute {
     const leader = this.#options.routing === 'leader' ? this.knownLeader(topic, partition) : undefined
     return leader === undefined ? { url: this.#urls[0]!, isForwarded: true } : this.#addresses.routeTo(leader)
   }
 
-  /** The URL of {@link route}. */
   async leaderUrl(topic: string, partition: number, signal?: AbortSignal, topicId = 0): Promise<string> {
     return (await this.route(topic, partition, signal, topicId)).url
   }
 
-  /** Whether the node at `url`, to which `route` led, only passes on what the leader answers. */
+  /** Whether the node at `url`, as returned by `route`, only forwards calls to the leader. */
   isForwarding(topic: string, partition: number, url: string): boolean {
     if (this.#options.routing === 'any') return true
     const leader = this.knownLeader(topic, partition)
     return leader !== undefined && leader !== url && this.#addresses.routeTo(leader).isForwarded
   }
 
-  /** A different replica each time, because any of them may be down. */
+  /** Picks a replica round-robin, because any replica may be down. */
   #replicaUrl({ name, replicaUrls }: TopicView, partition: number): string | undefined {
     const urls = replicaUrls[partition] ?? []
     const key = `${name}/${partition}`
@@ -189,7 +200,7 @@ export class ClusterDirectory {
     return urls[turn % urls.length]
   }
 
-  /** The node at `by` answered that it does not lead, and that the one that advertises `advertised` does. */
+  /** Records a redirect from the node at `by` to the leader at `advertised`. */
   noteLeader(topic: string, partition: number, advertised: string, by?: string): void {
     const url = this.#addresses.toCall(advertised)
     const view = this.#topics.get(topic)
@@ -198,57 +209,59 @@ export class ClusterDirectory {
     if (by !== undefined) this.#addresses.noteOtherNode(by, url)
   }
 
-  /** Address that the leader of a partition gives to its clients, if one is known. */
+  /** The advertised URL of a partition's leader, if cached. */
   knownLeader(topic: string, partition: number): string | undefined {
     return this.#topics.get(topic)?.leaderUrls[partition]
   }
 
-  /** No node can be reached there. */
+  /** Marks a URL as unreachable. */
   noteFailure(url: string, why: string): void {
     this.#addresses.noteFailure(url, why)
   }
 
-  /** A node answers there. */
+  /** Marks a URL as reachable. */
   noteAnswer(url: string): void {
     this.#addresses.noteSuccess(url)
   }
 
-  /** Why the address that the leader gives to its clients does not help; empty where it may. */
+  /** Explains why the leader's advertised URL is unreachable. Empty if no failure is known. */
   whyNotDirect(topic: string, partition: number): string {
     const url = this.knownLeader(topic, partition)
     return url === undefined ? '' : this.#addresses.describe(url)
   }
 
-  /** @see ClusterIdentity.isOurs */
   isOurs(clusterId: string): boolean {
     return this.#identity.isOurs(clusterId)
   }
 
-  /** The node at `url` does not lead the partition, or does not answer. `why`: its error, where that was not the first one. */
+  /**
+   * Records that the node at `url` is not the partition's leader or does not respond.
+   * @param why the node's error; omit it on the first failure
+   */
   forgetLeader(topic: string, partition: number, url: string, why?: MillraceError): void {
     const view = this.#topics.get(topic)
     const isLeader = view?.leaderUrls[partition] === url
-    // A leader without a leader cannot tell who may do what: it has lost touch with the rest of the cluster.
+    // NO_LEADER from the partition's leader means that it cannot check permissions: it is cut off from the cluster.
     const isCutOff = isLeader && why?.code === 'NO_LEADER'
     if (why?.code === 'UNREACHABLE' || isCutOff) this.#addresses.noteFailure(url, why.message)
     if (isLeader) view.leaderUrls[partition] = undefined
-    // It may be gone, so it is tried last from now on.
+    // The node may be down, so try it last from now on.
     if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
   }
 
   /**
-   * Makes a call without an effect that any node answers, on the first one that does.
+   * Makes a read-only call, trying each node until one responds.
    *
-   * @throws the broker's error; UNREACHABLE, naming the URLs, where none answers
+   * @throws the broker's error; UNREACHABLE, naming the URLs, if no node responds
    */
   call<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
     return this.#callAny(make, 'not-sent', signal).catch(toCaller)
   }
 
   /**
-   * Makes a call that has an effect, and may be made twice.
+   * Makes an idempotent write, trying each node until one responds.
    *
-   * @throws as `call`; with outcome unknown where any attempt may have been processed
+   * @throws the errors of {@link call}, with outcome `unknown` if any attempt may have been processed
    */
   change<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
     let isInDoubt = false
@@ -263,9 +276,9 @@ export class ClusterDirectory {
   }
 
   /**
-   * Makes a call that must not be made twice: another node is asked only if the first has not seen it.
+   * Makes a non-idempotent call. Tries another node only if the previous node certainly did not process it.
    *
-   * @throws as `call`; CONNECTION_LOST, with outcome unknown, where the call may have been processed
+   * @throws the errors of {@link call}; CONNECTION_LOST with outcome `unknown` if the call may have been processed
    */
   callOnce<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
     const makeOnce: AnyCall<T> = async (connection, options) => {
@@ -275,13 +288,16 @@ export class ClusterDirectory {
     return this.#callAny(makeOnce, 'sent', signal).catch(toCaller)
   }
 
-  /** Makes a call about one record of a partition when it is its turn. @throws what `call` throws; CANCELLED */
+  /**
+   * Runs a per-record call within the concurrency limits of its partition and leader.
+   * @throws CANCELLED
+   */
   inTurn<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const node = this.#topics.get(topic)?.leaderNodes[partition] ?? 0
     return this.#queues.run({ topic, partition, node }, call, signal).catch(toCaller)
   }
 
-  /** As {@link inTurn}, for a call that a node passes on to all partitions of the topic. */
+  /** Runs a call that the node fans out to all partitions, within the topic's concurrency limit. */
   inTopicTurn<T>(topic: string, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return this.#topicQueues.run({ topic, partition: 0, node: 0 }, call, signal).catch(toCaller)
   }
@@ -290,7 +306,8 @@ export class ClusterDirectory {
     if (this.#closed !== undefined) throw this.#closed
     const tried: string[] = []
     let last: MillraceError | undefined
-    // A client that has worked waits until a certificate is renewed. One that never did has something wrong.
+    // Certificate errors are retryable if the client has connected before (a renewal may be pending). Otherwise they
+    // indicate misconfiguration.
     let retryable = this.#hasAnswered
     const urls = [...this.#urls]
     const { length } = urls
@@ -310,8 +327,8 @@ export class ClusterDirectory {
         if (sent === 'sent' && last.outcome === 'unknown') throw last
         const unprocessed = NotProcessedError.in(last)
         retryable ||= unprocessed?.isPermanent !== true
-        // The node is stopping, or a proxy only ends this connection: after the others it may take the call. One that must
-        // not be made twice has a certain outcome now, which another attempt could lose.
+        // A refused request may only mean that a proxy closed this connection, so retry the URL after the others.
+        // Non-idempotent calls are exempt: another attempt could turn their known outcome into an unknown one.
         if (unprocessed?.isRefused && sent === 'not-sent' && at < length) urls.push(url)
         tried.push(`${url} (${last.message})`)
       }
@@ -322,7 +339,10 @@ export class ClusterDirectory {
     })
   }
 
-  /** The error of a caller whose time is over before an attempt has ended. @param limit name of the option */
+  /**
+   * Creates the error for a call that times out before any attempt has ended.
+   * @param limit name of the timeout option
+   */
   unanswered(limit: string, ms: number): MillraceError {
     return new MillraceError('UNREACHABLE', `no broker answers within ${limit} (${ms}): ${this.#urls.join(', ')}`)
   }
@@ -332,7 +352,7 @@ export class ClusterDirectory {
     this.#options.answered()
   }
 
-  /** Refuses every call from now on with `reason`. */
+  /** Rejects all further calls with `reason`. */
   close(reason: MillraceError): void {
     this.#closed = reason
   }
@@ -358,12 +378,12 @@ export class ClusterDirectory {
     }
     const [{ topic, featureLevel }] = await Promise.all([
       this.call(ask),
-      // Needed in any case as long as no node is known.
+      // The first lookup also needs the node list, so fetch it in parallel.
       !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
     ])
     if (topic === undefined) throw new MillraceError('INTERNAL', `a broker describes ${name} with nothing`)
     const id = Number(topic.id)
-    // A lower id is not refused: a restore can bring an earlier topic back.
+    // Reject only the deleted topic's id, not lower ids: a restore can bring an earlier topic back.
     if (id !== 0 && id === this.#replaced.get(name)) {
       throw new MillraceError(
         'REPLICA_BEHIND',
@@ -373,7 +393,7 @@ export class ClusterDirectory {
     const partitions = topic.partitions.toSorted((a, b) => a.partition - b.partition)
     const named = partitions.flatMap(partition => nodesToAsk(partition))
     if (this.#options.routing === 'leader' && this.#addresses.needsRefresh(named)) await this.#refreshNodes()
-    // A topic loses partitions only in a restore, so this answer is most likely outdated.
+    // Only a restore reduces the partition count, so a response with fewer partitions is probably stale.
     const known = this.#topics.get(name)
     if (freshness !== 'current' && known?.id === id && partitions.length < known.partitions)
       return await this.#describe(name, 'current')
@@ -404,22 +424,22 @@ export class ClusterDirectory {
     const { nodes, node } = answer
     this.#identity.noteFirst(answer)
     this.#addresses.update(nodes, { node, url })
-    // Nodes that moved leave their old address behind.
+    // Drop URLs that nodes no longer advertise.
     const { urls } = this.#addresses
     this.#urls = [...new Set([...this.#urls.filter(known => urls.includes(known)), ...urls])]
   }
 }
 
 /**
- * The leader where the node that answered knows one. A node that holds a replica (its term is above 0) and knows none
- * has to be asked again, because there is an election. A node without a replica only knows where the replicas are.
+ * Returns the nodes to contact for a partition: the leader, if known. Otherwise, if the responding node has a replica
+ * (term > 0), an election is in progress and the result is empty. If it has no replica, the result is all replicas.
  */
 function nodesToAsk({ leaderNode, nodes, term }: Pick<Partition, 'leaderNode' | 'nodes' | 'term'>): readonly number[] {
   if (leaderNode !== 0) return [leaderNode]
   return term === 0n ? nodes : []
 }
 
-/** A call on whichever node it is given. */
+/** A call that can be sent to any node. */
 export type AnyCall<T> = (connection: Connection, options: CallLimits) => Promise<T>
 
 interface CallLimits {
@@ -428,8 +448,8 @@ interface CallLimits {
 }
 
 /**
- * Asks a node something harmless before a call that must not be made twice. A connection that has broken unnoticed, or a node
- * that is about to stop, would otherwise leave open whether the call has done its work.
+ * Probes a node with a read-only request before a non-idempotent call. A silently broken connection or a stopping node
+ * would otherwise leave that call's outcome unknown.
  */
 export async function checkAnswers({ cluster }: Connection, options: CallLimits): Promise<void> {
   try {

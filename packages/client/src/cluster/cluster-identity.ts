@@ -1,6 +1,6 @@
 /**
- * The cluster that a client appends to. An address that a node advertises may lead to a node of another cluster, which must not
- * get our records. But a restore or recovery gives our own cluster a new id, and the client follows that.
+ * Pins the client to one cluster id, because an advertised address may lead to another cluster, which must not receive
+ * our records. The client does adopt the new id that a restore or recovery gives its cluster.
  */
 import type { DescribeClusterResponse } from '@millrace/proto'
 import type { ConnectionPool } from '../transport/connection.ts'
@@ -8,7 +8,7 @@ import type { ConnectionPool } from '../transport/connection.ts'
 type Ids = Pick<DescribeClusterResponse, 'clusterId' | 'originClusterId'>
 
 interface IdentityOptions {
-  /** The URLs that the program has given. */
+  /** The URLs passed to `connect`. */
   readonly urls: readonly string[]
   readonly callTimeoutMs: number
 }
@@ -20,7 +20,7 @@ export class ClusterIdentity {
   #ids: Ids | undefined
   #isChecking = false
 
-  /** @param onRestored called when the cluster has a new id, so that its nodes and topics may have changed in any way */
+  /** @param onRestored called when the cluster id changes, which invalidates all cached metadata */
   constructor(pool: ConnectionPool, options: IdentityOptions, onRestored: () => void) {
     this.#pool = pool
     this.#options = options
@@ -31,19 +31,25 @@ export class ClusterIdentity {
     return this.#ids !== undefined
   }
 
-  /** The first node that answers decides. One of an earlier version knows no origin, so its cluster counts as that. */
+  /** Pins the ids from the first response. Older nodes report no origin id, so it defaults to their cluster id. */
   noteFirst({ clusterId, originClusterId }: Ids): void {
     if (clusterId !== '') this.#ids ??= { clusterId, originClusterId: originClusterId || clusterId }
   }
 
-  /** False for a node of another cluster. The client then checks in the background whether that one has replaced ours. */
+  /**
+   * Returns false for another cluster's id, and then checks in the background whether that cluster is a restore of
+   * ours.
+   */
   isOurs(clusterId: string): boolean {
     if (this.#ids === undefined || clusterId === '' || clusterId === this.#ids.clusterId) return true
     if (!this.#isChecking) void this.#followRestore(this.#ids, clusterId)
     return false
   }
 
-  /** A rehearsed restore has our origin too. So the new cluster must answer at a given URL, and the old one at none. */
+  /**
+   * Adopts a restored cluster's id. A trial restore has the same origin id, so the new cluster must respond at a
+   * configured URL and the old cluster at none.
+   */
   async #followRestore(old: Ids, clusterId: string): Promise<void> {
     const { urls, callTimeoutMs: timeoutMs } = this.#options
     this.#isChecking = true

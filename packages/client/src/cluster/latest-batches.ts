@@ -1,34 +1,33 @@
 /**
- * Gathers look-ups of keys into calls of `Latest`. A look-up is sent at once while few calls of its kind are under way, and
- * otherwise with all that have come meanwhile. It never joins a call that has begun, so its answer is as new as that of a call of
- * its own.
+ * Batches key lookups into `Latest` calls. A lookup is sent immediately while few calls are in flight, and otherwise
+ * joins the next batch. It never joins an in-flight call, so batching cannot make its result stale.
  */
 import type { LatestResponse } from '@millrace/proto'
 import { type ErrorCode, Fifo, LIMITS } from '@millrace/record'
 import { rpcError } from '../transport/rpc-error.ts'
 
-/** For each topic and choice of partitions. More would only make each other late. */
+/** Maximum in-flight calls per topic and partition set. More calls would only delay each other. */
 const CALLS_MAX = 4
-/** A call takes no further key when its keys have this size. */
+/** A batch of lookups is full when its keys reach this size. */
 const KEYS_BYTES = 65_536
 
-/** Errors that may be about one key or its record, and must not fail the others. */
+/** Errors that a single key or record can cause. They must not fail the other lookups of a batch. */
 const OF_ONE_KEY: readonly ErrorCode[] = ['INVALID_ARGUMENT', 'RANGE_DAMAGED', 'CORRUPT_BATCH']
 
 export interface LatestQuestion {
   readonly topic: string
-  /** 0: whichever topic has the name. */
+  /** The expected topic id, or 0 for any topic with this name. */
   readonly topicId: number
   readonly key: Uint8Array
-  /** Empty: all. */
+  /** Partitions to search. Empty means all. */
   readonly partitions: readonly number[]
-  /** Whether control records of streams count. Default false. */
+  /** Whether to include the control records of streams. Default false. */
   readonly withControl?: boolean
 }
 
 interface LookUp extends PromiseWithResolvers<LatestResponse> {
   readonly question: LatestQuestion
-  /** Whether its caller has left. */
+  /** Whether the caller has stopped waiting for the lookup. */
   readonly isOver: () => boolean
   readonly signal: AbortSignal | undefined
 }
@@ -48,7 +47,10 @@ export class LatestBatches {
     this.#send = send
   }
 
-  /** One attempt. It never ends if `isOver` holds before it is sent. A call ends when the signals of all in it have fired. */
+  /**
+   * Queues one lookup attempt. The promise never settles if the caller stops waiting before it is sent. A batched call
+   * is aborted once the signals of all its lookups have fired.
+   */
   ask(question: LatestQuestion, isOver: () => boolean, signal?: AbortSignal): Promise<LatestResponse> {
     const kind = `${question.topicId} ${question.partitions.join()} ${question.withControl === true} ${question.topic}`
     const queue = this.#queues.get(kind) ?? { waiting: new Fifo<LookUp>(), calls: 0 }
@@ -65,7 +67,7 @@ export class LatestBatches {
     if (--queue.calls === 0) this.#queues.delete(kind)
   }
 
-  /** Never rejects. */
+  /** Sends a batch of lookups and settles their promises. Never rejects. */
   async #answer(lookUps: readonly LookUp[]): Promise<void> {
     const open = lookUps.filter(({ isOver }) => !isOver())
     const [first, ...others] = open.map(({ question }) => question)
@@ -75,7 +77,7 @@ export class LatestBatches {
       const response = await untilAllAborted(open, signal => this.#send(first, moreKeys, signal))
       const answers = [response, ...response.more]
       for (const [at, answer] of answers.entries()) open[at]?.resolve(answer)
-      // Large records do not all fit into one answer.
+      // Large records may not all fit in one response, so request the rest again.
       await this.#answer(open.slice(answers.length))
     } catch (reason) {
       if (others.length > 0 && OF_ONE_KEY.includes(rpcError(reason, 'not-sent').code)) {

@@ -1,22 +1,22 @@
 /**
- * Where nodes can be reached. Each node advertises an address, which may not work from everywhere: behind a container, a
- * port-forward or a tunnel the node has another one. Then the URLs that the program was given are used: one of them may be
- * the node itself, and every node forwards calls.
+ * Tracks the addresses at which nodes are reachable. An advertised address may not work from behind a container,
+ * port-forward or tunnel. The client then falls back to the URLs passed to `connect`: one of them may be the same node,
+ * and every node forwards calls.
  *
- * Only bookkeeping, without I/O.
+ * Performs no I/O.
  */
 import type { ClusterNode } from '@millrace/proto'
 
 /** How to reach the leader of a partition. */
 export interface NodeRoute {
   readonly url: string
-  /** Another node answers there, which forwards unary appends and serves reads from any replica. */
+  /** Whether the URL may lead to a non-leader, which forwards unary appends and serves reads from any replica. */
   readonly isForwarded: boolean
 }
 
 type NodeAddress = Pick<ClusterNode, 'node' | 'clientUrl' | 'reachable'>
 
-/** An address that did not work is avoided for so long where there is another way; each time in a row for twice as long. */
+/** How long a failed address is avoided if there is an alternative. Doubles with each consecutive failure. */
 const AVOIDED_MS = 10_000
 const AVOIDED_MS_MAX = 320_000
 
@@ -28,13 +28,13 @@ interface Avoided {
 
 export class NodeAddresses {
   readonly #given: readonly string[]
-  /** Whether the program has given encrypted URLs only. */
+  /** Whether all URLs passed to `connect` use https. */
   readonly #isEncrypted: boolean
   readonly #now: () => number
   #nodes: readonly NodeAddress[] = []
-  /** Node that answered last at a given URL; 0: one or the other, as behind a load balancer. */
+  /** The node that last responded at each configured URL, or 0 if it varies, as behind a load balancer. */
   readonly #nodeAt = new Map<string, number>()
-  /** Addresses that did not work the last time. */
+  /** Addresses whose last use failed. */
   readonly #avoided = new Map<string, Avoided>()
   #isStale = true
 
@@ -44,15 +44,15 @@ export class NodeAddresses {
     this.#now = now
   }
 
-  /** URLs that any node may answer at: given ones, then those of nodes. */
+  /** All known URLs: configured ones, then advertised ones. */
   get urls(): readonly string[] {
     return [...new Set([...this.#given, ...this.#nodes.map(node => node.clientUrl)])]
   }
 
   /**
-   * Where to call a node that advertises `url`. Every address that comes from the cluster has to pass here: a program that
-   * has given https:// URLs only must never send anything in plain text, and nodes advertise http:// while a cluster moves
-   * to TLS. Both work on the same port then.
+   * Upgrades an advertised URL to https if all configured URLs use https. Every address from the cluster must pass
+   * through here, because such a client must never send plain text. During a migration to TLS, nodes advertise http://
+   * and accept both on one port.
    */
   toCall(url: string): string {
     const parsed = this.#isEncrypted && URL.canParse(url) ? new URL(url) : undefined
@@ -61,12 +61,15 @@ export class NodeAddresses {
     return origin + pathname.replace(/\/+$/, '')
   }
 
-  /** Whether the nodes should be asked for again: one of these is not known, or an address did not work. */
+  /** Whether to refetch the node list, because it is stale or lacks one of `nodes`. */
   needsRefresh(nodes: readonly number[]): boolean {
     return this.#isStale || nodes.some(node => this.urlOf(node) === undefined)
   }
 
-  /** @param answering the node that said so, and where it was asked */
+  /**
+   * Replaces the node list.
+   * @param answering the node that sent the list, and the URL at which it was reached
+   */
   update(nodes: readonly NodeAddress[], answering: { readonly node: number; readonly url: string }): void {
     this.#nodes = nodes.flatMap(({ node, clientUrl, reachable }) =>
       clientUrl === '' ? [] : [{ node, clientUrl: this.toCall(clientUrl), reachable }],
@@ -77,17 +80,17 @@ export class NodeAddresses {
     this.#isStale = false
   }
 
-  /** The address that the node gives to its clients. */
+  /** The node's advertised client URL. */
   urlOf(node: number): string | undefined {
     return this.#nodes.find(known => known.node === node)?.clientUrl
   }
 
-  /** An address that a broker named, which may be newer than what is known. */
+  /** Marks the node list as stale if a broker names a URL that is not in it. */
   noteAdvertised(url: string): void {
     if (!this.#nodes.some(node => node.clientUrl === url)) this.#isStale = true
   }
 
-  /** No node could be reached there. One outage is reported by each partition that used the address, and counts once. */
+  /** Marks a URL as unreachable. Every partition that used the URL reports the outage, but it counts once. */
   noteFailure(url: string, reason: string): void {
     this.#isStale = true
     if (this.#isAvoided(url)) return
@@ -100,13 +103,13 @@ export class NodeAddresses {
     this.#avoided.delete(url)
   }
 
-  /** The node at `url` answered that another node leads, the one that advertises `leaderUrl`. */
+  /** Records a redirect from `url` to `leaderUrl`. If `url` led to that leader before, it must be a load balancer. */
   noteOtherNode(url: string, leaderUrl: string): void {
     const leader = this.#nodes.find(node => node.clientUrl === leaderUrl)
     if (url !== leaderUrl && leader !== undefined && this.#nodeAt.get(url) === leader.node) this.#nodeAt.set(url, 0)
   }
 
-  /** The best way to the node that gives `url` to its clients. */
+  /** Returns the best route to the node that advertises `url`. */
   routeTo(url: string): NodeRoute {
     const direct = { url, isForwarded: false }
     if (!this.#isAvoided(url)) return direct
@@ -116,11 +119,11 @@ export class NodeAddresses {
     const own = others.find(given => this.#nodeAt.get(given) === node.node)
     if (own !== undefined) return { url: own, isForwarded: false }
     const other = others.find(given => this.#nodeAt.has(given))
-    // If the cluster cannot reach it either, the node is down, and another leader will be elected.
+    // Do not forward to a node that the cluster cannot reach either: it is down, and another leader will be elected.
     return other !== undefined && node.reachable ? { url: other, isForwarded: true } : direct
   }
 
-  /** For errors: what is known of an address that the cluster names and that does not work. */
+  /** Describes the failure of an advertised URL, for error messages. Empty if no failure is known. */
   describe(url: string): string {
     const reason = this.#avoided.get(url)?.reason
     const node = this.#nodes.find(known => known.clientUrl === url)

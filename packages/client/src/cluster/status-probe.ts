@@ -1,17 +1,17 @@
 /**
- * Checks whether the cluster answers again while the status is bad and no other call is under way. A service that gets no
- * requests until it is healthy makes no appends that would show it.
+ * Probes the cluster while the status is `reconnecting` and no other call is retrying. Otherwise a service that gets
+ * traffic only while healthy would never make the call that clears the status.
  */
 import { timeLimit } from '../base/running-clock.ts'
 import type { StatusBoard } from './client-status.ts'
 
 const PROBE_MS = 2_000
 
-/** @param ask resolves when a node has answered; the call itself reports that to the board */
+/** @param ask sends a probe request, which itself updates the client status on success */
 export function probeWhileUnanswered(board: StatusBoard, ask: () => Promise<unknown>): void {
   let isProbing = false
   const probe = async (): Promise<void> => {
-    // The status already shows the failure.
+    // Ignore a failed probe: the client status already shows the outage.
     if (board.needsAnswer) await ask().catch(() => {})
     isProbing = false
     probeLater()

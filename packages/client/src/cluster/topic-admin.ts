@@ -1,4 +1,4 @@
-/** Topics as people manage them: create, list, describe, alter, delete. Any node takes these calls. */
+/** Topic administration: create, list, describe, alter, delete. Any node accepts these calls. */
 import { fromJson } from '@bufbuild/protobuf'
 import {
   type AlterTopicResponse,
@@ -24,32 +24,39 @@ import {
 import { warnOnce } from '../base/warning.ts'
 import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
 
-/** Configuration of a topic; what is absent takes the broker's default. */
+/** Configuration of a topic. Settings omitted at creation get the broker's defaults. */
 export interface TopicConfig {
-  /** Default 3. */
+  /** Number of partitions. Default 3. */
   readonly partitions?: number | undefined
   /** Replicas of each partition. Default min(3, nodes). */
   readonly replication?: number | undefined
-  /** Age at which records may be removed, in ms. Default 7 days; 0: never. */
+  /** Age at which records may be removed. 0 means no age limit. Default 7 days. */
   readonly retentionMs?: number | undefined
-  /** Bytes per partition above which the oldest records may be removed; 0: no limit, the default. */
+  /** Size per partition above which the oldest records may be removed. Default 0, which means no size limit. */
   readonly retentionBytes?: number | undefined
-  /** `consumed`: a record is removed when every consumer group has done it, and not before. */
+  /** With `consumed`, a record is removed only after every consumer group has finished it. */
   readonly retention?: 'consumed' | undefined
   /**
-   * Keep an index by key, for `latest`, reads of one key and conditions. Default false. Such a topic gets no more partitions,
-   * and one that has got more cannot have it: choose 12 where growth is likely.
+   * Maintains a key index, which `latest`, single-key reads and conditions need. Default false. An indexed topic cannot
+   * gain partitions, and a topic that has gained partitions cannot be indexed, so choose 12 partitions if you expect
+   * growth.
    */
   readonly keys?: boolean | undefined
-  /** With `compact` the two limits do not count. Only `keep` starts compaction. Default `delete`. */
+  /**
+   * With `compact`, `retentionMs` and `retentionBytes` are ignored. To enable compaction itself, set `keep`. Default
+   * `delete`.
+   */
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
-  /** `latest` compacts the topic to the newest record of each key. It needs `keys`, and makes 0 the default of `retentionMs`. */
+  /**
+   * `latest` compacts the topic to the newest record of each key. It requires `keys`, and `retentionMs` then defaults
+   * to 0.
+   */
   readonly keep?: 'all' | 'latest' | undefined
   /** How long a tombstone stays after compaction or erasing has removed the older records of its key. Default 1 day. */
   readonly tombstoneRetentionMs?: number | undefined
-  /** Compaction leaves younger records alone. Default 0. */
+  /** Minimum age at which a record may be compacted. Default 0. */
   readonly compactionLagMs?: number | undefined
-  /** The bytes of an erased key leave the files within this time. Default 1 day. */
+  /** The bytes of an erased key are purged from all files within this time. Default 1 day. */
   readonly eraseWithinMs?: number | undefined
 }
 
@@ -57,12 +64,12 @@ export interface PartitionDescription {
   readonly partition: number
   /** Nodes that hold a replica. */
   readonly nodes: readonly number[]
-  /** 0: none is known to the node that answers. */
+  /** Node id of the leader, or 0 if the responding node knows of no leader. */
   readonly leaderNode: number
-  /** Why no replica can go on; absent while one can. */
+  /** Why all replicas have halted. Absent while any replica can make progress. */
   readonly haltReason?: string
   readonly term: number
-  /** As the node that answers knows them. */
+  /** First readable offset. Like `highWatermark`, it is the responding node's view. */
   readonly logStartOffset: number
   readonly highWatermark: number
 }
@@ -74,12 +81,13 @@ export interface TopicDescription {
 }
 
 export interface CallOptions {
+  /** Cancels the call, which then rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Shortest time limit for what makes partitions. It is answered when they have leaders, and the node may itself wait for
- * another one, for 10 s.
+ * Minimum timeout of calls that create partitions. The response waits for their leaders, and the node may itself wait
+ * 10 s for another node.
  */
 const CREATE_TIMEOUT_MS = 12_000
 
@@ -93,10 +101,10 @@ export class TopicAdmin {
   }
 
   /**
-   * Creates the topic if it is not there. One that exists stays as it is, and a warning names the settings that differ:
-   * `alter` changes them. Without `retentionMs` or `retention`, records are removed after 7 days.
+   * Creates the topic unless it exists. An existing topic is left unchanged, and a warning names any settings that
+   * differ; use `alter` to change them. Without `retentionMs` or `retention`, records are removed after 7 days.
    *
-   * @returns whether it was created; its description
+   * @returns whether the topic was created, and its description
    */
   async ensure(
     name: string,
@@ -109,19 +117,26 @@ export class TopicAdmin {
     return ensured
   }
 
-  /** @throws TOPIC_EXISTS where the name is taken */
+  /**
+   * Creates a topic.
+   * @throws TOPIC_EXISTS if the name is taken
+   */
   async create(name: string, config: TopicConfig = {}, options: CallOptions = {}): Promise<TopicDescription> {
     const { topic } = await this.#create(name, config, false, options)
     return topic
   }
 
+  /** Lists the topics with their configuration and partitions. */
   async list(options: CallOptions = {}): Promise<TopicDescription[]> {
     checkOptions('topics.list()', options, SIGNAL)
     const { topics } = await this.#directory.call(({ topics: t }, call) => t.listTopics({}, call), options.signal)
     return topics.map(described)
   }
 
-  /** @throws UNKNOWN_TOPIC */
+  /**
+   * Returns a topic's configuration and partitions.
+   * @throws UNKNOWN_TOPIC
+   */
   async describe(name: string, options: CallOptions = {}): Promise<TopicDescription> {
     checkOptions('topics.describe()', options, SIGNAL)
     const { topic } = await this.#directory.call(
@@ -132,10 +147,10 @@ export class TopicAdmin {
   }
 
   /**
-   * Changes what `config` names. There can be more partitions, not fewer, and more of them move keys. A limit of age or
-   * size ends `retention: 'consumed'`, and the other way round. `keys` and more partitions exclude each other.
+   * Changes the settings given in `config`. The partition count can only grow, which remaps keys to partitions. An age
+   * or size limit replaces `retention: 'consumed'`, and vice versa. `keys` cannot be combined with added partitions.
    *
-   * @throws UNKNOWN_TOPIC, INVALID_ARGUMENT; UNSUPPORTED while nodes of the cluster are too old
+   * @throws UNKNOWN_TOPIC, INVALID_ARGUMENT; UNSUPPORTED until the cluster is upgraded
    */
   async alter(name: string, config: TopicConfig, options: CallOptions = {}): Promise<TopicDescription> {
     checkOptions('topics.alter()', options, SIGNAL)
@@ -148,7 +163,7 @@ export class TopicAdmin {
   }
 
   /**
-   * Deletes the topic and its records. Waits up to a minute for results of its jobs that have not reached their topics.
+   * Deletes the topic and its records. First waits up to a minute for its jobs' results to reach their target topics.
    *
    * @throws UNKNOWN_TOPIC
    */
@@ -174,7 +189,7 @@ export class TopicAdmin {
     const request = { name, config: wireConfig(config), ifNotExists }
     const create: AnyCall<CreateTopicResponse> = ({ topics }, call) =>
       topics.createTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
-    // Asked twice, `create` would find its own topic in the way.
+    // `create` is not idempotent: a retry would fail with TOPIC_EXISTS.
     const answer = ifNotExists
       ? this.#directory.change(create, options.signal)
       : this.#directory.callOnce(create, options.signal)
@@ -189,7 +204,10 @@ function present(topic: WireTopic | undefined): WireTopic {
   return topic
 }
 
-/** @throws INVALID_ARGUMENT naming the setting. On the wire, 0 is the default of numbers that cannot be 0. */
+/**
+ * Validates and encodes a topic configuration. On the wire, 0 selects the default for settings that cannot be 0.
+ * @throws INVALID_ARGUMENT naming the setting
+ */
 function wireConfig(config: TopicConfig): WireConfig {
   const fields: Fields = TOPIC_FIELDS
   checkOptions('a topic', config, Object.keys(fields))

@@ -1,6 +1,4 @@
-/**
- * What a broker (or the way to it) says about one batch, and what that means for the batch. Pure.
- */
+/** The response to one batch, from a broker or the transport, and how the lane must react to it. Pure. */
 import type { ErrorCode, MillraceError, Outcome, StoredBatch } from '@millrace/record'
 
 /** Where a batch was stored. */
@@ -9,7 +7,7 @@ interface Stored {
   readonly baseOffset: number
   /** Leader's time, milliseconds since 1970. */
   readonly timestamp: number
-  /** Records that were not stored, because one with their id is there. Absent: none. */
+  /** Records skipped as duplicates because their id is already stored. Absent if there are none. */
   readonly known?: StoredBatch['known']
   /** When scheduled records are due, milliseconds since 1970. */
   readonly dueTimes?: readonly number[]
@@ -23,29 +21,30 @@ export interface Failure {
   readonly retryable: boolean
   readonly message: string
   readonly details?: Readonly<Record<string, string | number | boolean>>
-  /** With NOT_LEADER: client URL of the leader, where the broker knows it. */
+  /** With NOT_LEADER: the leader's client URL, if the broker knows it. */
   readonly leaderUrl?: string | undefined
-  /** How many records of the batch are refused for their conditions on keys, or for their flows. */
+  /** Whether some or all records of the batch were rejected because of their key conditions or their flows. */
   readonly refuses?: 'some' | 'all'
-  /** With refused jobs or unchecked conditions: the error of each record, or undefined for one that is sent again. */
+  /** Set for rejected jobs or unchecked conditions: each record's error, or undefined for a record that is resent. */
   readonly errors?: readonly (MillraceError | undefined)[]
-  /** No node has answered: it is a failure of the way there. */
+  /** Whether this is a transport failure and not a node's response. */
   readonly isConnectionFailure?: boolean
-  /** It was not sent, because the client had no token. */
+  /** Whether the batch was not sent because the client had no token. */
   readonly lacksToken?: boolean
-  /** What is behind it: the last refusal where time was over, or an error of the network. */
+  /** The underlying cause: the last rejection before a timeout, or a network error. */
   readonly cause?: Failure | Error | undefined
 }
 
 export type Answer = Stored | Failure
 
 /**
- * What to do about a failure:
- * `retry`: the same batch under the same number, once the lane has drained;
- * `forgotten`: the partition does not know the producer any more;
- * `conflict`: the number is taken, so this epoch is over; the batch fails;
- * `unmet`: conditions on keys do not hold, or jobs are refused; these records fail, and the rest of the batch goes on;
- * `terminal`: this batch fails, others go on.
+ * How a lane reacts to a failed batch:
+ *
+ * - `retry`: resend it with the same sequence number once the lane has drained.
+ * - `forgotten`: the partition no longer knows the producer.
+ * - `conflict`: the sequence number is taken, so the batch fails and the epoch ends.
+ * - `unmet`: records with failed key conditions or rejected jobs fail, and the rest is resent.
+ * - `terminal`: this batch fails, and later batches continue.
  */
 export type Verdict = 'retry' | 'forgotten' | 'conflict' | 'unmet' | 'terminal'
 
@@ -57,7 +56,8 @@ export function verdictOf(failure: Failure): Verdict {
     case 'PRODUCER_CONFLICT':
     case 'PRODUCER_FENCED':
       return 'conflict'
-    // Not for callers to retry, since they cannot do so without duplicates; under the same number we can.
+    // Applications cannot retry timeouts and cancellations without risking duplicates, but the lane can, with the same
+    // sequence number.
     case 'APPEND_TIMEOUT':
     case 'CANCELLED':
       return 'retry'
@@ -66,7 +66,7 @@ export function verdictOf(failure: Failure): Verdict {
   }
 }
 
-/** What a batch gets when its time is over; `cause` is why the last try failed. */
+/** Creates the failure of a batch that has timed out. `cause` is the failure of its last attempt. */
 export function timeoutFailure(cause: Failure | undefined): Failure {
   const why = cause === undefined ? '' : `; the last try: ${cause.message} (${cause.code})`
   return {

@@ -1,31 +1,32 @@
 /**
- * The lane of one producer to one partition: numbers batches, decides what to send where and when, and what the caller
- * gets. A pure state machine: inputs are method calls with the time, outputs are actions to be taken with
- * {@link AppendLane.takeActions}; no I/O, clock, timer or promise.
+ * The lane of one producer to one partition. It assigns sequence numbers, decides what to send and when, and determines
+ * each batch's outcome. A pure state machine without I/O, clocks, timers or promises: inputs are method calls with the
+ * current time, and outputs are the actions from {@link AppendLane.takeActions}.
  *
- * It must never let a batch be stored twice, let batches be stored in another order than they came in, or say `not
- * stored` of one that is stored now or later. Every batch is settled exactly once.
+ * Invariants: no batch is stored twice, batches are stored in enqueue order, a batch reported as `not_stored` is never
+ * stored, and every batch is settled exactly once.
  *
- * What this rests on: a broker takes (id, epoch, sequence) only if it is the next number of the epoch or 0 of a higher
- * epoch, remembers what it took, and refuses lower epochs. Between attempts of one numbering anything may arrive late
- * or twice, then; the numbers sort it out. Care is needed only where numbers change:
+ * A broker accepts (id, epoch, sequence) only if it is the epoch's next sequence number or 0 of a higher epoch. It
+ * remembers what it accepted and rejects lower epochs. Late or duplicate attempts are therefore harmless, and only
+ * renumbering needs care:
  *
- * - A batch is given another number only if it is certainly not stored under the old one. That is so if all its
- *   attempts were answered (it is *certain*), or if a certain batch stands before it in the epoch, which leaves a gap.
- * - The old number is used again only if nothing that had it, or a later one, is uncertain. Otherwise a new epoch
- *   begins, which locks out whatever of the old one is still under way (`lane-renumbering.ts`).
- * - A new epoch begins when no batch of the old one is left, since it would lock that out too.
+ * - A batch is renumbered only if it is certainly not stored under its old number. That holds if all its attempts were
+ *   answered (the batch is *certain*), or if a certain batch precedes it in the epoch and so leaves a gap.
+ * - A number is reused only if no batch with that or a later number is uncertain. Otherwise a new epoch starts, which
+ *   fences the old epoch's in-flight attempts (`lane-renumbering.ts`).
+ * - A new epoch starts only when no batch of the old epoch remains, since it would fence that batch too.
  *
- * A refusal of conditions on keys is certain even after a lost attempt. The leader looks for the number first, so the batch
- * is not in its log; and it names a record of the key that is committed, so every attempt that comes later is refused too.
- * Such a batch is in flight alone, and nothing behind it has a number yet:
+ * A failed key condition is certain even after a lost attempt. The leader checks for a duplicate first, so the batch is
+ * not in its log; and the rejection names a committed record of the key, so later attempts are rejected too. A
+ * conditional batch is in flight alone, and no later batch is numbered yet:
  *
- * - All of it is refused: it leaves as `not stored`. If it was uncertain, a new epoch begins, by the second rule.
- * - A part is refused: the rest is sent under the same number, at once. The partition takes one batch for a number, so the
- *   rest is stored once at most, and it stays as uncertain as it was. Answers to the earlier bytes do not count any more.
+ * - If all its records are rejected, it fails as `not_stored`. If it was uncertain, the second rule starts a new epoch.
+ * - If only some are rejected, the rest is resent immediately under the same number. The partition accepts one batch
+ *   per number, so the rest is stored at most once and keeps its uncertainty. Responses to earlier attempts are
+ *   ignored.
  *
- * Refused jobs of flows leave a batch in the same way, but only a certain batch: a lost attempt may have met other permissions
- * or flows. The batches behind it meet a gap, and are sent again after the drain.
+ * Rejected jobs of flows are removed the same way, but only from a certain batch, because a lost attempt may have seen
+ * different permissions or flows. Later batches then hit a sequence gap and are resent after the lane drains.
  */
 
 import { backoffMs } from '../base/backoff.ts'
@@ -43,9 +44,9 @@ type Link =
   | { readonly state: 'finding' }
   | { readonly state: 'linked'; readonly link: number; readonly inflightBatchesMax: number }
 
-/** Numbers are 32 bits wide on the wire; a new epoch begins long before. */
+/** Sequence numbers have 32 bits on the wire. A new epoch starts at this value, long before they overflow. */
 const SEQUENCE_MAX = 0x7fff_ffff
-/** Number of times in a row that a batch with an implausible answer is sent again. */
+/** Maximum attempts of a batch that gets implausible responses (an unexplained sequence gap, or corruption). */
 const DOUBTS_MAX = 3
 
 export class AppendLane {
@@ -60,19 +61,19 @@ export class AppendLane {
   #nextSequence = 0
   #lastAttempt = 0
   #inFlight = 0
-  /** When the batch that was next in line was answered: the one behind it is next since then. */
+  /** When the oldest in-flight batch was last answered. The next batch's attempt timeout counts from then. */
   #answeredAt = 0
-  /** After a refusal nothing is sent until all that is in flight is answered. */
+  /** Set after a rejection: nothing is sent until all in-flight batches are answered. */
   #draining = false
-  /** Begin a new epoch when no numbered slot is left. */
+  /** Whether to start a new epoch once no numbered batch remains, and with which producer id. */
   #newEpochDue: 'no' | 'same-id' | 'fresh-id' = 'no'
-  /** Set while draining: the producer is not known any more. */
+  /** Set while draining if the partition no longer knows the producer. */
   #forgotten: Failure | null = null
-  /** Set while draining: whether to look for the leader again afterwards, at once (after a first failure) or after a pause. */
+  /** Whether to look up the leader again after draining, either immediately (on a first failure) or after a backoff. */
   #searchAfterDrain: 'at-once' | 'later' | null = null
-  /** Failures in a row, for the backoff. */
+  /** Consecutive failures, for the backoff. */
   #failures = 0
-  /** Why the last try failed, since something was stored. */
+  /** The latest failure since a batch was last stored. */
   #lastFailure: Failure | undefined
 
   constructor(config: LaneConfig, random: LaneRandom) {
@@ -81,17 +82,17 @@ export class AppendLane {
     this.#producerId = random.producerId()
   }
 
-  /** Batches in flight. */
+  /** Number of batches in flight. */
   get inFlight(): number {
     return this.#inFlight
   }
 
-  /** Batches in the lane, sent or not. */
+  /** Number of batches in the lane, sent or unsent. */
   get size(): number {
     return this.#slots.length
   }
 
-  /** Whether a batch handed in now would be sent as soon as there is a leader, instead of waiting behind others. */
+  /** Whether the lane is empty, so that a new batch would not wait behind others. */
   get idle(): boolean {
     return this.#slots.length === 0
   }
@@ -102,7 +103,7 @@ export class AppendLane {
     return actions
   }
 
-  /** When `tick` should be called at the latest; Infinity: not at all. */
+  /** The latest time at which `tick` must be called, or `Infinity` if no call is needed. */
   wakeAt(): number {
     let at = this.#patientUntil()
     if (this.#link.state === 'waiting' && this.#slots.length > 0) at = Math.min(at, this.#link.until)
@@ -117,7 +118,7 @@ export class AppendLane {
     this.#pump(now)
   }
 
-  /** Whether the batch has no number: it is not stored, and may still be changed or withdrawn. */
+  /** Whether the batch has no sequence number, so that it is not stored and may still be changed or withdrawn. */
   unsent(id: number): boolean {
     return this.#slots.some(slot => slot.batch.id === id && slot.sequence < 0)
   }
@@ -128,7 +129,10 @@ export class AppendLane {
     return slot?.attempt === attempt && !slot.uncertain
   }
 
-  /** Takes a batch back that was never sent. False: too late. */
+  /**
+   * Removes an unsent batch.
+   * @returns false if it already has a sequence number or has left the lane
+   */
   withdraw(id: number): boolean {
     const slot = this.#slots.find(s => s.batch.id === id)
     if (slot === undefined || slot.sequence >= 0) return false
@@ -136,14 +140,14 @@ export class AppendLane {
     return true
   }
 
-  /** A link to the leader is open: its hello has arrived. */
+  /** Called when a link to the leader has completed its handshake. */
   linked(link: number, now: number, inflightBatchesMax: number = this.#config.inflightBatchesMax): void {
     if (this.#link.state !== 'finding') return
     this.#link = { state: 'linked', link, inflightBatchesMax }
     this.#pump(now)
   }
 
-  /** No leader, or no way to it, for now. */
+  /** Called when the leader is currently unknown or unreachable. */
   notFound(now: number, why?: Failure): void {
     if (this.#link.state !== 'finding') return
     this.#lastFailure = why
@@ -151,21 +155,21 @@ export class AppendLane {
     this.#wait(now)
   }
 
-  /** None of the batches can be stored, as where the topic does not exist. Those in flight are awaited first. */
+  /** Fails all batches, for example because the topic does not exist. Waits for in-flight batches first. */
   permanentFailure(failure: Failure, now: number): void {
     if (this.#link.state === 'finding') this.#link = { state: 'none' }
     for (const slot of this.#slots) slot.refusal ??= failure
     this.#drain(now)
   }
 
-  /** There is a better link now: the leader is looked for again as soon as all that is in flight is answered. */
+  /** Switches to a better link: drains the in-flight batches, then looks up the leader again. */
   relink(now: number): void {
     if (this.#link.state !== 'linked') return
     this.#searchAfterDrain ??= 'at-once'
     this.#drain(now)
   }
 
-  /** The link has ended: what was in flight on it will not be answered. */
+  /** Called when the link has closed. The outcome of its in-flight batches becomes uncertain. */
   unlinked(link: number, now: number, why?: Failure): void {
     if (this.#link.state !== 'linked' || this.#link.link !== link) return
     this.#lastFailure = why ?? this.#lastFailure
@@ -179,7 +183,7 @@ export class AppendLane {
     this.#removeAfterDrain(now)
   }
 
-  /** An answer; one to an attempt that was given up counts only if it is good. */
+  /** Handles a response. A response to a superseded attempt counts only if it reports success. */
   answer(attempt: number, answer: Answer, now: number): void {
     const slot = this.#byAttempt.get(attempt)
     if (slot === undefined) return
@@ -206,7 +210,7 @@ export class AppendLane {
     this.#pump(now)
   }
 
-  /** Settles all that is left. Nothing may be called afterwards. */
+  /** Fails all remaining batches. No method may be called afterwards. */
   close(failure: Failure): void {
     const maybeStored = uncertainPrefix(this.#slots)
     for (const [i, slot] of [...this.#slots].entries()) {
@@ -215,12 +219,15 @@ export class AppendLane {
     }
   }
 
-  /** Of the batches in flight the one that is answered first: a partition takes them in order. */
+  /** The oldest in-flight batch, which is answered first because a partition processes batches in order. */
   #nextInLine(): Slot | undefined {
     return this.#slots.find(slot => slot.attempt !== 0)
   }
 
-  /** The batches behind it are not late while it is on time: on a slow link each waits for those before it. */
+  /**
+   * The attempt deadline of the oldest in-flight batch. Later batches have none yet, since on a slow link they queue
+   * behind it.
+   */
   #patientUntil(): number {
     const next = this.#nextInLine()
     if (next === undefined) return Number.POSITIVE_INFINITY
@@ -232,11 +239,12 @@ export class AppendLane {
     this.#inFlight--
     this.#draining = true
     if (failure.outcome === 'unknown' && failure.code !== 'PRODUCER_UNKNOWN') slot.uncertain = true
-    // A gap only says that one before it was refused.
+    // A sequence gap only means that an earlier batch was rejected, so keep that batch's failure.
     if (failure.code !== 'PRODUCER_SEQUENCE_GAP') this.#lastFailure = failure
     switch (verdictOf(failure)) {
       case 'forgotten':
-        // Behind a batch that was refused for now the partition need not know the producer yet: that is a gap.
+        // Behind a rejected batch, PRODUCER_UNKNOWN is just a sequence gap: the partition may not have seen the
+        // producer yet.
         if (slot === this.#slots[0]) this.#forgotten = failure
         return
       case 'conflict':
@@ -254,7 +262,7 @@ export class AppendLane {
     }
   }
 
-  /** The leader works, and so does the link: nothing waits, and nobody is looked for. */
+  /** Handles failed conditions or rejected jobs. Leader and link are healthy, so no backoff or lookup is needed. */
   #unmet(slot: Slot, failure: Failure): void {
     this.#failures = 0
     this.#lastFailure = undefined
@@ -270,7 +278,8 @@ export class AppendLane {
 
   #refusedForNow(slot: Slot, failure: Failure): void {
     if (failure.code === 'PRODUCER_SEQUENCE_GAP') {
-      // Those behind a refused batch. With nothing before it, the broker has lost what it acknowledged to us.
+      // A gap is expected behind a rejected batch. For the first batch, it means that the broker lost acknowledged
+      // state.
       if (slot !== this.#slots[0]) return
       if (++slot.doubts >= DOUBTS_MAX) this.#forgotten = { ...failure, code: 'PRODUCER_UNKNOWN' }
     } else if (failure.code === 'CORRUPT_BATCH' && ++slot.doubts >= DOUBTS_MAX) {
@@ -286,7 +295,7 @@ export class AppendLane {
     for (const slot of [...this.#slots]) {
       if (slot.batch.deadline > now || slot.abandoned || slot.refusal !== null) continue
       const failure = timeoutFailure(this.#lastFailure)
-      // All tries were answered with a refusal. It leaves with the next drain, before anything is sent again.
+      // If every attempt was rejected, the batch is not stored. The next drain removes it before anything is resent.
       const isRefused = slot.attempt === 0 && !slot.uncertain
       changed = true
       if (slot.sequence < 0) {
@@ -304,13 +313,13 @@ export class AppendLane {
     if (changed && drained) this.#removeAfterDrain(now)
   }
 
-  /** Sends nothing more until all that is in flight is answered. */
+  /** Stops sending until all in-flight batches are answered. */
   #drain(now: number): void {
     this.#draining = true
     if (this.#inFlight === 0) this.#removeAfterDrain(now)
   }
 
-  /** Nothing is in flight: removes the batches with a final result, and renumbers the others where needed. */
+  /** Once nothing is in flight, removes the batches with a final outcome and renumbers the others as needed. */
   #removeAfterDrain(now: number): void {
     const forgotten = this.#forgotten
     const { leaving, unnumbered, next } = renumber(this.#slots, forgotten)
@@ -329,7 +338,7 @@ export class AppendLane {
     this.#pump(now)
   }
 
-  /** After a drain: stay where nothing is wrong with the link, else look for the leader at once, or wait first. */
+  /** After a drain, keeps a healthy link, or looks up the leader again, immediately or after a backoff. */
   #searchIfNeeded(now: number, forgotten: boolean): void {
     const search = this.#searchAfterDrain
     this.#searchAfterDrain = null
@@ -386,7 +395,7 @@ export class AppendLane {
     }
   }
 
-  /** Gives a slot its number; false where a new epoch has to wait for what is left of the old one. */
+  /** Assigns a sequence number. Returns false if a new epoch must first wait for the old epoch's batches. */
   #number(slot: Slot): boolean {
     if (this.#nextSequence > SEQUENCE_MAX && this.#newEpochDue === 'no') this.#newEpochDue = 'same-id'
     if (this.#newEpochDue !== 'no') {

@@ -1,26 +1,26 @@
-/** What an `AppendLane` wants done, and its configuration: everything that crosses between it and the world. */
+/** The configuration of an `AppendLane`, and the actions that it asks its owner to perform. */
 
 import type { BackoffConfig } from '../base/backoff.ts'
 import type { Answer, Failure } from './answer.ts'
 import type { LaneBatch } from './lane-slot.ts'
 
 export interface LaneConfig extends BackoffConfig {
-  /** Batches in flight at once; not above `LIMITS.producerInflightBatchesMax`. */
+  /** Maximum batches in flight. At most `LIMITS.producerInflightBatchesMax`. */
   readonly inflightBatchesMax: number
-  /** Without an answer to the batch next in line for so long, all in flight count as lost. */
+  /** If the oldest in-flight batch gets no response for this long, all in-flight attempts count as lost. */
   readonly attemptTimeoutMs: number
 }
 
-/** Randomness, injected. */
+/** The lane's injected source of randomness. */
 export interface LaneRandom {
-  /** 0 ≤ x < 1 */
+  /** Returns a random number in [0, 1). */
   random(): number
   /** A fresh producer id: 16 bytes. */
   producerId(): Uint8Array
 }
 
 export type LaneAction =
-  /** Send this batch on this link. Its answer comes back with the number of the attempt. */
+  /** Send the batch on the link, and pass the response to `answer` with the attempt number. */
   | {
       readonly type: 'send'
       readonly link: number
@@ -29,16 +29,16 @@ export type LaneAction =
       readonly producerId: Uint8Array
       readonly epoch: number
       readonly sequence: number
-      /** An earlier attempt of this batch under this number may have been stored. */
+      /** Whether an earlier attempt with this sequence number may have been stored. */
       readonly retry: boolean
     }
-  /** Tell the caller. */
+  /** Report the batch's outcome to its callers. */
   | { readonly type: 'settle'; readonly batch: LaneBatch; readonly answer: Answer }
-  /** Take the records that the failure names out of the batch, and tell their callers: they are not stored. */
+  /** Remove the rejected records from the batch, and report them to their callers as not stored. */
   | { readonly type: 'amend'; readonly batch: LaneBatch; readonly failure: Failure }
-  /** The batch's bytes are not needed any more. */
+  /** Free the batch's bytes. */
   | { readonly type: 'release'; readonly batch: LaneBatch }
-  /** Find the leader and open a link to it; answer with `linked`, `notFound` or `permanentFailure`. */
+  /** Find the leader and open a link to it, then call `linked`, `notFound` or `permanentFailure`. */
   | { readonly type: 'find' }
-  /** This link does not answer. */
+  /** Check the link, which has stopped responding. */
   | { readonly type: 'suspect'; readonly link: number }

@@ -1,36 +1,38 @@
 /**
- * What becomes of the numbers of a lane when nothing is in flight and some batches leave it for good. A pure function;
- * the reasons why its answers keep the promises of `append-lane.ts` are here.
+ * Decides how to renumber a drained lane when some batches are removed permanently. Pure. The cases below preserve the
+ * invariants of `append-lane.ts`.
  *
- * The slots are numbered ones u (maybe stored), then numbered ones c (certainly not), then ones without number:
+ * A lane holds uncertain batches u (possibly stored), then numbered batches c (certainly not stored), then unnumbered
+ * batches:
  *
  *     u u u c c c - - -        prefix = 3
  *
- * - Nothing leaves: all keep their numbers and are sent again.
- * - One leaves in c: the others in c lose their numbers. They are given again from the first c on if no c was ever
- *   uncertain; otherwise bytes of an attempt may be under way with a number that must not become valid: a new epoch.
- * - One leaves in u, at r: the u behind it may be stored, and if they are not they never can be, since their numbers need
- *   r's. Nobody can tell: they leave as `unknown`. A new epoch for the rest.
- * - The producer is forgotten: no u can be told from a new batch any more; they leave as `unknown`. A new epoch.
+ * - No batch is removed: all keep their sequence numbers and are resent.
+ * - A c is removed: the other c lose their numbers. Numbering restarts at the first c if no c was ever uncertain.
+ *   Otherwise a late attempt could carry a reused number, so a new epoch starts.
+ * - A u is removed: each later u is either stored already or never can be, because of the sequence gap. They fail as
+ *   `unknown`, and the rest gets a new epoch.
+ * - The partition has forgotten the producer: retries can no longer be deduplicated, so every u fails as `unknown`, and
+ *   a new epoch starts.
  *
- * An abandoned u (its caller was told `unknown`) stays as long as a u behind it is waited for.
+ * An abandoned u (already reported as `unknown`) stays while a caller still waits for a later u.
  */
 import type { Outcome } from '@millrace/record'
 import type { Failure } from './answer.ts'
 import { type Slot, uncertainPrefix } from './lane-slot.ts'
 
 export interface Renumbering {
-  /** These leave, in this order; `failure` is null where the caller has its result. */
+  /** The batches to remove, in order. `failure` is null if the caller already has the outcome. */
   readonly leaving: readonly { readonly slot: Slot; readonly failure: Failure | null; readonly outcome: Outcome }[]
-  /** These lose their numbers. */
+  /** The batches that lose their sequence numbers. */
   readonly unnumbered: readonly Slot[]
-  /** How numbers go on: as before, again from a lower one, or from 0 of a new epoch. */
+  /** How numbering continues: unchanged, from a lower sequence number, or from 0 in a new epoch. */
   readonly next: 'same' | { readonly sequence: number } | 'new-epoch'
 }
 
 /**
- * @param slots of one epoch, none in flight
- * @param forgotten set where the partition does not know the producer any more
+ * @param slots the batches of one epoch, none in flight
+ * @param forgotten set if the partition no longer knows the producer
  */
 export function renumber(slots: readonly Slot[], forgotten: Failure | null): Renumbering {
   const prefix = uncertainPrefix(slots)

@@ -1,38 +1,38 @@
 /**
- * A batch in its lane, and what is known about its attempts.
+ * A batch in its lane, with the state of its attempts.
  *
- * A slot has a sequence number from its first attempt on. It is `uncertain` once an attempt ended without an answer: it
- * may be stored, and bytes of that attempt may still arrive at a broker, however late. Only a refusal of its
- * conditions on keys says more (`append-lane.ts`).
+ * A slot gets a sequence number on its first attempt. It becomes `uncertain` when an attempt ends without a response:
+ * the batch may be stored, or may still reach a broker arbitrarily late. The only rejection that removes this
+ * uncertainty is a failed key condition (`append-lane.ts`).
  */
 import type { Failure } from './answer.ts'
 
-/** What the lane needs to know of a batch; its bytes stay with the caller. */
+/** The batch metadata that the lane needs. The lane's owner keeps the bytes. */
 export interface LaneBatch {
   readonly id: number
-  /** Has an expectation: it is sent with nothing else of this lane in flight. */
+  /** Whether the batch has a condition, and must therefore be the lane's only batch in flight. */
   readonly conditional: boolean
-  /** Neither it nor one behind it may be sent yet. Its owner sets this to false, and then calls `tick`. */
+  /** Blocks this batch and all later ones. The owner clears the flag and then calls `tick`. */
   readonly isHeld?: boolean
-  /** Time of the caller's clock at which to give up. */
+  /** When the batch times out, on the owner's clock. */
   readonly deadline: number
 }
 
 export interface Slot {
   readonly batch: LaneBatch
-  /** −1: not numbered, which is proof that it is not and never will be stored. */
+  /** The sequence number, or −1 if unnumbered, which guarantees that no earlier attempt is or will be stored. */
   sequence: number
-  /** Number of the attempt in flight; 0: none. */
+  /** Number of the in-flight attempt, or 0 if none. */
   attempt: number
-  /** All attempts under its present number: an answer to any of them counts if it is good. */
+  /** All attempts with the current sequence number. A success response to any of them counts. */
   readonly attempts: number[]
   sentAt: number
   uncertain: boolean
-  /** The caller has its result (`unknown`), but the number may still be needed by those behind. */
+  /** The caller has already received a timeout, but later batches may still depend on this sequence number. */
   abandoned: boolean
-  /** Final, to be settled when the lane has drained. */
+  /** A permanent failure, reported once the lane has drained. */
   refusal: Failure | null
-  /** Answers in a row that are not believed at once: a gap with nothing before it, a corrupt batch. */
+  /** Number of implausible responses: a sequence gap at the head of the lane, or CORRUPT_BATCH. */
   doubts: number
 }
 
@@ -51,8 +51,8 @@ export function newSlot(batch: LaneBatch): Slot {
 }
 
 /**
- * Number of slots at the head that may be stored: the uncertain ones with no certain one before them. Behind a slot
- * that is certainly not stored nothing of the same epoch can be stored, since the broker wants numbers without gaps.
+ * Number of leading slots that may be stored. No slot after a certainly unstored one can be stored in the same epoch,
+ * because the broker rejects sequence gaps.
  */
 export function uncertainPrefix(slots: readonly Slot[]): number {
   const first = slots.findIndex(slot => slot.sequence < 0 || !(slot.uncertain || slot.attempt !== 0))

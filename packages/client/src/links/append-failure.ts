@@ -1,10 +1,10 @@
-/** Failures of batches, from and to errors. */
+/** Converts between batch failures and errors. */
 import type { ErrorDetail } from '@millrace/proto'
 import { isErrorCode, MillraceError } from '@millrace/record'
 import type { Failure } from '../lane/answer.ts'
 import { outcomeOf } from '../transport/rpc-error.ts'
 
-/** The error that a caller gets, with what is behind it. */
+/** Converts a batch failure and its causes to the error that the application receives. */
 export function failureError({ code, message, outcome, details = {}, cause }: Failure, what = ''): MillraceError {
   const behind = cause === undefined || cause instanceof Error ? cause : failureError(cause)
   return new MillraceError(code, `${what}${message}`, {
@@ -14,7 +14,7 @@ export function failureError({ code, message, outcome, details = {}, cause }: Fa
   })
 }
 
-/** A refusal by a broker as the answer to a batch. */
+/** Converts a broker's rejection to a batch failure. */
 export function detailFailure(detail: ErrorDetail): Failure {
   return {
     ok: false,
@@ -27,7 +27,7 @@ export function detailFailure(detail: ErrorDetail): Failure {
   }
 }
 
-/** An error of this side, or of a unary call, as the answer to a batch. */
+/** Converts a client-side error or a unary call's error to a batch failure. */
 export function errorFailure(error: MillraceError): Failure {
   const { leaderUrl } = error.details
   return {

@@ -1,7 +1,7 @@
 /**
- * A way to hand batches to one node. Two kinds: a long-lived bidirectional stream with many batches in flight, and unary
- * calls for where there are no such streams (browsers, load balancers). A link ends with its first error; its users are
- * notified once, and open a new one.
+ * A link sends batches to one node, either over a long-lived bidirectional stream with many batches in flight, or by
+ * unary calls where such streams are unavailable (browsers, load balancers). A link closes on its first error; its
+ * users are notified once and open a new one.
  */
 import type { MillraceError } from '@millrace/record'
 import type { Answer } from '../lane/answer.ts'
@@ -11,13 +11,13 @@ export interface PartitionExpectation {
   readonly partitionOffset: number
 }
 
-/** The batch is stored only if the partition has no record of a key behind an offset. */
+/** The batch is stored only if the partition has no record of a key after a given offset. */
 export interface BatchCondition {
-  /** The first record of the batch that has the key, from 0. */
+  /** Index of the batch's first record with the key. */
   readonly record: number
-  /** Records under the condition, from that one on. */
+  /** Number of consecutive records, starting at `record`, that the condition covers. */
   readonly count: number
-  /** −1: the partition must have no record of the key at all. */
+  /** The key must have no record after this offset. −1 means no record at all. */
   readonly after: number
   /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
@@ -28,7 +28,7 @@ export interface BatchCondition {
 /** One batch as it goes on the wire. */
 export interface BatchRequest {
   readonly topic: string
-  /** Of the topic that is meant, since its name can be given to another one. 0: whichever has the name. */
+  /** The expected topic id, since a name can be reused. 0 accepts any topic with the name. */
   readonly topicId: number
   readonly partition: number
   readonly producerId: Uint8Array
@@ -42,24 +42,24 @@ export interface BatchRequest {
   readonly crc: number
   readonly count: number
   readonly codec: number
-  /** When its callers give up, by `runningMs`. */
+  /** When the batch times out, on the `runningMs` clock. */
   readonly deadline: number
 }
 
 export interface AppendLink {
   readonly id: number
   readonly url: string
-  /** Batches of one partition that may be unanswered. */
+  /** Maximum in-flight batches per partition. */
   readonly inflightBatchesMax: number
-  /** Resolves once batches may be sent; rejects with MillraceError where there is no way to the node. */
+  /** Resolves once batches may be sent. Rejects with a MillraceError if the node is unreachable. */
   readonly ready: Promise<void>
-  /** Calls `answered` at most once, never synchronously; not at all if the link ends before. */
+  /** Sends a batch. Calls `answered` at most once, never synchronously, and not after the link has closed. */
   send(request: BatchRequest, answered: (answer: Answer) => void): void
-  /** Calls back when the link has ended; at once if it has. */
+  /** Calls `ended` when the link closes, or immediately if it is already closed. */
   onEnd(ended: (reason: MillraceError) => void): void
-  /** No answer came for a while: ends the link if nothing at all came. */
+  /** Called when a batch's response is overdue. Closes the link if it has received nothing at all meanwhile. */
   suspect(): void
-  /** Answers batches that are due by `now` and have not left yet as not stored, synchronously. They never leave. */
+  /** Synchronously fails unsent batches whose deadline has passed as `not_stored`. They are never sent. */
   recall?(now: number): void
   close(): void
 }

@@ -1,8 +1,8 @@
 /**
- * The stream of batches to one node: an {@link AppendLink} over the bidirectional AppendStream call.
+ * An {@link AppendLink} over the bidirectional AppendStream call to one node.
  *
- * The node says in its hello how many bytes may be unanswered; above that batches wait here, which is bounded because
- * lanes have a bounded number of batches in flight. Answers are matched by the id of the request.
+ * The node's hello sets a limit on in-flight bytes. Further batches queue here; the queue is bounded because each lane
+ * limits its in-flight batches. Responses are matched by request id.
  */
 import { create } from '@bufbuild/protobuf'
 import { type AppendStreamRequest, AppendStreamRequestSchema, type AppendStreamResponse } from '@millrace/proto'
@@ -17,10 +17,10 @@ import type { AppendLink, BatchRequest } from './append-link.ts'
 import { answerOf, streamRequest } from './append-wire.ts'
 
 export interface AppendStreamOptions {
-  /** Time limit for opening a stream, and for a stream that does not answer, in ms. */
+  /** Timeout for opening a stream, and for a stream that stops responding. */
   readonly attemptTimeoutMs: number
   readonly now: () => number
-  /** Whether a node of this cluster may take our appends: an address can lead to another one than it is meant to. */
+  /** Whether a cluster id is the expected one. An address can lead to the wrong cluster. */
   readonly isOurs: (clusterId: string) => boolean
 }
 
@@ -55,7 +55,7 @@ export class AppendStream implements AppendLink {
     this.#options = options
     this.#lastAnswerAt = options.now()
     this.ready = this.#hello.promise
-    // Callers that wait for it get the error. Without one it must not end the process.
+    // Avoid an unhandled rejection if nobody awaits `ready`.
     this.ready.catch(() => {})
     void this.#run()
   }
@@ -104,7 +104,7 @@ export class AppendStream implements AppendLink {
     }
   }
 
-  /** The hello, then batches as long as bytes may be in flight. */
+  /** Yields the hello, then batches as the in-flight byte limit allows. */
   async *#requests(): AsyncGenerator<AppendStreamRequest> {
     yield create(AppendStreamRequestSchema, { hello: CLIENT_HELLO })
     const mayGoOn = (): boolean => this.#ended !== null || this.#maySend
@@ -118,7 +118,7 @@ export class AppendStream implements AppendLink {
   }
 
   get #maySend(): boolean {
-    // One is always allowed: a batch may be larger than what the node wants in flight.
+    // Always allow one batch, since it may be larger than the node's in-flight limit.
     const hasRoom = this.#inflightBytes === 0 || this.#inflightBytes < this.#inflightBytesMax
     return this.#waiting.length > 0 && this.#inflightBytesMax > 0 && hasRoom
   }
@@ -146,11 +146,14 @@ export class AppendStream implements AppendLink {
     this.#change.notify()
   }
 
-  /** A node answers every batch that it has taken before it ends a stream for its token, so the others are not stored. */
+  /**
+   * Fails pending batches as not stored. That is safe because a node answers every accepted batch before it ends a
+   * stream with UNAUTHENTICATED.
+   */
   #refusePending(error: MillraceError): void {
     const pending = [...this.#pending.values()]
     this.#pending.clear()
-    // Whether there is a better token shows when the next stream is opened.
+    // The failure is retryable, because the next stream may have a renewed token.
     for (const { answered } of pending) answered({ ...errorFailure(error), retryable: true })
   }
 

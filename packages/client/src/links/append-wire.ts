@@ -1,4 +1,4 @@
-/** Batches and answers to and from protobuf messages. */
+/** Converts batches and their responses to and from protobuf messages. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import {
   type Appended,

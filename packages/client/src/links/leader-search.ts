@@ -1,4 +1,4 @@
-/** Finds the link that the appends of one partition take: to its leader, or to a node that passes them on. */
+/** Finds the link for a partition's appends: to its leader, or to a node that forwards them. */
 import { MillraceError } from '@millrace/record'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import type { Failure } from '../lane/answer.ts'
@@ -12,14 +12,14 @@ export interface LeaderSearchContext {
   readonly now: () => number
 }
 
-/** How often it is tried to reach a leader directly while another node passes appends on. */
+/** Interval between attempts to reach the leader directly while appends are being forwarded. */
 const REVIEW_MS = 10_000
 
 export class LeaderSearch {
   readonly #context: LeaderSearchContext
   readonly #topic: string
   readonly #partition: number
-  /** When to look for a direct way; Infinity: there is one, or none is wanted. */
+  /** When to try a direct route again. `Infinity` if the route is direct or routing is `any`. */
   #reviewAt = Number.POSITIVE_INFINITY
   #whyForwarded = ''
 
@@ -29,7 +29,10 @@ export class LeaderSearch {
     this.#partition = partition
   }
 
-  /** @throws MillraceError naming the addresses that do not work */
+  /**
+   * Opens a link towards the partition's leader.
+   * @throws MillraceError naming the unreachable addresses
+   */
   async find(topicId: number): Promise<AppendLink> {
     const { directory, links, now } = this.#context
     const route = await directory.route(this.#topic, this.#partition, undefined, topicId)
@@ -49,12 +52,12 @@ export class LeaderSearch {
     }
   }
 
-  /** For errors: why another node passes appends on; empty where none does. */
+  /** Why appends are being forwarded, for error messages. Empty if they are not. */
   get whyForwarded(): string {
     return this.#whyForwarded
   }
 
-  /** Takes from a refusal what it says about the leader. */
+  /** Updates the cached leader from a batch's failure. */
   learn(failure: Failure, link: AppendLink): void {
     const { directory } = this.#context
     const topic = this.#topic
@@ -65,12 +68,12 @@ export class LeaderSearch {
     if (failure.isConnectionFailure) directory.noteFailure(link.url, failure.message)
   }
 
-  /** Whether it is time for {@link isDirect}: seldom, and only while another node passes appends on. */
+  /** Whether appends are being forwarded and it is time to call {@link isDirect} again. */
   get isReviewDue(): boolean {
     return this.#reviewAt !== Number.POSITIVE_INFINITY && this.#context.now() >= this.#reviewAt
   }
 
-  /** Whether the leader can be reached directly by now. */
+  /** Checks whether the leader has become directly reachable. */
   async isDirect(): Promise<boolean> {
     const { directory, links, now } = this.#context
     this.#reviewAt = now() + REVIEW_MS

@@ -1,6 +1,6 @@
 /**
- * One {@link AppendLink} per node, shared by the lanes of all topics; a new one when the last has ended. An address has two
- * where a node also passes on what others lead.
+ * Keeps one {@link AppendLink} per node, shared by the lanes of all topics, and replaces it after it closes. A node
+ * that also forwards appends has a second, unary link.
  */
 
 import type { NodeRoute } from '../cluster/node-addresses.ts'
@@ -10,7 +10,7 @@ import type { AppendStreamOptions } from './append-stream.ts'
 import { UnaryLink } from './unary-link.ts'
 
 export interface LinkPoolOptions extends AppendStreamOptions {
-  /** Opens a stream of batches; undefined: all appends are unary calls. */
+  /** Opens an append stream. If undefined, all appends use unary calls. */
   readonly openStream: ((id: number, connection: Connection, options: AppendStreamOptions) => AppendLink) | undefined
 }
 
@@ -26,14 +26,17 @@ export class LinkPool {
     this.#options = options
   }
 
-  /** @throws MillraceError where there is no way to the node */
+  /**
+   * Returns a ready link.
+   * @throws MillraceError if the node is unreachable
+   */
   async open(route: NodeRoute): Promise<AppendLink> {
     const link = this.#get(route)
     try {
       await link.ready
       return link
     } catch (error) {
-      // Only the try has shown that no stream gets through there.
+      // The failed attempt may have revealed that this route supports only unary calls.
       if (this.#isUnary(route)) return this.#get(route)
       throw error
     }

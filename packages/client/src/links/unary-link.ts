@@ -1,7 +1,6 @@
 /**
- * Batches by unary calls, one in flight per partition: an {@link AppendLink} for browsers and load balancers. Any node
- * takes such a call and passes it on to the leader. Separate calls may overtake each other, so a lane sends the next
- * batch when the last is answered.
+ * An {@link AppendLink} over unary calls, for browsers and load balancers. Any node accepts such a call and forwards it
+ * to the leader. Calls may overtake each other, so each partition has only one batch in flight.
  */
 import { MillraceError } from '@millrace/record'
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
@@ -23,7 +22,7 @@ interface OpenCall {
 export class UnaryLink implements AppendLink {
   readonly id: number
   readonly url: string
-  /** Separate calls may overtake each other. */
+  /** Only one batch may be in flight, because unary calls can overtake each other. */
   readonly inflightBatchesMax = 1
   readonly ready: Promise<void> = Promise.resolve()
   readonly #connection: Connection
@@ -53,7 +52,7 @@ export class UnaryLink implements AppendLink {
     }
   }
 
-  /** It ends only with the client. */
+  /** A unary link closes only when the client does. */
   onEnd(): void {}
 
   suspect(): void {}
@@ -72,7 +71,7 @@ export class UnaryLink implements AppendLink {
       producer: wireProducer(request),
       ...(expect === undefined ? {} : { expect }),
       keyConditions: request.conditions.map(wireCondition),
-      // 0: as long as the node allows.
+      // A timeout of 0 selects the node's maximum.
       timeoutMs: this.#timeoutMs <= TIMER_MS_MAX ? Math.ceil(this.#timeoutMs) : 0,
     }
   }

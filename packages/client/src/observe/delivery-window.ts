@@ -1,6 +1,6 @@
 /**
- * The window of unsettled deliveries of one subscription: it bounds everything downstream, through any
- * operators. RxJS has no other back-pressure, since `next()` returns nothing.
+ * Limits the unsettled deliveries of one subscription. This provides backpressure through any chain of operators, which
+ * RxJS itself lacks.
  */
 
 import { Condition } from '@millrace/record'
@@ -8,17 +8,17 @@ import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { StatusBoard } from '../cluster/client-status.ts'
 
 export interface WindowLimits {
-  /** Deliveries that may be unsettled. */
+  /** Maximum number of unsettled deliveries. */
   readonly count: number
-  /** Bytes of records that may be unsettled. One delivery is always allowed. */
+  /** Maximum bytes of unsettled records. One delivery is always allowed. */
   readonly bytes: number
 }
 
 export interface WindowReport {
   readonly status: StatusBoard
-  /** For messages: `observe orders`. */
+  /** Describes the subscription in the client status, e.g. `observe orders`. */
   readonly what: string
-  /** A full window in which nothing is settled for so long is stalled, in ms. */
+  /** A full window is reported as stalled if nothing is settled for this long. */
   readonly stallMs: number
 }
 
@@ -43,7 +43,7 @@ export class DeliveryWindow {
     return this.#bytes
   }
 
-  /** Nothing is to be delivered any more. */
+  /** Whether deliveries have stopped permanently. */
   get closed(): boolean {
     return this.#closed
   }
@@ -63,7 +63,7 @@ export class DeliveryWindow {
     this.#change.notify()
   }
 
-  /** Resolves when there is room, or the window is closed. Says `stalled` when that takes long. */
+  /** Resolves when the window has capacity or is closed. Reports `stalled` after `stallMs`. */
   async room(): Promise<void> {
     const isOpen = (): boolean => !this.full || this.#closed
     if (isOpen()) return

@@ -1,30 +1,31 @@
-/** One record on its way through a pipeline, settled exactly once by the operator that finishes it. */
+/** A record in an RxJS pipeline, settled exactly once by the operator that finishes it. */
 import { MillraceError } from '@millrace/record'
 import type { AckOptions } from '../features/results/outgoing-record.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 
-/** What an operator needs of a delivery to process it. */
+/** The parts of a delivery that `processEach` uses. */
 export interface Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
   readonly signal: AbortSignal
   ack(options?: AckOptions): unknown
   nack(): unknown
-  /** Takes the error of a handler, so that the pipeline goes on. Absent: it ends with the error. */
+  /** Absorbs a handler's error so that the pipeline continues. If absent, the error ends the pipeline. */
   fail?(error: unknown): void
 }
 
 /**
- * By the signal of its deliveries: tells a subscription that an operator has ended with work left. One that has completed
- * does not hear of that through RxJS.
+ * Callbacks, keyed by delivery signal, that notify a subscription when an operator stops with unprocessed deliveries.
+ * RxJS does not notify a source that has already completed.
  */
 export const workLeft: WeakMap<AbortSignal, () => void> = new WeakMap()
 
 /** How a delivery was settled. */
 export type Settlement = 'ack' | 'nack'
 
+/** A record from `topic.observe()`. Settle it with `ack` or `nack`, or the subscription eventually stalls. */
 export class Delivery<T, K = string> {
   readonly record: ReceivedRecord<T, K>
-  /** Fires when the result is not wanted any more: the subscriber has left, or the client is closed. */
+  /** Fires when the subscriber unsubscribes or the client is closed. */
   readonly signal: AbortSignal
   #settle: ((settlement: Settlement) => void) | null
 
@@ -39,7 +40,7 @@ export class Delivery<T, K = string> {
     return this.#settle === null
   }
 
-  /** Done. Gives the record's place in the window back. A second call does nothing. */
+  /** Marks the record as done and frees its slot in the delivery window. Later calls do nothing. */
   ack(): void
   ack(options?: { readonly append?: unknown }): void {
     if (options?.append !== undefined)
@@ -50,7 +51,9 @@ export class Delivery<T, K = string> {
     this.#end('ack')
   }
 
-  /** Not done, and not wanted. Without a consumer group it does the same as `ack`, since no position is stored. */
+  /**
+   * Discards the record. Without a consumer group this equals `ack`: no position is stored, and nothing is redelivered.
+   */
   nack(): void {
     this.#end('nack')
   }

@@ -1,8 +1,8 @@
 /**
- * The bridge from a read to an Observable of deliveries. Cold: every subscription opens its own read. `rxjs.from`
- * does not fit: it pulls ahead of a slow subscriber without bound, and an idle source does not notice an unsubscribe.
+ * Adapts a read to a cold Observable of deliveries. `rxjs.from` is unsuitable: it reads ahead of a slow subscriber
+ * without bound, and does not notice an unsubscribe while idle.
  *
- * Invariant: between the read and the subscriber stand at most the window's deliveries and one batch.
+ * Invariant: at most one window of deliveries plus one batch is buffered between the read and the subscriber.
  */
 import { Observable, type Subscriber } from 'rxjs'
 import { callSite } from '../base/caller-error.ts'
@@ -15,13 +15,16 @@ import { DeliveryWindow, type WindowLimits, type WindowReport } from './delivery
 export interface ObserveSource<T, K> {
   /** Starts a read that lives until its signal fires. */
   readonly open: (signal: AbortSignal) => TopicRead<T, K>
-  /** Whether it has no end: then closing the client completes it. Otherwise closing the client is an error. */
+  /** Whether the read is live. Closing the client completes a live read, and fails a finite one. */
   readonly live: boolean
   /** Fires when the client is closed. */
   readonly closed: AbortSignal
 }
 
-/** Each subscription reads on its own. The promises are those of the latest one: nothing begins without `subscribe`. */
+/**
+ * The cold Observable that `topic.observe()` returns. Each subscription reads independently. `ready` and `caughtUp`
+ * refer to the latest subscription, and stay pending until you subscribe.
+ */
 export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
   readonly #ready: LatestMilestone
   readonly #caughtUp: LatestMilestone
@@ -46,7 +49,7 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
       }
       let ended = false
       const stopped = (): void => {
-        // Once, however many deliveries are left.
+        // Run this callback only once, however many deliveries remain.
         workLeft.delete(abort.signal)
         reject(cancelled(closed.aborted ? closed : abort.signal))
       }
@@ -54,7 +57,7 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
       closed.addEventListener('abort', close, { once: true })
       subscriber.add(() => {
         closed.removeEventListener('abort', close)
-        // At the end of the topic the work on what was delivered goes on, and its results are wanted.
+        // Do not abort on normal completion: handlers must still finish the delivered records.
         if (!ended) {
           abort.abort()
           stopped()
@@ -62,7 +65,7 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
         window.close()
       })
       const read = source.open(abort.signal)
-      // A read that fails ends the subscription, which rejects both.
+      // A failed read ends the subscription, which rejects `ready` and `caughtUp`.
       read.ready.then(ready.resolve, () => {})
       deliverAll(read, subscriber, window, abort.signal, caughtUp.resolve).then(
         () => {
@@ -83,20 +86,20 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
   }
 
   /**
-   * Resolves when the start of each partition is fixed: also from `'latest'`, the subscriber gets every record that is
-   * appended after that. Rejects when the subscription ends before.
+   * Resolves when every partition's start offset is fixed. The subscriber receives every record appended afterwards,
+   * even with `from: 'latest'`. Rejects if the subscription ends first.
    */
   get ready(): Promise<void> {
     return this.#ready.promise
   }
 
-  /** Resolves when all records that were there at the start are settled. Rejects when the subscription ends before. */
+  /** Resolves when all records that existed at the start are settled. Rejects if the subscription ends first. */
   get caughtUp(): Promise<void> {
     return this.#caughtUp.promise
   }
 }
 
-/** Returns early when the window is closed: the subscriber or the client has gone. */
+/** Delivers a read's records to the subscriber. Returns early on unsubscribe or when the client is closed. */
 async function deliverAll<T, K>(
   read: TopicRead<T, K>,
   subscriber: Subscriber<Delivery<T, K>>,
@@ -105,11 +108,11 @@ async function deliverAll<T, K>(
   caughtUp: () => void,
 ): Promise<void> {
   let isBehind = true
-  /** Unsettled deliveries from before the read has caught up; until then, the read counts as one. */
+  /** Number of unsettled deliveries from before the read caught up, plus one until it has caught up. */
   let backlog = 1
   const done = (settlement?: Settlement): void => {
     if (--backlog > 0) return
-    // The handler may have failed: then the end of the subscription comes first.
+    // A nack may mean that the handler failed. Defer, so that its error rejects `caughtUp` first.
     if (settlement === 'nack') void Promise.resolve().then(caughtUp)
     else caughtUp()
   }
@@ -118,7 +121,7 @@ async function deliverAll<T, K>(
       isBehind = false
       done()
     },
-    // The loop below ends for the same reason.
+    // The read loop reports the same error.
     () => {},
   )
   for await (const batch of read) {

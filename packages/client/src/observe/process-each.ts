@@ -6,21 +6,24 @@ import { type Processable, workLeft } from './delivery.ts'
 import { decodingError, type UndecodableHandler } from './undecodable.ts'
 
 export interface ProcessEachOptions<T = unknown, K = unknown> {
-  /** Handlers at a time. Default 1. */
+  /** Maximum number of handlers that run concurrently. Default 1. */
   readonly concurrency?: number | undefined
-  /** What stays in order: records of one key (default; those without one in any order), of one partition, or nothing. */
+  /**
+   * Which records are handled sequentially: those of one `key` (default; keyless records are unordered), those of one
+   * `partition`, or `none`.
+   */
   readonly by?: 'key' | 'partition' | 'none' | undefined
   /**
-   * Gets each record whose key or value cannot be decoded, instead of `handler`; when it is done, the record is settled and
-   * not emitted. Default: `handler` gets it, and looking at its value throws.
+   * Called instead of `handler` for a record whose key or value cannot be decoded. The record is then settled and not
+   * emitted. By default `handler` receives it, and accessing the key or value throws.
    */
   readonly undecodable?: UndecodableHandler<T, K> | undefined
 }
 
 /**
- * What a handler gets. `signal` fires when its result is not wanted any more: the subscriber has left, another handler has
- * failed, or the client is closed. The end of the source is none of these: handlers finish. `delivery` is for
- * `ack({ append })` in a consumer group.
+ * Handles one record for `processEach`. `signal` fires on unsubscribe, when another handler's error ends the pipeline,
+ * or when the client is closed, but not when the source completes. Use `delivery` for `ack({ append })` in a consumer
+ * group.
  */
 export type RecordHandler<T, K> = (
   record: ReceivedRecord<T, K>,
@@ -29,13 +32,13 @@ export type RecordHandler<T, K> = (
 ) => unknown
 
 /**
- * Each delivery goes to `handler` and is settled when that is done; then its record is emitted. At most `concurrency`
- * handlers run, and of each key at most one. What waits for its turn is bounded by the window of the observable.
+ * An operator that runs `handler` for each delivery, then settles the delivery and emits its record. At most
+ * `concurrency` handlers run at a time, and by default one per key. The source's delivery window bounds the queue.
  *
- * A handler that fails ends the observable with its error: nothing behind it is begun. In a consumer group the record
- * comes again instead, and the observable goes on.
+ * A handler's error ends the observable, and no further handler starts. In a consumer group, the record is redelivered
+ * instead and the observable continues.
  *
- * @throws INVALID_ARGUMENT where `concurrency` is not a whole number above 0
+ * @throws INVALID_ARGUMENT unless `concurrency` is a positive integer
  */
 export function processEach<T, K>(
   handler: RecordHandler<T, K>,
@@ -47,12 +50,12 @@ export function processEach<T, K>(
   checkField('by', GROUP_FIELDS.order, by)
   return source =>
     new Observable(subscriber => {
-      /** Not begun, in the order of arrival. */
+      /** Unstarted deliveries, in arrival order. */
       const waiting: { readonly delivery: Processable<T, K>; readonly lane: string | null }[] = []
       const busy = new Set<string>()
       let running = 0
       let completed = false
-      // A source that has ended does not fire its signal any more when the subscriber leaves.
+      // A completed source no longer fires its signal on unsubscribe, so the operator needs its own.
       const over = new AbortController()
       let sourceSignal: AbortSignal | undefined
       let signal = over.signal

@@ -1,11 +1,14 @@
-/** Records that cannot be decoded, on their way through a pipeline. */
+/** Handling of undecodable records in pipelines. */
 import { MillraceError } from '@millrace/record'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 
-/** What becomes of such a record: `keyBytes` and `valueBytes` have what was stored. */
+/** Handles a record that cannot be decoded. Its raw data is in `keyBytes` and `valueBytes`. */
 export type UndecodableHandler<T, K> = (record: ReceivedRecord<T, K>, error: MillraceError) => unknown
 
-/** Why the key or value of a record cannot be had; undefined where both can. Values are decoded once. */
+/**
+ * Returns the error from decoding a record's key or value, or undefined on success. The record caches its decoded
+ * value.
+ */
 export function decodingError(record: ReceivedRecord<unknown, unknown>): MillraceError | undefined {
   try {
     void record.key
@@ -17,7 +20,10 @@ export function decodingError(record: ReceivedRecord<unknown, unknown>): Millrac
   }
 }
 
-/** UNSUPPORTED is not among them: it is of the runtime, and each record would have it. */
+/**
+ * Whether the error is caused by a record's data. UNSUPPORTED is not: it is a runtime limitation that affects every
+ * record.
+ */
 export function isUndecodable(error: unknown): error is MillraceError {
   return error instanceof MillraceError && (error.code === 'UNDECODABLE' || error.code === 'CORRUPT_BATCH')
 }

@@ -5,17 +5,19 @@ import type { Delivery } from './delivery.ts'
 import { isUndecodable, type UndecodableHandler } from './undecodable.ts'
 
 export interface ValuesOptions<T> {
-  /** Gets each record whose value cannot be decoded, which is then passed over. Default: the observable ends with the error. */
+  /**
+   * Receives each record whose value cannot be decoded; the record is then skipped. By default the observable errors.
+   */
   readonly undecodable?: UndecodableHandler<T, unknown> | undefined
 }
 
 /**
- * The values of deliveries, each settled as soon as the synchronous `next` downstream returns. For the end of a pipe and
- * for synchronous consumers: work that goes on after `next` (a promise, a mergeMap) is not waited for, so nothing bounds
- * it. For such work keep the delivery and settle it yourself, or use `processEach`.
+ * An operator that emits each delivery's value and settles the delivery when the downstream `next` returns. Use it with
+ * synchronous consumers only: asynchronous work (a promise, `mergeMap`) gets no backpressure. For such work, use
+ * `processEach` or settle deliveries yourself.
  *
- * A value that cannot be decoded ends the observable with UNDECODABLE, unless there is a handler for it. The error's
- * `details.position` is behind the record: `observe({ from: position })` goes on there.
+ * Without an `undecodable` handler, a bad value ends the observable with UNDECODABLE. To resume after that record, pass
+ * the error's `details.position` to `observe({ from })`.
  */
 export function values<T>(options: ValuesOptions<T> = {}): OperatorFunction<Delivery<T, unknown>, T> {
   checkOptions('values()', options, ['undecodable'])

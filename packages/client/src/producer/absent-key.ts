@@ -1,6 +1,6 @@
 /**
- * The part of `expect: { after: undefined }` that earlier nodes do not decide: whether the key lies in another
- * partition. It is asked before the record is sent, so it is not atomic with the append.
+ * Client-side fallback for `expect: { after: undefined }` on older clusters, which do not check whether the key exists
+ * in another partition. The check precedes the append and is not atomic with it.
  */
 
 import { runningMs } from '../base/running-clock.ts'
@@ -15,10 +15,10 @@ export function checksElsewhere(condition: KeyCondition | undefined, { partition
 }
 
 /**
- * Resolves where the leader of `partition` can decide. It can also if the key is both elsewhere and there: it then refuses the
- * records, or knows them by their ids.
+ * Rejects if the key exists only in other partitions. If it also exists in `partition`, that leader decides: it rejects
+ * the records or deduplicates them by id.
  *
- * @throws MillraceError EXPECTATION_FAILED; as `askLatest`
+ * @throws MillraceError EXPECTATION_FAILED; the errors of `askLatest`
  */
 export async function checkAbsentElsewhere(
   { directory, appendTimeoutMs }: { readonly directory: ClusterDirectory; readonly appendTimeoutMs: number },
@@ -26,7 +26,7 @@ export async function checkAbsentElsewhere(
   partition: number,
   key: Uint8Array,
 ): Promise<void> {
-  // Later appends to the partition wait for this one, and need time of their own.
+  // Use only half the timeout, because later appends to the partition wait for this check.
   const limit = { name: 'half of appendTimeoutMs', ms: appendTimeoutMs / 2 }
   const startedAt = runningMs()
   const others = Array.from({ length: partitions }, (_, i) => i).filter(other => other !== partition)

@@ -1,6 +1,6 @@
 /**
- * Records on their way to one partition: a {@link BatchBuilder} that grows, then an {@link AppendBatch} that is sent. Both
- * keep, per record, who waits for it; a record whose caller gives up in time is taken out again.
+ * Batching for one partition: a {@link BatchBuilder} collects records and seals them into an {@link AppendBatch}. Both
+ * track each record's waiter, so that a record cancelled before it is sent can be removed.
  */
 import { encodeScheduleCommand } from '@millrace/proto'
 import { crc32, LIMITS, MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
@@ -10,7 +10,7 @@ import type { Appended } from './append-input.ts'
 import type { RecordSchedule, Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
 
-/** Who waits for records. `index` is what was given with the record: a call with many records tells them apart by it. */
+/** Receives the outcome of appended records. `index` is the record's index within its call. */
 export interface AppendWaiter {
   stored(index: number, place: StoredRecord): void
   failed(index: number, error: MillraceError): void
@@ -25,35 +25,39 @@ export interface AppendBatch extends LaneBatch {
   readonly expect: PartitionExpectation | undefined
   isHeld: boolean
   recordSet: Uint8Array
-  /** What is sent: the record set, or a command that schedules its records. */
+  /** The wire payload: the record set, or a command that schedules its records. */
   bytes: Uint8Array
   crc: number
   codec: number
-  /** One item per record. */
+  /** Each record's waiter. `indexes` and `routes` are parallel arrays. */
   waiters: AppendWaiter[]
   indexes: number[]
   routes: Route[]
-  /** What the records take of the client's buffer. */
+  /** Bytes reserved in the append buffer. */
   readonly charge: number
-  /** Called when every record has its result. */
+  /** Callbacks to run when every record has its outcome. */
   readonly whenSettled: (() => void)[]
-  /** Every record has its result; the batch itself may still be needed, for its number. */
+  /** Whether every record has its outcome. The lane may still need the batch for its sequence number. */
   isSettled: boolean
 }
 
 export type Compression = 'none' | 'zstd'
 
-/** Stands for a caller that gave up before the batch was complete. */
+/** Placeholder waiter for records that were cancelled before their batch was sealed. */
 const CANCELLED: AppendWaiter = { stored: () => {}, failed: () => {} }
 
 export class BatchBuilder {
   readonly #batchBytesMax: number
   readonly #records: RecordSetBuilder
-  /** For records that are to come later, which are not compressed. */
+  /** Builder for scheduled records, which are not compressed. */
   #scheduled: RecordSetBuilder | undefined
-  /** For atomic calls, or for calls under conditions on their keys. It takes a call of any size, since a call is never cut. */
+  /**
+   * Builder for atomic calls and calls with key conditions. It ignores `batchBytesMax`, since a call is never split.
+   */
   #calls: RecordSetBuilder | undefined
-  /** The keys of these conditions. Each comes once: a second condition would depend on the first. */
+  /**
+   * Keys that have a condition in this batch. Each may appear once, since a second condition would depend on the first.
+   */
   readonly #keys = new Set<string>()
   readonly #compression: Compression
   #builder: RecordSetBuilder
@@ -67,9 +71,9 @@ export class BatchBuilder {
   #charge = 0
   #oldestTime = Number.POSITIVE_INFINITY
   #newestTime = Number.NEGATIVE_INFINITY
-  /** When the first record came. */
+  /** When the batch's first record was added. */
   startedAt = 0
-  /** When the last record came: a batch gives up `appendTimeoutMs` after that. */
+  /** When the batch's last record was added. The batch times out `appendTimeoutMs` later. */
   lastAt = 0
 
   constructor(compression: Compression, batchBytesMax: number) {
@@ -88,9 +92,10 @@ export class BatchBuilder {
   }
 
   /**
-   * Takes a record in.
+   * Adds a record to the batch.
    *
-   * @returns what it takes of the buffer; −1 where the batch is full, of the other kind, or too far away in time
+   * @returns the bytes to reserve in the append buffer, or −1 if the batch is full, holds another kind of record, or is
+   * too far from the record's `createTime`
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
    */
   add(record: RecordInput, waiter: AppendWaiter, index: number, route: Route, now: number): number {
@@ -100,9 +105,9 @@ export class BatchBuilder {
   }
 
   /**
-   * Takes the records of one call in, all or none, under the condition of their route if it has one. Their indexes count from 0.
+   * Adds all records of one call or none, with their route's condition, if any. Their indexes start at 0.
    *
-   * @returns as `add`; −1 also where the batch has their key already
+   * @returns the same as {@link add}; also −1 if the batch already has a condition on their key
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
    */
   addCall(records: readonly RecordInput[], waiter: AppendWaiter, route: Route, now: number): number {
@@ -113,7 +118,7 @@ export class BatchBuilder {
         this.#keys.size >= CONDITIONS_MAX || this.byteLength + bytes > Math.min(this.#batchBytesMax, KEYS_BATCH_BYTES)
       const isOtherKind = this.#builder !== this.#calls || (key === undefined) !== (this.#keys.size === 0)
       if (isOtherKind || isFull || (key !== undefined && this.#keys.has(key))) return -1
-      // Any call may be refused, and the others have to fit into one set without it.
+      // Any call may be rejected, and the remaining records' timestamps must still fit in one record set.
       const times = records.map(({ createTime }) => createTime)
       if (!this.#isOneStep(Math.min(...times), Math.max(...times))) return -1
     }
@@ -146,7 +151,10 @@ export class BatchBuilder {
     return charge
   }
 
-  /** @returns what the schedule takes; −1 where the record does not belong to those that are here */
+  /**
+   * Selects the builder for a record.
+   * @returns the encoded size of its schedule, or −1 if the record cannot join this batch
+   */
   #choose(schedule: RecordSchedule | undefined): number {
     if (this.count === 0) {
       this.#scheduled ??= schedule && new RecordSetBuilder({ bytesMax: this.#batchBytesMax })
@@ -162,15 +170,17 @@ export class BatchBuilder {
     return this.count > 0 && this.byteLength + bytes > this.#batchBytesMax ? -1 : bytes
   }
 
-  /** Whether any of the records, and those of these times, may be neighbours in a set: others can then leave. */
+  /**
+   * Whether all timestamps, including the given range, lie within one maximum delta, so that any record can be removed.
+   */
   #isOneStep(oldest: number, newest: number = oldest): boolean {
     return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_STEP_MS_MAX
   }
 
   /**
-   * The waiter's records leave.
+   * Cancels the waiter's records.
    *
-   * @returns their indexes; none where those around them would not fit into one set without them
+   * @returns their indexes; empty if the remaining timestamps might not fit in one record set
    */
   drop(waiter: AppendWaiter): readonly number[] {
     if (!this.#isOneStep(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []
@@ -184,7 +194,7 @@ export class BatchBuilder {
     return dropped
   }
 
-  /** What was gathered, as a batch; null where it is empty. The builder is empty afterwards. */
+  /** Returns the collected records as a batch, or null if there are none, and resets the builder. */
   seal(id: number, deadline: number, expect: PartitionExpectation | undefined): AppendBatch | null {
     if (this.#waiters.length === 0) return null
     const { bytes: recordSet, codec } = this.#builder.build()
@@ -216,28 +226,35 @@ export class BatchBuilder {
     this.#oldestTime = Number.POSITIVE_INFINITY
     this.#newestTime = Number.NEGATIVE_INFINITY
     if (cancelled === 0) pack(batch)
-    // Without them the others fit into one set: `add` and `drop` see to that.
+    // `add` and `drop` guarantee that the remaining records fit in one record set.
     else removeWaiter(batch, CANCELLED)
     return batch
   }
 }
 
-/** In a record set the times of neighbours are at most so far apart. */
+/** Maximum timestamp delta between adjacent records of a record set. */
 const TIME_STEP_MS_MAX = 0x7fff_ffff
 
-/** A record is looked up by reading its whole batch, so batches of topics with an index by key are small. */
+/** Batch size limit for topics with a key index. It is small because a key lookup reads the whole batch. */
 export const KEYS_BATCH_BYTES = 65_536
-/** A refusal has room to name a few hundred conditions, and each refusal costs sending the rest again. */
+/** Maximum key conditions per batch. A rejection can list only a few hundred, and each rejection causes a resend. */
 const CONDITIONS_MAX = 512
 
-/** What the records of a call take as a set of their own. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */
+/**
+ * Encoded size of a call's records as their own record set.
+ * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT if they do not fit in one
+ */
 function callBytes(records: readonly RecordInput[]): number {
   const set = new RecordSetBuilder()
   addAll(set, records, 'the records of the call')
   return set.byteLength
 }
 
-/** @param which names the records in errors. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */
+/**
+ * Adds all records to the set.
+ * @param which describes the records in errors
+ * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT if they do not fit
+ */
 export function addAll(set: RecordSetBuilder, records: readonly RecordInput[], which: string): void {
   for (const [i, record] of records.entries()) {
     if (set.add(record)) continue
@@ -251,20 +268,22 @@ export function addAll(set: RecordSetBuilder, records: readonly RecordInput[], w
   }
 }
 
-/** Of a schedule without its texts. */
+/** Estimated encoded size of a schedule, excluding its strings. */
 const SCHEDULE_BYTES = 80
 const RULES_BYTES = 32
-/** Each different expression takes a leader half a millisecond, and earlier versions do a batch in one turn. */
+/**
+ * Maximum distinct cron expressions per batch. Each costs the leader 0.5 ms, and older nodes process a batch in one
+ * turn.
+ */
 const CRONS_MAX = 64
-/** Every replica applies a batch of schedules in one turn. */
+/** Maximum schedules per batch, since every replica applies a batch in one turn. */
 const SCHEDULES_MAX = 2_048
 
-/** Whether the records of a batch are to come later. */
 export function isScheduled({ routes }: AppendBatch): boolean {
   return routes[0]?.schedule !== undefined
 }
 
-/** What is sent follows from the record set. */
+/** Derives the batch's wire payload and checksum from its record set. */
 function pack(batch: AppendBatch): void {
   const { recordSet, routes } = batch
   const schedules = routes.flatMap(({ schedule }) => schedule ?? [])
@@ -272,12 +291,12 @@ function pack(batch: AppendBatch): void {
   batch.crc = crc32(batch.bytes)
 }
 
-/** Bookkeeping per record beside its bytes: promise, entry in the batch. */
+/** Estimated bookkeeping memory per record: its promise and its entry in the batch. */
 export const RECORD_OVERHEAD_BYTES = 64
 
 /**
- * Takes a waiter's records out of a batch that was never sent, and encodes it again. False: the others do not fit into one
- * set without them, and nothing was changed.
+ * Removes a waiter's records from an unsent batch and re-encodes it. Returns false, changing nothing, if the rest does
+ * not fit in one record set.
  */
 export function removeWaiter(batch: AppendBatch, waiter: AppendWaiter): boolean {
   return keepRecords(
@@ -286,7 +305,10 @@ export function removeWaiter(batch: AppendBatch, waiter: AppendWaiter): boolean 
   )
 }
 
-/** The same by record; also for a batch that was refused for the records that leave. */
+/**
+ * Re-encodes an unsent or partly rejected batch with only the selected records. Returns false if they do not fit in one
+ * record set.
+ */
 export function keepRecords(batch: AppendBatch, keep: readonly boolean[]): boolean {
   const builder = new RecordSetBuilder({ codec: batch.codec === 1 ? 'zstd' : 'none' })
   for (const [i, record] of recordInputs(batch.recordSet).entries()) if (keep[i] && !builder.add(record)) return false
@@ -301,7 +323,7 @@ export function keepRecords(batch: AppendBatch, keep: readonly boolean[]): boole
   return true
 }
 
-/** The records as they were before they were made a batch. */
+/** Unpacks a batch into its records, so that they can be routed again. */
 export function recordsOf({ recordSet, waiters, indexes, routes, deadline }: AppendBatch): UnroutedRecord[] {
   const records = recordInputs(recordSet)
   return waiters.map((waiter, i) => ({

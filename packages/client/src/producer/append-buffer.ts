@@ -1,6 +1,6 @@
 /**
- * The bytes that appends may hold in this client, from the call to the acknowledgement. Full means refused at once, or
- * waited for with `writable()`; it never grows.
+ * Bounds the bytes of a client's unacknowledged appends. When the buffer is full, appends fail immediately; callers can
+ * wait with `writable()`.
  */
 import { Condition, MillraceError } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
@@ -18,7 +18,11 @@ export class AppendBuffer {
     return this.#bytes
   }
 
-  /** @throws BUFFER_FULL: nothing was taken. An empty buffer takes the records of any call: its caller holds them already. */
+  /**
+   * Checks the capacity without reserving it. An empty buffer accepts any size, since the caller already holds the
+   * records.
+   * @throws BUFFER_FULL
+   */
   check(bytes: number): void {
     if (this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax) return
     const advice =
@@ -42,13 +46,13 @@ export class AppendBuffer {
   }
 
   /**
-   * Resolves once the buffer is at most half full: a writer that waits here is not woken for every record.
+   * Resolves once the buffer is at most half full, so that a waiting writer is not woken for every record.
    *
    * @throws CANCELLED
    */
   async writable(signal?: AbortSignal): Promise<void> {
     const hasRoom = (): boolean => this.#bytes <= this.#bytesMax / 2
-    // Others that waited may have taken the room meanwhile.
+    // Other waiters may have refilled the buffer meanwhile.
     while (!hasRoom()) {
       if (signal?.aborted) throw cancelled(signal)
       await this.#given.until(hasRoom, { signal })

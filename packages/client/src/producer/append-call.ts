@@ -1,10 +1,10 @@
-/** Promises of appends: one per call, for one record or for many. */
+/** The promises that append calls return, one per call. */
 import { MillraceError, type Outcome } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import type { AppendWaiter, StoredRecord } from './append-batch.ts'
 import type { Appended } from './append-input.ts'
 
-/** Waits for one record. */
+/** The pending result of a single-record append. */
 export class AppendOne implements AppendWaiter {
   readonly promise: Promise<StoredRecord>
   #resolve!: (place: StoredRecord | Promise<never>) => void
@@ -12,7 +12,7 @@ export class AppendOne implements AppendWaiter {
   #forget: (() => void) | null = null
   readonly #ended: (() => void) | undefined
 
-  /** @param ended is called when the record is not under way any more, which may be after its caller has given up */
+  /** @param ended called when the record is no longer in flight, which may be after the caller has cancelled */
   constructor(ended?: () => void) {
     this.#ended = ended
     this.promise = new Promise(resolve => {
@@ -33,16 +33,16 @@ export class AppendOne implements AppendWaiter {
 
   #fail(error: MillraceError): void {
     this.#forget?.()
-    // A caller that gave up has its error, and what the cluster says later is nobody's.
+    // A cancelled call has already been rejected, so ignore later failures.
     if (this.#hasFailed) return
     this.#hasFailed = true
     this.#resolve(toCaller(error))
   }
 
   /**
-   * Ends the wait when `signal` fires.
+   * Cancels the call when `signal` fires.
    *
-   * @param drop takes records back, and returns the indexes of those that are certainly not stored
+   * @param drop withdraws records, and returns the indexes of those that are certainly not stored
    */
   watch(signal: AbortSignal, drop: (waiter: AppendWaiter) => readonly number[]): void {
     const abort = (): void => {
@@ -60,7 +60,7 @@ function gaveUp(signal: AbortSignal, isDropped: boolean): MillraceError {
   return new MillraceError('CANCELLED', `the caller gave up ${when}`, { outcome, cause: signal.reason })
 }
 
-/** What was thrown before a record was taken, as the error of its append: nothing was stored. */
+/** Converts an exception thrown before a record was queued into the append's error. Nothing was stored. */
 export function refusalOf(reason: unknown): MillraceError {
   if (reason instanceof MillraceError) return reason
   return new MillraceError('INTERNAL', `the record was not taken: ${String(reason)}`, {
@@ -69,15 +69,15 @@ export function refusalOf(reason: unknown): MillraceError {
   })
 }
 
-/** An error of something that came before the records were sent, as the error of their append. */
+/** Copies an error that occurred before the records were sent, with outcome `not_stored`. */
 export function notStored(error: MillraceError): MillraceError {
   const { code, message, details, retryable } = error
   return new MillraceError(code, message, { cause: error, outcome: 'not_stored', details, retryable })
 }
 
-/** The error of a call with many records: the first one, with what became of each record. */
+/** The error of `appendMany`. It has the code of the first failure, and each record's outcome in `results`. */
 export class AppendManyError extends MillraceError {
-  /** One per record, in the order given: where it was stored, or why it was not. */
+  /** Each record's stored position or error, in input order. */
   readonly results: readonly (Appended | MillraceError)[]
 
   constructor(first: MillraceError, results: readonly (Appended | MillraceError)[]) {
@@ -100,11 +100,11 @@ export class AppendManyError extends MillraceError {
   }
 }
 
-/** Waits for many records of one call. */
+/** The pending result of a multi-record append. */
 export class AppendMany implements AppendWaiter {
   readonly promise: Promise<Appended[]>
   readonly #count: number
-  /** By the index of their records, as are the errors. */
+  /** Stored positions by record index. */
   readonly #stored: Appended[]
   readonly #errors = new Map<number, MillraceError>()
   #open: number
@@ -122,7 +122,7 @@ export class AppendMany implements AppendWaiter {
   }
 
   stored(index: number, place: StoredRecord): void {
-    // The caller gave up before.
+    // The record has already been reported as cancelled.
     if (this.#errors.has(index)) return
     this.#stored[index] = place
     this.#settleOne()
@@ -134,13 +134,13 @@ export class AppendMany implements AppendWaiter {
     this.#settleOne()
   }
 
-  /** Nothing was taken of this record and those behind it. */
+  /** Fails the record at `index` and all later ones, none of which was queued. */
   refuseFrom(index: number, reason: unknown): void {
     const error = refusalOf(reason)
     for (let at = index; at < this.#count; at++) this.failed(at, error)
   }
 
-  /** Ends the wait when `signal` fires; as for one record. */
+  /** Cancels the call when `signal` fires. Unsent records fail as `not_stored`, and sent ones as `unknown`. */
   watch(signal: AbortSignal, drop: (waiter: AppendWaiter) => readonly number[]): void {
     if (this.#open === 0) return
     const abort = (): void => {

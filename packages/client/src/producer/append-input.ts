@@ -1,12 +1,12 @@
-/** What a caller appends, and how it becomes a record. */
+/** The input of `topic.append()`, and its validation and encoding. */
 import { checkOptions, type FlowName, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
 import type { Expectation } from './expectation.ts'
 
 /**
- * Headers as they are read, as an object, or as pairs of name and value, which a Map and the `Headers` of fetch have too.
- * Strings are stored as UTF-8.
+ * Record headers: a plain object, a received record's `headers`, or name-value pairs such as a `Map` or fetch's
+ * `Headers`. Strings are stored as UTF-8.
  */
 export type HeadersInput =
   | readonly RecordHeader[]
@@ -15,27 +15,32 @@ export type HeadersInput =
 
 /** A record to be appended. */
 export interface AppendInput<T, K = string> {
-  /** Decides the partition, and the order: records of one key are in one partition. Absent or null: no key. */
+  /**
+   * Selects the partition: records with the same key go to one partition and stay in order. Omit it or pass null for no
+   * key.
+   */
   readonly key?: K | null | undefined
-  /** `null`: a tombstone. */
+  /** The record's value. `null` appends a tombstone. */
   readonly value: T
   readonly headers?: HeadersInput | undefined
-  /** Overrules the codec's. */
+  /** Media type of the value. Default: the codec's content type. */
   readonly contentType?: string | undefined
-  /** Milliseconds since 1970; now where absent. */
+  /** The record's creation time, in milliseconds since 1970. Default: now. */
   readonly createTime?: number | undefined
-  /** Overrules the partitioner. A record that was read, and is passed on as it is, keeps its partition only if it has no key. */
+  /**
+   * Overrides the partitioner. A received record that is appended as it is keeps its partition only if it has no key.
+   */
   readonly partition?: number | undefined
   /**
-   * Stores the record once: for `idWindowMs` of the topic, further ones with this id and key are not stored, and resolve with
-   * `duplicate: true` and the place of the first one. Without a key the id decides the partition.
+   * Deduplication id. Within the topic's `idWindowMs`, later records with the same id and key are not stored; they
+   * resolve with `duplicate: true` and the first record's position. Without a key, the id selects the partition.
    */
   readonly id?: string | undefined
-  /** Makes it a job of a flow: topic and id of the record that is scheduled with `after`. */
+  /** Makes the record a job of a flow. Give the topic and id of the record that is scheduled with `after`. */
   readonly partOf?: FlowName | undefined
-  /** Store it only if this holds; otherwise EXPECTATION_FAILED, and it is not stored. */
+  /** Stores the record only if this condition holds. Otherwise the append rejects with EXPECTATION_FAILED. */
   readonly expect?: Expectation | undefined
-  /** Gives up: not stored where it was not sent yet, otherwise unknown. */
+  /** Cancels the append. The outcome is `not_stored` if the record was still unsent, and `unknown` otherwise. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -45,11 +50,11 @@ export interface Appended {
   readonly offset: number
   /** Leader's time of the append, milliseconds since 1970; the same for all records of a batch. */
   readonly timestamp: number
-  /** A record with its id was there before, and this is where. Otherwise absent. */
+  /** Set if a record with the same id was already stored. The other fields then describe that record. */
   readonly duplicate?: true
 }
 
-/** How the records of a topic are written. */
+/** The codecs and settings with which a topic's records are encoded. */
 export interface RecordCodecs<T, K> {
   readonly value: Codec<T>
   readonly key: Codec<K>
@@ -72,12 +77,12 @@ const MEMBERS = [
 ] as const
 const OF_READ_RECORDS = ['topic', 'partition', 'offset', 'timestamp', 'createTime', 'scheduledFor']
 
-/** A record that was read may be passed on as it is, or as a copy: what says where it was is no option. */
+/** Properties to ignore when a received record, or a copy of one, is passed as input. */
 export function passedMembers(input: unknown): readonly string[] | undefined {
   return typeof input === 'object' && input !== null && 'offset' in input ? OF_READ_RECORDS : undefined
 }
 
-/** @throws INVALID_ARGUMENT */
+/** @throws INVALID_ARGUMENT if the input is not an object or has an unknown property */
 export function checkRecord(call: string, input: AppendInput<unknown, unknown>): void {
   if (typeof input !== 'object' || input === null) {
     throw new MillraceError('INVALID_ARGUMENT', `append takes an object such as { key, value }, not ${String(input)}`)
@@ -86,7 +91,7 @@ export function checkRecord(call: string, input: AppendInput<unknown, unknown>):
 }
 
 /**
- * Encodes.
+ * Encodes a record's key, value and headers.
  *
  * @throws INVALID_ARGUMENT with the codec's error as its cause
  */
@@ -112,7 +117,7 @@ export function encodeKey<K>(codec: Codec<K>, key: K): Uint8Array {
 }
 
 /**
- * The key that a call asks for, as a copy: the caller may use its array again while the call waits.
+ * Encodes a lookup key into a fresh array, because the caller may reuse its own while the call is pending.
  *
  * @throws INVALID_ARGUMENT
  */
@@ -164,13 +169,13 @@ function entriesOf(headers: HeadersInput): Iterable<RecordHeader | readonly [str
     if (Symbol.iterator in headers) return headers
     const prototype: unknown = Object.getPrototypeOf(headers)
     const entries = Object.entries(headers)
-    // Others keep what they have where nobody finds it.
+    // A class instance without enumerable properties may hide its headers, which would be lost silently.
     if (entries.length > 0 || prototype === null || prototype === Object.prototype) return entries
   }
   throw new MillraceError('INVALID_ARGUMENT', `headers: ${String(headers)} is no object with names and values`)
 }
 
-/** What a record takes of the buffer, before it is encoded: exact for bytes and ASCII. */
+/** Estimates a record's size in the append buffer. Exact for bytes and ASCII strings. */
 export function estimateBytes(record: RecordInput): number {
   let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES
   if (record.headers !== undefined) for (const { name, value } of record.headers) bytes += name.length + value.length

@@ -1,4 +1,6 @@
-/** One call of `appendMany`: encodes its records and hands them to the producer, one by one or all under one condition. */
+/**
+ * Implements `appendMany`: encodes the records and passes them to the producer, individually or under one condition.
+ */
 
 import { MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import { withHeaders } from '../base/tracing.ts'
@@ -16,17 +18,17 @@ import type { Partitioner } from './route.ts'
 import type { TopicProducer } from './topic-producer.ts'
 
 export interface AppendManyOptions {
-  /** Partition of all records that name none. */
+  /** The partition for records that do not specify one. */
   readonly partition?: number | undefined
-  /** Stores all records or none, if this holds. They must have one key, and fit into one batch. */
+  /** Stores the records atomically, and only if this condition holds. They must share one key and fit in one batch. */
   readonly expect?: KeyExpectation | undefined
-  /** Stores all records or none, in whichever partitions they belong. They must fit into one batch. Default false. */
+  /** Stores all records or none, even across partitions. They must fit in one batch. Default false. */
   readonly atomic?: boolean | undefined
-  /** Gives up: the `results` of the error say which records are stored, not stored, or unknown. */
+  /** Cancels the call. The error's `results` give each record's outcome. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Where records go, and how they are written. */
+/** A topic with its codecs, partitioner and producer. */
 export interface AppendTarget<T, K> {
   readonly topic: string
   readonly codecs: RecordCodecs<T, K>
@@ -34,7 +36,10 @@ export interface AppendTarget<T, K> {
   readonly producer: () => TopicProducer
 }
 
-/** A record that is refused at once ends the call; those before it are appended. @param headers for each record */
+/**
+ * Appends records independently. An invalid record fails together with all later ones; earlier ones are appended.
+ * @param headers added to each record
+ */
 export function appendEach<T, K>(
   target: AppendTarget<T, K>,
   inputs: readonly AppendInput<T, K>[],
@@ -71,7 +76,10 @@ export function appendEach<T, K>(
   return call.promise
 }
 
-/** All records or none, under the condition of the options. @throws what refuses a call that has no records */
+/**
+ * Appends records atomically under `options.expect`. Throws synchronously only if `inputs` is empty and the call is
+ * invalid.
+ */
 export function appendTogether<T, K>(
   target: AppendTarget<T, K>,
   inputs: readonly AppendInput<T, K>[],
@@ -98,7 +106,6 @@ export function appendTogether<T, K>(
   return call.promise
 }
 
-/** @throws INVALID_ARGUMENT */
 export function encodeOne<T, K>(
   input: AppendInput<T, K>,
   codecs: RecordCodecs<T, K>,
@@ -110,7 +117,10 @@ export function encodeOne<T, K>(
   return withHeaders(encodeInput(input, codecs), headers)
 }
 
-/** @throws BUFFER_FULL, SHUTTING_DOWN */
+/**
+ * Returns the producer after checking that the records fit in the append buffer.
+ * @throws BUFFER_FULL, SHUTTING_DOWN
+ */
 function producerWithRoom<T, K>(target: AppendTarget<T, K>, records: readonly RecordInput[]): TopicProducer {
   const producer = target.producer()
   producer.checkBuffer(records.reduce((sum, record) => sum + estimateBytes(record), 0))

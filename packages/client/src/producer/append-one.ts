@@ -1,4 +1,4 @@
-/** One call of `append` or `schedule`: hands its record to the producer. */
+/** Passes the record of one `append` or `schedule` call to the producer. */
 import type { RecordInput } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
 import type { StoredRecord } from './append-batch.ts'
@@ -7,7 +7,10 @@ import { estimateBytes } from './append-input.ts'
 import type { Route } from './route.ts'
 import type { TopicProducer } from './topic-producer.ts'
 
-/** @param ended as for `AppendOne`. @throws what refuses the record at once */
+/**
+ * @param ended called when the record is no longer in flight
+ * @throws synchronously if the record cannot be queued
+ */
 export function appendOne(
   producer: TopicProducer,
   record: RecordInput,

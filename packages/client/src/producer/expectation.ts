@@ -1,9 +1,9 @@
-/** What a caller expects of the log, and how it becomes the route of its records. */
+/** The `expect` option of appends, and its conversion to a route. */
 import { isInRange, MillraceError, type RecordInput, splitTopicId, timelinesIn } from '@millrace/record'
 import { keyText } from '../base/key-text.ts'
 import type { KeyCondition, Partitioner, Route } from './route.ts'
 
-/** Where a record lies: a record that was read, or the result of its append. */
+/** A record's position. A received record and the result of `append` both fit this type. */
 export interface RecordPlace {
   readonly partition: number
   readonly offset: number
@@ -12,20 +12,23 @@ export interface RecordPlace {
 /** A condition on the key of a record. The topic needs `keys`. */
 export type KeyExpectation =
   /**
-   * This record, delivery or result of an append is still the newest of the key; the new record goes to its partition.
-   * `undefined`: no partition has a record of the key.
+   * Holds if this record, delivery or append result is still the key's newest; the new record goes to the same
+   * partition. With `undefined`, holds if no partition has a record of the key.
    */
   | { readonly after: RecordPlace | { readonly record: RecordPlace } | undefined }
-  /** The key's own partition has no record of it behind this offset; `'none'`: none at all. Fails if only another partition has the key. */
+  /**
+   * Holds if the key's partition has no record of the key after this offset, or none at all with `'none'`. Fails if the
+   * key exists only in another partition.
+   */
   | { readonly keyOffset: number | 'none' }
 
-/** A condition on the log: the append is refused with EXPECTATION_FAILED where it does not hold. */
+/** A condition for an append. If it does not hold, the append rejects with EXPECTATION_FAILED. */
 export type Expectation =
   | KeyExpectation
-  /** The partition's next offset. */
+  /** Holds if this is the partition's next offset. */
   | { readonly partitionOffset: number }
 
-/** What a record that was read has beside its place. */
+/** The additional properties that a received record has when it is passed as `expect.after`. */
 interface ReadPlace extends RecordPlace {
   readonly topic?: unknown
   readonly keyBytes?: Uint8Array | null
@@ -34,8 +37,9 @@ interface ReadPlace extends RecordPlace {
 }
 
 /**
- * @param records all that stand under the condition, where there is one
- * @throws INVALID_ARGUMENT: what cannot be written on the wire has to be refused before it is part of a batch
+ * Builds a route from the options of an append.
+ * @param records the records that the condition covers, if there is one
+ * @throws INVALID_ARGUMENT for an invalid condition, which must be rejected before it joins a batch
  */
 export function routeOf(
   { topic, partitioner }: { readonly topic: string; readonly partitioner: Partitioner },
@@ -47,7 +51,10 @@ export function routeOf(
   return expect === undefined ? route : expectedRoute(topic, records ?? [], route, expect)
 }
 
-/** The partition that the caller has chosen. That of a record which was read only says where it was, so its key decides. */
+/**
+ * The partition that the caller chose explicitly. A received record with a key is routed by its key, not by its old
+ * partition.
+ */
 export function namedPartition(input: {
   readonly partition?: number | undefined
   readonly keyBytes?: unknown
@@ -98,12 +105,12 @@ function behind(topic: string, given: unknown, route: Route, condition: KeyCondi
   }
   const topicId = typeof position === 'string' ? splitTopicId(position).topicId : 0
   const timeline = typeof position === 'string' ? timelineIn(position, partition) : undefined
-  // The result of an append names neither its topic nor its timeline.
+  // An append result carries no topic id or timeline, so its timestamp identifies the record instead.
   const timestamp = position === undefined && isInRange('time', last.timestamp) ? last.timestamp : undefined
   return { ...route, partition, condition: { ...condition, after: offset, topicId, timeline, timestamp } }
 }
 
-/** The position of a record may name other partitions too. */
+/** Extracts one partition's timeline from a position token. */
 function timelineIn(position: string, partition: number): number | undefined {
   const at = splitTopicId(position)
     .position.split(',')

@@ -1,4 +1,4 @@
-/** The conditions on keys that a batch has, and what a refusal says about each of them. Pure. */
+/** Extracts a batch's key conditions, and maps a rejection to per-record errors. Pure. */
 
 import { MillraceError } from '@millrace/record'
 import type { TopicView } from '../cluster/cluster-directory.ts'
@@ -18,14 +18,14 @@ export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[
   return conditions
 }
 
-/** @throws TOPIC_REPLACED where the condition speaks of a record of an earlier topic with this name */
+/** @throws TOPIC_REPLACED if the condition refers to a record of a deleted topic with the same name */
 export function checkTopicOf({ topicId }: KeyCondition, { name: topic, id }: TopicView): void {
   if (topicId === 0 || topicId >= id) return
   const message = `expect: after is a record of a topic ${topic} that was deleted`
   throw new MillraceError('TOPIC_REPLACED', message, { details: { topic, topicId } })
 }
 
-/** The answer, with `refuses` where it names conditions of the batch. */
+/** Sets `refuses` on a response that rejects key conditions of this batch. */
 export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
   if (answer.ok || answer.code !== 'EXPECTATION_FAILED') return answer
   const named = new Set(numbers(answer, 'records'))
@@ -34,7 +34,7 @@ export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
   return length === 0 ? answer : { ...answer, refuses: length === conditions.length ? 'all' : 'some' }
 }
 
-/** The failure, as a refusal of those conditions that the leader cannot check because another partition does not answer. */
+/** Narrows a failure to the conditions that the leader cannot check because another partition is unavailable. */
 export function withUnchecked(failure: Failure, routes: readonly Route[], where: string): Failure {
   const named = failure.code === 'LEADER_STARTING' ? numbers(failure, 'records') : []
   if (named.length === 0) return failure
@@ -46,8 +46,8 @@ export function withUnchecked(failure: Failure, routes: readonly Route[], where:
 }
 
 /**
- * @param where for messages: `orders/2`
- * @returns for each record of the batch why it was refused; undefined where it was not
+ * @param where the partition in error messages, e.g. `orders/2`
+ * @returns each record's error, or undefined for records that were not rejected
  */
 export function refusalsOf(
   failure: Failure,
@@ -71,8 +71,8 @@ export function refusalsOf(
 }
 
 /**
- * @param actual offset of a record of the key that stands in the way; −1: the record at `after` is lost
- * @param more `partition`: where that record is, if not in the one of the append
+ * @param actual offset of the key's conflicting record, or −1 if the record at `after` is lost
+ * @param more `partition` is the conflicting record's partition, if it differs from the append's
  */
 export function expectationError(
   where: string,
@@ -93,7 +93,7 @@ export function expectationError(
   })
 }
 
-/** A detail that has numbers between commas. */
+/** Parses an error detail that holds comma-separated numbers. */
 export function numbers({ details }: Failure, name: string): readonly number[] {
   const text = String(details?.[name] ?? '')
   return text === '' ? [] : text.split(',').map(Number)

@@ -1,13 +1,13 @@
 /**
- * Appends to one partition: gathers records into batches and does what the {@link AppendLane} says. All I/O and timers
- * of the producer are here and in the links; all decisions about order and outcomes are in the lane.
+ * Appends to one partition: collects records into batches and performs the actions of the {@link AppendLane}. The
+ * producer's I/O and timers are here and in the links; all decisions about order and outcomes are in the lane.
  *
- * A batch is sent at once when nothing of this partition is under way; otherwise records are gathered until the last
- * batch is acknowledged, or until there are enough to send them beside others. Where as many are in flight as may be, more
- * batches would only wait: the last one grows instead, because a node takes few large ones faster than many small ones.
+ * A batch is sent immediately if the partition has none in flight. Otherwise records accumulate until the last batch is
+ * acknowledged or the new one is large enough to pipeline. At the in-flight limit the new batch keeps growing, because
+ * a node handles a few large batches faster than many small ones.
  *
- * Records under conditions on their keys are gathered in batches of their own. Where the leader refuses some of them, their
- * callers are told, and the others are sent again. The same holds for refused jobs of flows, in any batch.
+ * Records with key conditions get separate batches. If the leader rejects some of them, those fail and the rest is
+ * resent. Rejected jobs of flows are handled the same way in any batch.
  */
 import { MillraceError, type RecordInput, storedPlaces } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
@@ -48,21 +48,23 @@ export interface AppenderContext extends LeaderSearchContext {
   readonly topicAgeMaxMs: number
 }
 
-/** With so many bytes a batch is sent while others are in flight. */
+/** A batch of this size is sent even while others are in flight. */
 const LARGE_BATCH_BYTES = 262_144
-/** Batches grow only where an answer takes at most this part of an attempt's time: four times the size has to fit, too. */
+/**
+ * Batches grow further only while responses take at most this fraction of the attempt timeout, so that a batch four
+ * times as large still completes in time.
+ */
 const FAST_ANSWER_SHARE = 1 / 8
 /**
- * Records of one batch give up together, after the time limit of the last one. So they were appended within this part of it,
- * and within `GATHER_MS_MAX`.
+ * A batch collects records for at most this fraction of `appendTimeoutMs`, capped by `GATHER_MS_MAX`, because all its
+ * records share the last record's deadline.
  */
 const GATHER_SHARE = 1 / 20
 const GATHER_MS_MAX = 500
 
-/** Which partition, of which topic. */
 export interface PartitionName {
   readonly topic: string
-  /** 0: of whichever topic has the name. */
+  /** The expected topic id, or 0 for any topic with this name. */
   readonly id: number
   readonly partition: number
 }
@@ -71,29 +73,29 @@ export class PartitionAppender {
   readonly topic: string
   readonly topicId: number
   readonly partition: number
-  /** Called when records were made a batch: the next ones without a key may go elsewhere. */
+  /** Called when a batch is sealed, so that keyless records can move to another partition. */
   onSealed: () => void = () => {}
-  /** Called when a node says that another topic has the name now. */
+  /** Called when a node reports that the topic was deleted and recreated. */
   onReplaced: () => void = () => {}
   readonly #context: AppenderContext
   readonly #lane: AppendLane
   readonly #search: LeaderSearch
   #nextBatch: BatchBuilder
-  /** Calls whose batches are held until a check of theirs has ended. */
+  /** Calls whose batches are held back until their client-side condition check completes. */
   readonly #checking = new Set<AppendWaiter>()
   readonly #gatherMs: number
   readonly #batches = new Map<number, AppendBatch>()
   #link: AppendLink | null = null
-  /** The link whose end this one hears of; null once it has ended. */
+  /** The link on which a close callback is registered, or null once it has closed. */
   #watched: AppendLink | null = null
   #lastBatch = 0
   #sealScheduled = false
   #timer: TimeLimit | undefined
   #timerAt = Number.POSITIVE_INFINITY
   #isActing = false
-  /** Whether the last answer came soon. */
+  /** Whether the latest response arrived within `FAST_ANSWER_SHARE` of the attempt timeout. */
   #isAnswerFast = false
-  /** Set once the topic is gone: takes what it certainly has not taken. */
+  /** Set once the topic is replaced. Receives the records that the old topic certainly did not store. */
   #returnRecords: ((records: readonly UnroutedRecord[]) => void) | undefined
 
   constructor(context: AppenderContext, { topic, id, partition }: PartitionName) {
@@ -110,16 +112,16 @@ export class PartitionAppender {
     })
   }
 
-  /** Whether nothing waits for a result. */
+  /** Whether no record is pending. */
   get isIdle(): boolean {
     return this.#lane.idle && this.#nextBatch.count === 0
   }
 
   /**
-   * Takes a record; its waiter hears of it exactly once, later.
+   * Queues a record. Its waiter is notified exactly once, asynchronously.
    *
-   * @param now when it was appended, on the context's clock
-   * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: nothing was taken
+   * @param now time of the append call, on the context's clock
+   * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT, in which case nothing is queued
    */
   add(record: RecordInput, waiter: AppendWaiter, index: number, route: Route, now: number): void {
     if (this.#isGathered(now)) this.#seal(undefined)
@@ -132,10 +134,10 @@ export class PartitionAppender {
   }
 
   /**
-   * Takes the records of one call, which stay together, under the condition on their key if the route has one.
+   * Queues the records of one call in a single batch, with their route's key condition, if any.
    *
-   * @param check they keep their place in the order, but are sent only when this has resolved, and fail where it rejects
-   * @throws as `add`
+   * @param check holds the records, in order, until it resolves; they fail if it rejects
+   * @throws the errors of {@link add}
    */
   addCall(
     records: readonly RecordInput[],
@@ -184,14 +186,14 @@ export class PartitionAppender {
     return this.#checking.size > 0 && waiters.some(waiter => this.#checking.has(waiter))
   }
 
-  /** Whether the topic has an index by key, which bounds the batches that are begun from now on. */
+  /** Adjusts the size limit of future batches to whether the topic has a key index. */
   followKeys(hasKeys: boolean): void {
     const { compression, batchBytesMax } = this.#context
     this.#seal(undefined)
     this.#nextBatch = new BatchBuilder(compression, hasKeys ? Math.min(batchBytesMax, KEYS_BATCH_BYTES) : batchBytesMax)
   }
 
-  /** Takes a record that is a batch of its own, under the condition of its route. */
+  /** Queues a record with a `partitionOffset` condition as its own batch. */
   addConditional(record: RecordInput, waiter: AppendWaiter, index: number, route: Route, now: number): void {
     const single = new BatchBuilder(this.#context.compression, this.#context.batchBytesMax)
     const charge = single.add(record, waiter, index, route, now)
@@ -201,8 +203,8 @@ export class PartitionAppender {
   }
 
   /**
-   * Another topic has the name now. What is in flight is waited for and nothing more is sent: records without a condition
-   * that the old topic has certainly not taken are given back, all others get their results.
+   * Stops sending because the topic was recreated, and waits for in-flight batches. Unconditional records that are
+   * certainly not stored go to `returnRecords`; all others are settled.
    */
   stopForReplacedTopic(returnRecords: (records: readonly UnroutedRecord[]) => void): void {
     this.#returnRecords = returnRecords
@@ -213,7 +215,10 @@ export class PartitionAppender {
     this.#act()
   }
 
-  /** The caller gives up. @returns the indexes of its records that are certainly not stored */
+  /**
+   * Withdraws a cancelled call's unsent records.
+   * @returns their indexes
+   */
   drop(waiter: AppendWaiter): readonly number[] {
     const dropped = [...this.#nextBatch.drop(waiter)]
     for (const batch of [...this.#batches.values()]) {
@@ -226,7 +231,7 @@ export class PartitionAppender {
     return dropped
   }
 
-  /** Sends what was gathered; calls back when all that was appended so far has its result. */
+  /** Sends the open batch, and calls `done` when every earlier append has succeeded or failed. */
   flush(done: () => void): void {
     this.#seal(undefined)
     const batches = [...this.#batches.values()].filter(batch => !batch.isSettled)
@@ -239,7 +244,7 @@ export class PartitionAppender {
     }
   }
 
-  /** Settles everything with `error`, as truly as can be. */
+  /** Fails all pending records with `error`, each with the most precise outcome known. */
   close(error: MillraceError): void {
     this.#seal(undefined)
     this.#link?.recall?.(Number.POSITIVE_INFINITY)
@@ -249,7 +254,7 @@ export class PartitionAppender {
     this.#context.status.remove(this)
   }
 
-  /** At the end of this microtask queue, so that calls of one loop travel together. */
+  /** Seals the batch in a microtask, so that appends from one synchronous loop share it. */
   #scheduleSeal(): void {
     if (this.#sealScheduled) return
     this.#sealScheduled = true
@@ -286,7 +291,7 @@ export class PartitionAppender {
     this.onSealed()
   }
 
-  /** Does what the lane says, until it says nothing more. */
+  /** Performs the lane's actions until none remain. */
   #act(): void {
     if (this.#isActing) return
     this.#isActing = true
@@ -363,10 +368,10 @@ export class PartitionAppender {
     )
   }
 
-  /** Limits a failure to the records that have caused it. No attempt of the batch may have been stored. */
+  /** Narrows a failure to the records that caused it. Requires that no attempt of the batch can have been stored. */
   #narrowed(failure: Failure, batch: AppendBatch): Failure {
     const { topic, partition } = this
-    // Later appends wait behind a condition, and need time of their own.
+    // Fail uncheckable conditions after half the timeout, so that appends queued behind them still have time.
     const isLate = this.#context.now() > batch.deadline - this.#context.appendTimeoutMs / 2
     const narrowed = isLate ? withUnchecked(failure, batch.routes, `${topic}/${partition}`) : failure
     return withRefusedJobs(narrowed, batch, topic, partition)
@@ -437,7 +442,10 @@ export class PartitionAppender {
     this.#settled(batch)
   }
 
-  /** Tells the callers whose records are refused. @returns for each record whether it is left */
+  /**
+   * Fails the rejected records of a batch.
+   * @returns for each record, whether it remains in the batch
+   */
   #refuse({ waiters, indexes, routes }: AppendBatch, failure: Failure): readonly boolean[] {
     const errors = failure.errors ?? refusalsOf(failure, routes, `${this.topic}/${this.partition}`)
     return errors.map((error, i) => {
@@ -446,12 +454,18 @@ export class PartitionAppender {
     })
   }
 
-  /** The rest always fits into one set: `BatchBuilder.addCall` and `withRefusedJobs` see to that. */
+  /**
+   * Removes rejected records from a batch. `BatchBuilder.addCall` and `withRefusedJobs` guarantee that the rest fits in
+   * one record set.
+   */
   #amend(batch: AppendBatch, failure: Failure): void {
     keepRecords(batch, this.#refuse(batch, failure))
   }
 
-  /** A condition speaks of offsets of the old topic. */
+  /**
+   * Whether to reroute a failed batch to the recreated topic. Conditional batches refer to the old topic's offsets, so
+   * they fail.
+   */
   #isReturned({ conditional }: AppendBatch, { code, outcome }: Failure): boolean {
     return this.#returnRecords !== undefined && code === 'TOPIC_REPLACED' && outcome === 'not_stored' && !conditional
   }
@@ -471,12 +485,12 @@ export class PartitionAppender {
   #release(batch: AppendBatch): void {
     this.#batches.delete(batch.id)
     this.#context.buffer.give(batch.charge)
-    // Withdrawn: nobody is left to hear of it.
+    // A withdrawn batch gets no `settle` action, so resolve its flushes here.
     this.#settled(batch)
     if (this.#lane.size === 0) this.#context.status.remove(this)
   }
 
-  /** Nothing is under way: no timer may keep the process alive. */
+  /** Stops the timer when idle, so that it does not keep the process alive. */
   #stopTimer(): void {
     this.#timer?.cancel()
     this.#timerAt = Number.POSITIVE_INFINITY

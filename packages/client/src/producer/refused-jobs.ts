@@ -6,10 +6,10 @@ import { type AppendBatch, type AppendWaiter, keepRecords } from './append-batch
 import { numbers } from './key-conditions.ts'
 
 /**
- * The failure, with `refuses` and `errors` if it names jobs of the batch. A refused job fails together with the jobs of the same
- * call and flow, or with the whole call if that is stored all or none.
+ * Adds `refuses` and `errors` to a failure that rejects jobs of the batch. A rejected job fails with all jobs of the
+ * same call and flow, or with the whole call if that is atomic.
  *
- * @param batch no attempt of it may have been stored
+ * @param batch must have no attempt that can have been stored
  */
 export function withRefusedJobs(failure: Failure, batch: AppendBatch, topic: string, partition: number): Failure {
   const { code, details: { records, ...details } = {} } = failure
@@ -34,7 +34,7 @@ export function withRefusedJobs(failure: Failure, batch: AppendBatch, topic: str
   }
   const errors = waiters.map((waiter, i) => byCall.get(waiter)?.get(unitOf(i)))
   const keep = errors.map(error => error === undefined)
-  // The remaining records may be too far apart in time for one set.
+  // The remaining records' timestamps may be too far apart for one record set.
   if (byCall.size === 0 || !keepRecords({ ...batch }, keep)) return failure
   return { ...failure, errors, refuses: keep.includes(true) ? 'some' : 'all' }
 }

@@ -1,4 +1,4 @@
-/** How one record finds its partition. */
+/** Chooses the partition of a record. */
 
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
@@ -12,41 +12,46 @@ export type Partitioner = (key: Uint8Array, partitions: number) => number
 
 export const defaultPartitioner: Partitioner = (key, partitions) => partitionOf(keyHash(key), partitions)
 
-/** What the caller says about it; records of one call share it where they can. */
+/** A record's routing options and conditions. Records of one call share one object where possible. */
 export interface Route {
   readonly partition: number | undefined
   readonly expect: PartitionExpectation | undefined
-  /** Shared by all records of the call. */
+  /** The key condition, shared by all records of the call. */
   readonly condition?: KeyCondition | undefined
-  /** Shared by all records of a call that is stored as a whole, without a condition. */
+  /** Set for an atomic call without a condition, and shared by all its records. */
   readonly together?: WholeCall | undefined
   readonly partitioner: Partitioner
-  /** The record is to come later. */
+  /** Set for a scheduled record. */
   readonly schedule?: RecordSchedule | undefined
 }
 
 export interface WholeCall {
-  /** Records of the call. */
+  /** Number of records in the call. */
   readonly count: number
-  /** @throws MillraceError where they have no common partition */
+  /**
+   * Returns the records' common partition.
+   * @throws MillraceError if they span partitions
+   */
   partitionIn(view: TopicView): number
 }
 
-/** The records of one call are stored, all or none, only if their partition has no record of their key behind an offset. */
+/**
+ * A call's records are stored atomically, and only if their partition has no record of their key after a given offset.
+ */
 export interface KeyCondition {
-  /** As `keyText` gives it. */
+  /** The key, encoded by `keyText`. */
   readonly key: string
-  /** Records of the call. */
+  /** Number of records in the call. */
   readonly count: number
-  /** −1: there must be no record of the key at all. */
+  /** The key must have no record after this offset. −1 means no record at all. */
   readonly after: number
   /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
   /** When the record at `after` was appended. The condition fails if another record has that offset. Undefined skips this check. */
   readonly timestamp?: number | undefined
-  /** The other partitions must not have the key either. */
+  /** Whether the key must also be absent from all other partitions. */
   readonly isEverywhere: boolean
-  /** Of the topic in which the offset counts; 0: not known. */
+  /** Id of the topic to which `after` refers, or 0 if unknown. */
   readonly topicId: number
 }
 
@@ -56,9 +61,9 @@ export type RecordSchedule = MessageInitShape<typeof ScheduleSchema> & {
 }
 
 /**
- * @param chosenBy the `routingBytes` of the record
- * @returns undefined: any partition will do
- * @throws UNKNOWN_PARTITION; INVALID_ARGUMENT where the partitioner throws
+ * @param chosenBy the record's `routingBytes`
+ * @returns the record's partition, or undefined if any will do
+ * @throws UNKNOWN_PARTITION; INVALID_ARGUMENT if the partitioner throws
  */
 export function chosenPartition(chosenBy: Uint8Array | undefined, route: Route, view: TopicView): number | undefined {
   if (route.partition !== undefined) return checked(route.partition, view, 'partition')
@@ -73,10 +78,10 @@ export function chosenPartition(chosenBy: Uint8Array | undefined, route: Route, 
 }
 
 /**
- * The partition in which a scheduled record is to come. It waits where the default partitioner puts it, so that every caller
- * can replace or cancel it.
+ * The partition into which a custom partitioner releases a scheduled record. Until then the record is stored where the
+ * default partitioner puts it, so that every client can replace or cancel it.
  *
- * @returns undefined: the node decides when the record is due
+ * @returns undefined to let the node choose at release time
  */
 export function laterPartition({ key }: RecordInput, route: Route, view: TopicView): number | undefined {
   if (route.partitioner === defaultPartitioner || view.featureLevel < KEY_PLACES_LEVEL) return undefined

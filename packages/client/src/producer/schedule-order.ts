@@ -1,32 +1,32 @@
 /**
- * Keeps the order of the calls that schedule and cancel one record. They take different ways to its partition, so a call waits
- * for the earlier ones of the other kind, and for nothing else.
+ * Orders the calls that schedule and cancel one record. The two kinds use different RPCs, so each call waits for
+ * earlier calls of the other kind.
  */
 import { keyHash } from '@millrace/record'
 
 type Kind = 'schedule' | 'cancel'
 
-/** Calls of one kind that follow each other. */
+/** A run of consecutive `schedule` calls, or consecutive `cancel` calls, for one record. */
 interface Run {
   readonly kind: Kind
-  /** Calls that have not ended; the run before this one counts as one. */
+  /** Number of unfinished calls, plus one until the previous run of calls has ended. */
   open: number
-  /** Resolves when the run before has ended; undefined: it has. */
+  /** Resolves when the previous run of calls ends. Undefined if it has already ended. */
   turn: Promise<void> | undefined
   readonly ended: PromiseWithResolvers<void>
 }
 
 export interface OrderedCall {
-  /** The call may be sent when this resolves; undefined: at once. */
+  /** Resolves when the call may be sent. Undefined if it may be sent immediately. */
   readonly turn: Promise<void> | undefined
-  /** To be called when it is not under way any more. Further calls do nothing. */
+  /** Must be called when the call is no longer in flight. Idempotent. */
   readonly end: () => void
 }
 
 export class ScheduleOrder {
-  /** The last run of each record. Keys with the same hash wait for each other, which does no harm. */
+  /** The latest run of calls per record. A key hash collision only causes harmless waiting. */
   readonly #runs = new Map<string, Run>()
-  /** Turns for which calls of `schedule` wait. */
+  /** The promises on which `schedule` calls are blocked. `flush` waits for them. */
   readonly turns: Set<Promise<void>> = new Set()
 
   begin(kind: Kind, id: string, key: Uint8Array | null): OrderedCall {

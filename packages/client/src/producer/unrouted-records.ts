@@ -1,7 +1,4 @@
-/**
- * Records of one topic that wait until it is known which partitions it has, in the order of their calls. They count against
- * the buffer.
- */
+/** Queues a topic's records in call order until its partitions are known. They count against the append buffer. */
 import type { MillraceError, RecordInput } from '@millrace/record'
 import type { AppendWaiter } from './append-batch.ts'
 import type { AppendBuffer } from './append-buffer.ts'
@@ -13,12 +10,12 @@ export interface UnroutedRecord {
   readonly waiter: AppendWaiter
   readonly index: number
   readonly route: Route
-  /** When it gives up. */
+  /** When the record's append times out. */
   readonly deadline: number
 }
 
 interface Entry extends UnroutedRecord {
-  /** Rises from call to call; 0: it is older than all others. */
+  /** Increases with each queued record. 0 for prepended records, which are older than all others. */
   readonly number: number
   readonly charge: number
 }
@@ -37,27 +34,27 @@ export class UnroutedRecords {
     return this.#entries.length
   }
 
-  /** When the first one gives up. */
+  /** The earliest deadline of the queued records. */
   get deadline(): number {
     return this.#entries.reduce((first, { deadline }) => Math.min(first, deadline), Number.POSITIVE_INFINITY)
   }
 
-  /** Whether one of them stands under a condition on its key. */
+  /** Whether any queued record has a key condition. */
   get hasKeyCondition(): boolean {
     return this.#entries.some(({ route }) => route.condition !== undefined)
   }
 
-  /** The bytes of the record are copied: the caller may use its arrays again. */
+  /** Queues a copy of the record, because the caller may reuse its arrays. */
   add(unrouted: UnroutedRecord): void {
     this.#entries.push(this.#entry({ ...unrouted, record: owned(unrouted.record) }, ++this.#lastNumber))
   }
 
-  /** Records that came before all that wait here. */
+  /** Queues older records ahead of all others. */
   prepend(older: readonly UnroutedRecord[]): void {
     this.#entries = [...older.map(unrouted => this.#entry(unrouted, 0)), ...this.#entries]
   }
 
-  /** Takes out what `which` says, in order. */
+  /** Removes and returns the matching records, in order. */
   take(which: (unrouted: UnroutedRecord) => boolean = () => true): readonly UnroutedRecord[] {
     const taken: Entry[] = []
     const kept: Entry[] = []
@@ -67,7 +64,7 @@ export class UnroutedRecords {
     return taken
   }
 
-  /** To be called when the taken records have a partition or a result: resolves the flushes that waited for them. */
+  /** Resolves the flushes that waited for removed records. Call it once those records are routed or failed. */
   settled(): void {
     const oldest = this.#entries[0]?.number ?? Number.POSITIVE_INFINITY
     const over = this.#flushes.filter(({ upTo }) => upTo < oldest)
@@ -80,7 +77,7 @@ export class UnroutedRecords {
     this.settled()
   }
 
-  /** Resolves when nothing is left of what waits now. */
+  /** Resolves when all currently queued records have left the queue. */
   async flush(): Promise<void> {
     if (this.size === 0) return
     await new Promise<void>(done => {
@@ -95,7 +92,7 @@ export class UnroutedRecords {
   }
 }
 
-/** `slice` would copy arrays, and be a view of Buffers. */
+/** Copies a record's bytes. Avoids `slice`, which returns a view for a Buffer. */
 export function owned(record: RecordInput): RecordInput {
   const { key, value, headers } = record
   return {

@@ -1,7 +1,7 @@
 /**
- * Reads many partitions through one stream: for browsers, which open six connections to a host, for all tabs together, and
- * for clients that reach all nodes through one address, and for reads by key. Any node serves it. After a loss another
- * stream goes on where each cursor stands. Pull only, as a read of one partition.
+ * Reads many partitions through one stream, which any node can serve. Used by browsers (limited to six connections per
+ * host across all tabs), by clients behind a single address, and for reads by key. Pull-based; after a lost connection,
+ * a new stream resumes at each cursor.
  */
 
 import { Format, type ReadPartitionsResponse } from '@millrace/proto'
@@ -17,17 +17,17 @@ import { wirePosition } from './read-position.ts'
 import type { ReaderContext, StreamOptions } from './reader-context.ts'
 import { StreamRetry } from './stream-retry.ts'
 
-/** A partition that failed is asked for again with a new stream for all: not too often. */
+/** Delay before retrying a failed partition, which requires reopening the stream for all partitions. */
 const PARTITION_RETRY_MS = 1_000
 
-/** Ends a stream that is to be opened again with other partitions. */
+/** Abort reason for a stream that must be reopened with a different set of partitions. */
 const REOPEN = new MillraceError('CANCELLED', 'the stream is opened again with other partitions')
 
 export class MergedReader {
   readonly cursors: PartitionCursor[]
   readonly #context: ReaderContext
   readonly #options: StreamOptions
-  /** The present stream, until its partitions have changed. */
+  /** Aborts the current stream when its set of partitions changes. */
   #call: AbortController | null = null
   /** Partitions that failed and were not opened again since. */
   readonly #failing = new Set<PartitionCursor>()
@@ -46,9 +46,10 @@ export class MergedReader {
   }
 
   /**
-   * Batches, until all partitions are at their ends, the signal fires, or one has an error that trying again does not help.
+   * Yields batches until all partitions end, the signal fires, or a partition fails permanently.
    *
-   * @throws as a read of one partition; UNSUPPORTED where the node knows no such streams: the cursors can be read one by one
+   * @throws the errors of `PartitionReader`; UNSUPPORTED if the node lacks multi-partition reads, in which case the
+   * cursors can be read separately
    */
   async *batches(): AsyncGenerator<PartitionBatch> {
     const { signal } = this.#options
@@ -75,7 +76,7 @@ export class MergedReader {
     }
   }
 
-  /** Another partition's leader each time: some may be gone, and any node will do. */
+  /** Picks a different partition's leader after each failure. Any node can serve the stream, and some may be down. */
   #node(signal: AbortSignal): Promise<string> {
     const { topic } = this.#options
     const cursors = this.#unfinished()
@@ -87,11 +88,11 @@ export class MergedReader {
     return this.cursors.filter(cursor => !cursor.atEnd)
   }
 
-  /** One stream, until nothing more comes of it. */
+  /** Yields the batches of one `ReadPartitions` call. */
   async *#stream(url: string, call: AbortController): AsyncGenerator<PartitionBatch> {
     const { topic, identity, live, batchBytesMax, key } = this.#options
     const { connections, directory, format } = this.#context
-    // Both at once: a partition that is added later ends this call.
+    // Snapshot the partitions and register the call together, so that adding a partition later aborts this call.
     const open = this.#unfinished()
     this.#call = call
     const { connection, release } = connections.read(url)
@@ -106,7 +107,7 @@ export class MergedReader {
           live,
           batchBytesMax,
           hello: CLIENT_HELLO,
-          // The history of a key is read in order to decide on it, so it has to be complete.
+          // A read by key must use the leader: applications base decisions on a key's complete history.
           anyReplica: directory.routing === 'any' && key === undefined,
           linearizable: true,
           acceptsGaps: true,
@@ -124,7 +125,7 @@ export class MergedReader {
         if (cursor.atEnd || response.event.case === 'failed') reading.delete(cursor.partition)
       }
       if (reading.size > 0) throw new MillraceError('CONNECTION_LOST', `${url} has ended the stream`)
-      // What is left has failed, and nothing else is waited for.
+      // All remaining partitions have failed, so back off before reopening the stream.
       if (open.some(cursor => !cursor.atEnd)) await sleep(PARTITION_RETRY_MS, call.signal)
     } finally {
       call.abort()
@@ -140,7 +141,7 @@ export class MergedReader {
     if (event.case !== 'read') return null
     if (event.value.event.case === 'subscribed') {
       const { topic, identity, key } = this.#options
-      // A node of an earlier version would send the records of all keys.
+      // An older node would ignore the key filter and send all records.
       if (key !== undefined && !event.value.event.value.byKey) throw noIndexError(topic)
       const topicId = Number(event.value.event.value.topicId)
       if (topicId === 0) await identity.confirm(connection)
@@ -154,7 +155,7 @@ export class MergedReader {
     return batch
   }
 
-  /** The others go on, and after a while all are asked for again. */
+  /** Handles one partition's failure. The other partitions continue until the stream is reopened after a delay. */
   #partitionFailed(cursor: PartitionCursor, error: MillraceError, url: string, call: AbortController): void {
     this.#retry.check(error, [cursor])
     this.#retry.partitionFailed(error, url, cursor)
@@ -163,12 +164,12 @@ export class MergedReader {
     status.report(this, { state: 'reconnecting', what: `read of ${cursor.where}`, reason: error.message })
     sleep(PARTITION_RETRY_MS, call.signal).then(
       () => call.abort(REOPEN),
-      // The stream has ended before.
+      // The stream ended before the retry delay did.
       () => {},
     )
   }
 
-  /** Waits before the next try, or throws where there is none. */
+  /** Backs off before the next attempt, or throws if the error is permanent. */
   async #recover(error: MillraceError, url: string | undefined): Promise<void> {
     const cursors = this.#unfinished()
     this.#retry.check(error, cursors)

@@ -1,4 +1,4 @@
-/** Asks the leaders of partitions for offsets, until each has answered once. */
+/** Fetches offsets from partition leaders, with retries. */
 import { controlPage, type ListOffsetsRequest } from '@millrace/proto'
 import type { ControlPage, DataRange } from '@millrace/record'
 import { rpcError } from '../transport/rpc-error.ts'
@@ -6,24 +6,24 @@ import type { ReaderContext, StreamOptions } from './reader-context.ts'
 import { untilAnswered } from './until-answered.ts'
 
 export interface PartitionOffsets extends DataRange {
-  /** Of the first record appended at or after the time that was asked for; `end` where there is none. */
+  /** Offset of the first record appended at or after the requested time, or `end` if there is none. */
   readonly atTime: number
   /** The control records that were asked for. */
   readonly control: ControlPage
 }
 
-/** What is asked beside the first and the next offset. */
+/** The optional parts of a `ListOffsets` request. */
 type Question = Partial<Pick<ListOffsetsRequest, 'time' | 'controlFrom' | 'controlEnd'>>
 
 type ReadTarget = Pick<StreamOptions, 'topic' | 'signal' | 'identity'>
 
-/** Time limit of a call to one node, in ms. */
+/** Timeout of a call to one node. */
 const CALL_MS = 5_000
 
 /**
- * @param startedAt as for `untilAnswered`
- * @returns one answer per partition, in the order given
- * @throws what the cluster answers; CANCELLED
+ * @param startedAt when the read started; `connectTimeoutMs` counts from then
+ * @returns one result per partition, in the order given
+ * @throws the broker's error; CANCELLED
  */
 export async function partitionOffsets(
   context: ReaderContext,

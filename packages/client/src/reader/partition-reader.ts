@@ -1,6 +1,6 @@
 /**
- * Reads one partition through a stream of its own: finds its leader, and after a loss opens another stream where its
- * cursor stands. Pull only: the stream is read when a caller wants the next batch, and until then HTTP/2 stops the broker.
+ * Reads one partition through its own stream to the leader, and resumes at the cursor after a lost connection.
+ * Pull-based: until the caller requests the next batch, HTTP/2 flow control holds back the broker.
  */
 
 import { Format } from '@millrace/proto'
@@ -28,9 +28,9 @@ export class PartitionReader {
   }
 
   /**
-   * Batches, until the end, the signal, or an error that trying again does not help.
+   * Yields batches until the partition ends, the signal fires, or a permanent error occurs.
    *
-   * @throws CANCELLED when the signal fires; OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNREACHABLE and other terminal errors
+   * @throws CANCELLED, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNREACHABLE and other permanent errors
    */
   async *batches(): AsyncGenerator<PartitionBatch> {
     const { topic, signal } = this.#options
@@ -54,7 +54,7 @@ export class PartitionReader {
     }
   }
 
-  /** One stream, to its end. Returns without an error where the broker has ended it. */
+  /** Yields the batches of one `Read` call. Returns normally only when the cursor has reached its end. */
   async *#stream(url: string, attempt: AbortController): AsyncGenerator<PartitionBatch> {
     const { topic, identity, live, batchBytesMax } = this.#options
     const { connections, directory, format, status } = this.#context
@@ -92,16 +92,16 @@ export class PartitionReader {
         }
         if (cursor.atEnd) return
       }
-      // A live stream has no end of its own, and others end where they should: this one broke off.
+      // A stream that ends before the cursor's end was cut off.
       if (!cursor.atEnd) throw new MillraceError('CONNECTION_LOST', `${url} has ended the stream`)
     } finally {
-      // Leaving the loop does not end the call; only its signal does.
+      // Leaving the loop does not cancel the RPC; only its abort signal does.
       attempt.abort()
       release()
     }
   }
 
-  /** Waits before the next try, or throws where there is none. */
+  /** Backs off before the next attempt, or throws if the error is permanent. */
   async #recover(error: MillraceError, url: string | undefined): Promise<void> {
     const { directory, status } = this.#context
     const cursor = this.#cursor

@@ -1,7 +1,6 @@
 /**
- * From what a Read stream sends to runs of records, in both formats: frames, verified and opened here, or records that
- * the broker has decoded (where this runtime cannot). Offsets must go on without a gap from what was asked for,
- * except in a read by key and where a node says that it has compacted them.
+ * Decodes read responses into runs of records, from either raw frames (verified here) or records that the broker has
+ * decoded. Offsets must be contiguous, except in a read by key or in a range that the node reports as compacted.
  */
 import { decodeHeaders, type ReadRecord } from '@millrace/proto'
 import {
@@ -15,7 +14,7 @@ import {
 import type { RecordColumns } from './received-record.ts'
 import type { RecordRun } from './record-list.ts'
 
-/** The records of one message from an offset on. */
+/** The new records of one read response. */
 export interface OpenedMessage {
   readonly runs: readonly RecordRun[]
   /** Offset of the first record. */
@@ -25,12 +24,12 @@ export interface OpenedMessage {
 }
 
 /**
- * Opens a run of frames.
+ * Verifies and decodes consecutive frames.
  *
- * @param next offset to go on from; what is before it is left out
- * @param end offset of the first record that is not wanted; it was a high watermark, so that no frame goes beyond it
- * @param where for messages: `orders/2`
- * @throws CORRUPT_BATCH where a checksum is wrong; OFFSET_OUT_OF_RANGE where records are missing
+ * @param next the first wanted offset; earlier records are skipped
+ * @param end the first unwanted offset. It was a high watermark, so no frame straddles it
+ * @param where the partition in error messages, e.g. `orders/2`
+ * @throws CORRUPT_BATCH if a checksum is wrong; OFFSET_OUT_OF_RANGE if records are missing
  */
 export function openFrames(frames: Uint8Array, next: number, end: number, where: string): OpenedMessage {
   const runs: RecordRun[] = []
@@ -50,7 +49,7 @@ export function openFrames(frames: Uint8Array, next: number, end: number, where:
   return { runs, baseOffset: next, nextOffset, byteLength: frames.length }
 }
 
-/** The same for decoded records. */
+/** Like {@link openFrames}, for records that the broker has decoded. */
 export function openRecords(given: readonly ReadRecord[], next: number, end: number, where: string): OpenedMessage {
   const records = given.filter(({ offset }) => offset < end)
   const runs: RecordRun[] = []
@@ -71,7 +70,7 @@ export function openRecords(given: readonly ReadRecord[], next: number, end: num
   return { runs, baseOffset: next, nextOffset, byteLength }
 }
 
-/** The same for records whose offsets have gaps. */
+/** Like {@link openRecords}, but allows gaps in the offsets. */
 export function openKeyRecords(given: readonly ReadRecord[], next: number, end: number): OpenedMessage {
   const records = given.filter(({ offset }) => offset >= next && offset < end)
   let byteLength = 0
@@ -84,7 +83,7 @@ export function openKeyRecords(given: readonly ReadRecord[], next: number, end: 
   return { runs, baseOffset: runs[0]?.baseOffset ?? next, nextOffset, byteLength }
 }
 
-/** The message without the control records of streams. Its offsets are those of the records that are left, if there are any. */
+/** Filters out the control records of streams, and narrows the offset range to the remaining records, if any. */
 export function withoutControl(message: OpenedMessage): OpenedMessage {
   if (!message.runs.some(({ columns }) => columns.mayHaveControl)) return message
   const runs = message.runs.flatMap(dataRuns)
@@ -104,7 +103,7 @@ function dataRuns(run: RecordRun): RecordRun[] {
   return runs
 }
 
-/** Nothing is ever passed over in silence. */
+/** Throws on a gap in the offsets, so that records are never skipped silently. */
 function checkNoGap(next: number, baseOffset: number, where: string): void {
   if (baseOffset <= next) return
   throw new MillraceError(

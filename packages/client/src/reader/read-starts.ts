@@ -1,4 +1,4 @@
-/** Decides which partitions a read has, and where each begins. */
+/** Decides which partitions a read covers, and where each starts. */
 import { type ControlPage, MillraceError, newestData } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import type { TopicView } from '../cluster/cluster-directory.ts'
@@ -9,7 +9,7 @@ import type { ReaderContext, StreamOptions } from './reader-context.ts'
 import { untilAnswered } from './until-answered.ts'
 
 /**
- * @param partitions only these
+ * @param partitions restricts the read to these partitions
  * @throws UNKNOWN_TOPIC, UNKNOWN_PARTITION, TOPIC_REPLACED, UNREACHABLE, CANCELLED
  */
 export async function startsOf(
@@ -29,7 +29,7 @@ export async function startsOf(
   return start.last === 0 ? starts : newest(context, options, startedAt, start.last, starts)
 }
 
-/** Whether what is known of the topic is enough: the number of partitions may have changed since. */
+/** Whether the cached metadata matches the position's topic and covers all requested partitions. */
 function canUse({ id, partitions: count }: TopicView, start: ReadStart, partitions?: readonly number[]): boolean {
   const wanted = partitions ?? [...start.named.keys()]
   return (start.topicId === 0 || start.topicId === id) && wanted.every(partition => partition < count)
@@ -45,13 +45,12 @@ async function currentView(
   const { topic, signal, identity } = options
   return await untilAnswered(context, options, startedAt, async () => {
     const view = await (needsAll ? directory.current(topic, signal) : directory.refresh(topic, signal))
-    // Without a position of the past, the topic is whichever has the name when its records are read.
+    // Without a position token, the read binds to whichever topic has the name when it subscribes.
     if (identity.id !== 0) identity.check(view.id)
     return view
   })
 }
 
-/** @throws UNKNOWN_PARTITION */
 function chosen(
   { name, partitions: count }: TopicView,
   start: ReadStart,
@@ -71,7 +70,10 @@ function chosen(
   })
 }
 
-/** The newest `count` records of these partitions. A read that is not live ends there, also if more is appended meanwhile. */
+/**
+ * Finds the start offsets for the newest `count` records. Also fixes the end offsets, so that a finite read ignores
+ * later appends.
+ */
 async function newest(
   context: ReaderContext,
   options: StreamOptions,
@@ -93,7 +95,7 @@ async function newest(
   const offsets = await newestData(ranges, count, { offsetsAt, controlIn }, wallMs())
   return ranges.map(({ partition, first, end }, i) => {
     const offset = offsets[i]!
-    // Retention may remove the oldest before they are read: what is left is the newest all the same.
+    // At the log start use `earliest`, so that the read survives if retention removes the oldest records first.
     const from = offset === first && first < end ? ({ at: 'earliest' } as const) : ({ at: 'offset', offset } as const)
     return { partition, from, end }
   })

@@ -1,6 +1,6 @@
 /**
- * A record as a reader gets it. Key, value and headers are decoded when they are asked for, the value once; bytes are
- * views on the batch, so keeping a record keeps its batch in memory.
+ * A record received by a reader. Key, value and headers are decoded on access, and the value is cached. Raw bytes are
+ * views into the batch, so retaining a record keeps its batch in memory.
  */
 import { FLOW_HEADER, type FlowSummary } from '@millrace/proto/plain-flow'
 import { type ErrorCode, MillraceError, type RecordHeader } from '@millrace/record'
@@ -9,7 +9,7 @@ import type { Codec } from '../base/codec.ts'
 /** Columns of decoded records: a record set, or records that a broker has decoded. */
 export interface RecordColumns {
   readonly count: number
-  /** False: no record is a control record. */
+  /** False guarantees that no record is a control record. */
   readonly mayHaveControl: boolean
   isControl(i: number): boolean
   key(i: number): Uint8Array | null
@@ -20,19 +20,21 @@ export interface RecordColumns {
   scheduledFor(i: number): number | undefined
 }
 
-/** What all records of a batch share. */
+/** The topic, partition and codecs shared by all records of a batch. */
 export interface RecordOrigin<T, K> {
   readonly topic: string
   readonly partition: number
   readonly valueCodec: Codec<T>
   readonly keyCodec: Codec<K>
-  /** Position of the read behind the record with this offset. */
+  /** Returns the position token that resumes the read after this offset. */
   positionAfter(offset: number): string
 }
 
+/** A record read from a topic. It is decoded on access, and keeps its whole batch in memory while you retain it. */
 export class ReceivedRecord<T, K = string> {
+  /** The record's offset within its partition. */
   readonly offset: number
-  /** Leader's time of the append, milliseconds since 1970. */
+  /** When the leader appended the record, in milliseconds since 1970. */
   readonly timestamp: number
   readonly #origin: RecordOrigin<T, K>
   readonly #columns: RecordColumns
@@ -56,16 +58,19 @@ export class ReceivedRecord<T, K = string> {
     return this.#origin.partition
   }
 
-  /** Null where the record has none. @throws UNDECODABLE, with the record's position in its details */
+  /**
+   * The decoded key, or null if the record has none.
+   * @throws UNDECODABLE, with the record's position in its details
+   */
   get key(): K | null {
     const bytes = this.#columns.key(this.#index)
     return bytes === null ? null : this.#decode(this.#origin.keyCodec, bytes, 'key')
   }
 
   /**
-   * `null` for a tombstone, even if `T` does not include it.
+   * The value, decoded on first access. `null` for a tombstone, even if `T` does not include it.
    *
-   * @throws UNDECODABLE, CORRUPT_BATCH, UNSUPPORTED, with the record's position in its details: a read goes on behind it
+   * @throws UNDECODABLE, CORRUPT_BATCH, UNSUPPORTED; `details.position` resumes a read after this record
    */
   get value(): T {
     if (!this.#decoded) {
@@ -76,55 +81,62 @@ export class ReceivedRecord<T, K = string> {
     return this.#value as T
   }
 
-  /** Says that older records of this key are obsolete. */
+  /** Whether the record is a tombstone: it has no value, and marks the key's older records as obsolete. */
   get isTombstone(): boolean {
     return this.valueBytes === null
   }
 
   /**
-   * A tombstone whose header `millrace-stream` says what has happened to the stream with this key. Only reads with
-   * `streams: 'all'` have those.
+   * Whether this is a stream's control record: a tombstone whose `millrace-stream` header describes a lifecycle event.
+   * Only reads with `streams: 'all'` return these.
    */
   get isControl(): boolean {
     return this.#columns.isControl(this.#index)
   }
 
-  /** The value as stored; null for a tombstone. A view on the batch. @throws CORRUPT_BATCH, UNSUPPORTED */
+  /**
+   * The raw value as a view into the batch, or null for a tombstone.
+   * @throws CORRUPT_BATCH, UNSUPPORTED
+   */
   get valueBytes(): Uint8Array | null {
     return this.#stored('value', () => this.#columns.value(this.#index))
   }
 
-  /** The key as stored; null where there is none. A view on the batch. */
+  /** The raw key as a view into the batch, or null if the record has no key. */
   get keyBytes(): Uint8Array | null {
     return this.#columns.key(this.#index)
   }
 
+  /** The record's headers, with values as bytes. Use {@link header} to get one as text. */
   get headers(): readonly RecordHeader[] {
     return this.#stored('headers', () => this.#columns.headers(this.#index))
   }
 
-  /** The first header of this name, as text. */
+  /** Returns the first header with this name as UTF-8 text, or undefined if there is none. */
   header(name: string): string | undefined {
     const found = this.headers.find(header => header.name === name)
     return found === undefined ? undefined : decoder.decode(found.value)
   }
 
-  /** Media type of the value; empty: unknown. */
+  /** Media type of the value, or an empty string if unknown. */
   get contentType(): string {
     return this.#stored('content type', () => this.#columns.contentType(this.#index))
   }
 
-  /** Producer's time of the record, milliseconds since 1970. */
+  /** The creation time set by the producer, in milliseconds since 1970. */
   get createTime(): number {
     return this.#columns.createTime(this.#index)
   }
 
-  /** When a record that was scheduled was due, milliseconds since 1970. */
+  /** When the record was due, in milliseconds since 1970. Undefined unless it was scheduled. */
   get scheduledFor(): number | undefined {
     return this.#columns.scheduledFor(this.#index)
   }
 
-  /** The counts of the flow whose last record this is, from feature level 16 on. @throws UNDECODABLE */
+  /**
+   * The flow's job counts if this is the last record of a flow, otherwise undefined. Needs feature level 16.
+   * @throws UNDECODABLE
+   */
   get flow(): FlowSummary | undefined {
     const json = this.header(FLOW_HEADER)
     try {
@@ -134,11 +146,12 @@ export class ReceivedRecord<T, K = string> {
     }
   }
 
-  /** Resume token: `read({ from: record.position })` goes on behind this record, in all partitions of this read. */
+  /** A resume token: `read({ from: record.position })` continues after this record, in all partitions of this read. */
   get position(): string {
     return this.#origin.positionAfter(this.offset)
   }
 
+  /** Returns a plain object with the decoded key, value and headers. Throws if they cannot be decoded. */
   toJSON(): object {
     const { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, contentType } = this
     const headers = this.headers.map(header => ({ name: header.name, value: decoder.decode(header.value) }))
@@ -150,14 +163,14 @@ export class ReceivedRecord<T, K = string> {
     try {
       return codec.decode(bytes)
     } catch (error) {
-      // The codec cannot work at all: no record is to blame.
+      // UNSUPPORTED means that the codec cannot work at all, not that this record is bad.
       const isUnsupported = error instanceof MillraceError && error.code === 'UNSUPPORTED'
       const code = isUnsupported ? 'UNSUPPORTED' : 'UNDECODABLE'
       throw this.#failure(code, what, error, { contentType: this.contentType })
     }
   }
 
-  /** Values and what belongs to them are opened late, and that can fail. */
+  /** Reads a lazily unpacked column, and adds the record's position to any error. */
   #stored<V>(what: string, open: () => V): V {
     try {
       return open()
@@ -166,7 +179,7 @@ export class ReceivedRecord<T, K = string> {
     }
   }
 
-  /** The error has the position behind this record, from which a read can continue in all partitions. */
+  /** Creates an error that includes the position from which a read can resume after this record. */
   #failure(code: ErrorCode, what: string, cause: unknown, more: Readonly<Record<string, string>> = {}): MillraceError {
     const { topic, partition, offset, position } = this
     const reason = cause instanceof Error ? cause.message : String(cause)

@@ -1,18 +1,19 @@
-/** The records of a batch, made one by one as they are looked at. */
+/** The records of a batch. Record objects are created lazily on access. */
 import { ReceivedRecord, type RecordColumns, type RecordOrigin } from './received-record.ts'
 
-/** Records that follow each other without gaps and were appended at the same time: one frame, usually. */
+/** Records with consecutive offsets and the same append time, usually one frame. */
 export interface RecordRun {
   readonly columns: RecordColumns
-  /** First record of `columns` that belongs to the batch: a frame may begin before the asked offset. */
+  /** Index in `columns` of the run's first record. A frame may start before the requested offset. */
   readonly first: number
-  /** The record of `columns` behind the last one that belongs to the batch. */
+  /** Index in `columns` after the run's last record. */
   readonly end: number
   /** Offset of record 0 of `columns`. */
   readonly baseOffset: number
   readonly timestamp: number
 }
 
+/** The records of a batch. Iterate over it, or call `slice()` for an array. */
 export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>> {
   readonly length: number
   readonly #origin: RecordOrigin<T, K>
@@ -24,7 +25,7 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
     this.length = runs.reduce((sum, run) => sum + run.end - run.first, 0)
   }
 
-  /** Record `i`, from 0; undefined behind the end. */
+  /** Returns the record at zero-based index `i`, or undefined if `i` is negative or past the end. */
   at(i: number): ReceivedRecord<T, K> | undefined {
     let rest = i
     for (const run of this.#runs) {
@@ -35,7 +36,7 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
     return undefined
   }
 
-  /** Records `start` to `end` − 1 as an array. */
+  /** Returns the records from `start` up to but excluding `end`, as an array. */
   slice(start = 0, end: number = this.length): ReceivedRecord<T, K>[] {
     const records: ReceivedRecord<T, K>[] = []
     let i = 0

@@ -6,10 +6,13 @@ import type { MillraceError } from '@millrace/record'
 import type { ReaderContext } from './reader-context.ts'
 
 export class RepairWait {
-  /** The last damaged range of each partition, and when the read first met it. */
+  /** The latest damaged range of each partition, and when the read first hit it. */
   readonly #ranges = new Map<number, { readonly firstOffset: unknown; readonly sinceMs: number }>()
 
-  /** Notes a failure of the read. @returns whether it is at a range that has been damaged for `connectTimeoutMs` */
+  /**
+   * Records a read failure.
+   * @returns whether the same range has now been damaged for `connectTimeoutMs`
+   */
   isOver({ code, details }: MillraceError, { now, connectTimeoutMs }: ReaderContext, partition: number = 0): boolean {
     if (code !== 'RANGE_DAMAGED') return false
     const { firstOffset } = details

@@ -1,7 +1,4 @@
-/**
- * Decides what follows the failure of a stream of records: another try, after a pause that grows, or the end of the read.
- * Tells the directory and the status of the client about it.
- */
+/** Decides whether a failed read stream is retried with backoff or ends the read, and updates the cached leaders. */
 import type { MillraceError } from '@millrace/record'
 import { backoffMs } from '../base/backoff.ts'
 import { sleep } from '../base/cancellation.ts'
@@ -12,14 +9,14 @@ import type { ReaderContext, StreamOptions } from './reader-context.ts'
 import { RepairWait } from './repair-wait.ts'
 import { BACKOFF, unanswered } from './until-answered.ts'
 
-/** A damaged frame is asked for again: it may have been damaged on the way. */
+/** Maximum attempts for a corrupt frame. It is retried because it may have been damaged in transit. */
 const CORRUPT_MAX = 3
 
 export class StreamRetry {
   readonly #context: ReaderContext
   readonly #options: StreamOptions
   readonly #repairs = new RepairWait()
-  /** Of the first connection. */
+  /** Timeout of the read's first connection. */
   #limit: TimeLimit | undefined
   #lastError: MillraceError | undefined
   #failures = 0
@@ -30,14 +27,14 @@ export class StreamRetry {
     this.#options = options
   }
 
-  /** Streams in a row that failed before a node began to read. */
+  /** Consecutive stream failures since the last successful subscription. */
   get failures(): number {
     return this.#failures
   }
 
   /**
-   * Begins an attempt to read these partitions. It ends with the read, and where no node reads any of them for us within
-   * `connectTimeoutMs` of the first attempt; the caller has to abort it in any case.
+   * Starts an attempt to read these partitions. The returned controller aborts when the read ends, or if no partition
+   * is subscribed within `connectTimeoutMs` of the first attempt. The caller must always abort it afterwards.
    */
   begin(cursors: readonly PartitionCursor[]): AbortController {
     const { now, connectTimeoutMs } = this.#context
@@ -59,18 +56,18 @@ export class StreamRetry {
     return attempt
   }
 
-  /** A node reads a partition for us. */
+  /** Called when a node has accepted the subscription to a partition. */
   subscribed(): void {
     this.#failures = 0
     this.#limit?.cancel()
   }
 
-  /** Undamaged records have arrived. */
+  /** Called when intact records arrive. */
   received(): void {
     this.#corrupt = 0
   }
 
-  /** @throws the error where another try does not help these partitions */
+  /** Rethrows the error if it is permanent, or if the retries for these partitions are exhausted. */
   check(error: MillraceError, cursors: readonly PartitionCursor[]): void {
     const { now, connectTimeoutMs } = this.#context
     if (error.code === 'TOPIC_REPLACED') throw this.#options.identity.replaced(error)
@@ -88,11 +85,11 @@ export class StreamRetry {
     this.#context.directory.forgetLeader(this.#options.topic, partition, url)
   }
 
-  /** Reports the failure of the stream at `url`, and waits before the next try. The first one is made at once. */
+  /** Records the failure of the stream at `url` and backs off. The first retry is immediate. */
   async wait(error: MillraceError, url: string | undefined, cursors: readonly PartitionCursor[]): Promise<void> {
     const { topic, signal } = this.#options
     this.#lastError = error
-    // Twice in a row without an answer of the node: it cannot be reached there.
+    // Mark the address as unreachable only after the second consecutive failure.
     const why = this.#failures > 0 ? error : undefined
     if (url !== undefined) {
       for (const { partition } of cursors) this.#context.directory.forgetLeader(topic, partition, url, why)

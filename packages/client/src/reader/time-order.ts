@@ -1,26 +1,27 @@
 /**
- * Puts the beginning of a read in order of time: records of several partitions, up to an offset in each. What comes after is
- * read as usual. Holds one batch per partition; from a stream of many partitions, what it brings until the slowest has come.
+ * Merges the initial records of several partitions by append time, up to an end offset in each; later records are read
+ * as usual. Buffers one batch per partition or, for a multi-partition stream, everything that arrives before the
+ * slowest partition responds.
  */
 import type { PartitionBatch, PartitionCursor } from './partition-cursor.ts'
 
 export interface BatchSource {
   readonly batches: AsyncGenerator<PartitionBatch>
-  /** The partitions that it reads. */
+  /** The cursors of the partitions that this source reads. */
   readonly cursors: readonly PartitionCursor[]
 }
 
 /**
- * Leaves the sources where they stand when it ends; when it is left early, it ends them.
+ * Yields batches in append-time order. Leaves the sources open when it completes, and closes them on early exit.
  *
- * @param ends offset of each partition behind the last record that is to be in order; undefined: its high watermark
- *   when the read began. Its cursor must be watched then. A fold that overtakes the read extends the order to the fold's end
+ * @param ends each partition's end offset for ordering. Undefined means its initial high watermark, and requires a
+ * cursor with `isWatched`. A fold that overtakes the read extends the ordering to the fold's end
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],
   ends: ReadonlyMap<PartitionCursor, number | undefined>,
 ): AsyncGenerator<PartitionBatch> {
-  /** Arrived, by partition, in pieces of one time each. */
+  /** Buffered batches by partition, split so that each has a single timestamp. */
   const waiting = new Map<PartitionCursor, PartitionBatch[]>()
   const isMissing = (cursor: PartitionCursor): boolean => {
     const { position } = cursor
@@ -33,7 +34,7 @@ export async function* inTimeOrder(
   let isOver = false
   try {
     for (;;) {
-      // Which record is the oldest is known when each partition has shown its next one.
+      // The oldest record is known only once every partition's next record is buffered.
       const asked = [...open].filter(({ cursors }) => cursors.some(isMissing))
       await Promise.all(
         asked.map(async source => {
@@ -53,7 +54,7 @@ export async function* inTimeOrder(
   }
 }
 
-/** Records of one time stay together. */
+/** Splits a batch into batches with a single timestamp each. */
 function byTime(batch: PartitionBatch): PartitionBatch[] {
   const count = batch.runs.reduce((sum, run) => sum + run.end - run.first, 0)
   return batch.runs.map(run => {
@@ -64,7 +65,7 @@ function byTime(batch: PartitionBatch): PartitionBatch[] {
   })
 }
 
-/** The partition whose next record is the oldest, up to where another one is older. */
+/** Dequeues records from the partition with the oldest one, until another partition has an older record. */
 function takeOldest(waiting: ReadonlyMap<PartitionCursor, PartitionBatch[]>): PartitionBatch | undefined {
   const queues = [...waiting.values()].filter(queue => queue.length > 0).toSorted(byFirst)
   const [queue, next] = queues
@@ -92,7 +93,7 @@ export interface AppendTime {
   readonly partition: number
 }
 
-/** Below 0 where `a` counts as the older one of two records in different partitions. Nodes decide so for `latest`, too. */
+/** Orders records of different partitions; negative if `a` is older. Nodes use the same order for `latest`. */
 export function compareAppends(a: AppendTime, b: AppendTime): number {
   return a.timestamp - b.timestamp || b.partition - a.partition
 }

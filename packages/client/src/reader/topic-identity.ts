@@ -1,17 +1,16 @@
 /**
- * Which topic a read is about. A name can be given to another topic, where positions and offsets of the old one mean
- * nothing: going on there would skip records, or repeat them, in silence. Ids of topics only rise.
+ * Pins a read to one topic id. Offsets of a deleted topic are meaningless in a new topic with the same name, so
+ * continuing there would silently skip or repeat records. Topic ids only increase.
  */
 import { MillraceError } from '@millrace/record'
 import type { Connection } from '../transport/connection.ts'
 
-/** Queries to one node: at most one is in flight and one is next, for all callers. */
+/** Topic id queries to one node, shared by all callers: at most one in flight and one queued. */
 interface Queries {
   running: Promise<number>
   next: Promise<number> | null
 }
 
-/** Time limit of a query for the id, in ms. */
 const QUERY_TIMEOUT_MS = 5_000
 
 export class TopicIdentity {
@@ -21,8 +20,8 @@ export class TopicIdentity {
   #id: number
 
   /**
-   * @param id of the topic that is meant; 0: the one that has the name when it is first read
-   * @param signal of the read
+   * @param id the expected topic id, or 0 to adopt the first id seen
+   * @param signal the read's abort signal
    */
   constructor(topic: string, id: number, signal: AbortSignal) {
     this.#topic = topic
@@ -30,16 +29,16 @@ export class TopicIdentity {
     this.#signal = signal
   }
 
-  /** 0: not known yet. */
+  /** The pinned topic id, or 0 if not yet known. */
   get id(): number {
     return this.#id
   }
 
   /**
-   * Takes note of the topic that a node reads for us.
+   * Checks the topic id that a node reports against the pinned one.
    *
-   * @param found 0: the node does not say
-   * @throws TOPIC_REPLACED; REPLICA_BEHIND where the node has not heard of the newer topic yet
+   * @param found 0 if the node reports none
+   * @throws TOPIC_REPLACED; REPLICA_BEHIND if the node still has an older topic
    */
   check(found: number): void {
     if (found === 0 || found === this.#id) return
@@ -51,12 +50,12 @@ export class TopicIdentity {
     }
   }
 
-  /** The same for a node that has opened a partition without a word about the topic: it is asked afterwards. */
+  /** Queries and checks the topic id of a node that did not report it on subscription. */
   async confirm(connection: Connection): Promise<void> {
     this.check(await this.#queryId(connection))
   }
 
-  /** The error of a read for a node's refusal with TOPIC_REPLACED. */
+  /** Converts a node's TOPIC_REPLACED error to the error that the reader receives. */
   replaced(refusal: MillraceError): MillraceError {
     return this.#error(Number(refusal.details.newTopicId ?? 0), refusal)
   }
@@ -73,7 +72,7 @@ export class TopicIdentity {
     )
   }
 
-  /** An answer to a question that was asked after this call. */
+  /** Returns the topic id from a query that starts after this call. */
   #queryId(connection: Connection): Promise<number> {
     const known = this.#queries.get(connection.url)
     if (known === undefined) {

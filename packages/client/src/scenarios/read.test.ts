@@ -354,7 +354,7 @@ test('a reader that stops asking stops the broker', { tags: ['slow'] }, async ()
   await read.next()
   // Later calls of the same client are answered meanwhile.
   for (let later = 0; later < 20; later++) await topicOf('orders').append({ value: 'a' })
-  // Of 20 MB about the windows of HTTP/2 and what the sockets hold are on the way.
+  // Only the part of the 20 MB that fits in the HTTP/2 windows and socket buffers has been sent.
   expect(cluster.framesSent).toBeLessThan(30)
   let count = 4
   for await (const batch of read) count += batch.records.length

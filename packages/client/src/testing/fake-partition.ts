@@ -46,7 +46,7 @@ export class FakePartition {
     return last === undefined ? 0 : last.baseOffset + last.count
   }
 
-  /** Of the first record at or after this time. */
+  /** Offset of the first record at or after this time. */
   offsetAt(timeMs: number): number {
     return this.entries.find(entry => entry.timestamp >= timeMs)?.baseOffset ?? this.highWatermark
   }

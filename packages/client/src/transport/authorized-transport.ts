@@ -1,6 +1,6 @@
 /**
- * Sends the token of the client with each call, and goes on with a new token where a node has refused the old one. A call is
- * repeated only if a node says that it had no effect.
+ * Adds the client's token to each call, and retries with a renewed token if a node rejects it. A call is retried only
+ * if the node reports that it had no effect.
  */
 import type { Transport } from '@connectrpc/connect'
 import { TOKEN_PREFIX } from '@millrace/credentials/secret-text'
@@ -37,7 +37,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
       const isCurrent = async (): Promise<boolean> => (await tokens.get(input, signal, sent)) === sent
       const ended = async (reason: unknown): Promise<never> => {
         if (!isTokenRefused(reason) || !(isOpen || tokens.noteRefused(sent))) throw reason
-        // If the function fails, the next stream reports why.
+        // If the token function fails here, the next stream reports the error.
         throw (await isCurrent().catch(() => false)) ? reason : renewal(reason)
       }
       return { ...response, message: watched(response.message, opened, ended) }
@@ -45,7 +45,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
   }
 }
 
-/** Whether a stream has ended only because its token has, and is to be opened again with a new one. */
+/** Whether a stream ended only because its token expired, and should be reopened with a new token. */
 export function isRenewal({ code, retryable, cause }: MillraceError): boolean {
   return code === 'UNAUTHENTICATED' && retryable && cause !== undefined
 }
@@ -61,7 +61,10 @@ function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token
   return headers
 }
 
-/** Older nodes, which know no other tokens, also refuse a call after its effect if the identity ends meanwhile. */
+/**
+ * Whether this is an identity token. Calls with one are not retried, because older nodes may reject it after the call
+ * has taken effect.
+ */
 function isOfIdentity(token: Token): boolean {
   return token?.startsWith(TOKEN_PREFIX) === true
 }
@@ -72,8 +75,9 @@ function isTokenRefused(reason: unknown): boolean {
 }
 
 /**
- * @param opened is called at the first message
- * @param ended gets the error that ends the messages, and rejects
+ * Wraps a message stream.
+ * @param opened called on the first message
+ * @param ended receives the stream's error, and must reject
  */
 function watched<T>(
   messages: AsyncIterable<T>,

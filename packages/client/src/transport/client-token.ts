@@ -1,29 +1,29 @@
 /**
- * The option `token`: asks its function, and bounds the wait for its promise. No message shows a token, not even one that
- * cannot be used.
+ * Implements the `token` option: calls the token function and limits the wait for its promise. Error messages never
+ * include a token, not even an invalid one.
  */
 import { plainToken, tokenProblem, withoutTokens } from '@millrace/credentials/secret-text'
 import { MillraceError } from '@millrace/record'
 import { timeLimit } from '../base/running-clock.ts'
 
-/** Undefined: calls are made without one. */
+/** A bearer token, or undefined to make calls without one. */
 export type Token = string | undefined
 
-/** The function of the option `token` gets this right after a node has refused a token, and no argument otherwise. */
+/** Passed to the `token` function right after a node has rejected a token. Otherwise the function gets no argument. */
 export interface TokenRefusal {
-  /** The token, as it was sent. If the function still holds it, it should get a new one at once. */
+  /** The rejected token. If it is still the cached one, fetch a new token now. */
   readonly refused: string
 }
 
-/** A function is asked at each call, so a renewed token counts at once. */
+/** A token, or a function that is called for each request so that a renewed token takes effect immediately. */
 export type TokenSource = string | ((refusal?: TokenRefusal) => Token | PromiseLike<Token>)
 
 export class ClientToken {
   readonly #source: TokenSource
   readonly #waitMsMax: number
-  /** What ends each wait, with the request that waits. */
+  /** Requests waiting for a token, keyed by the function that aborts each wait. */
   readonly #waits = new Map<(error: Error) => void, object>()
-  /** The first token with which a stream could not be opened, since one could. */
+  /** The first token rejected on opening a stream since a stream was last accepted. */
   #refused: { readonly token: Token } | undefined
 
   constructor(source: TokenSource, waitMsMax: number) {
@@ -36,10 +36,10 @@ export class ClientToken {
   }
 
   /**
-   * The token for a request; a promise only if the function returns one.
+   * Returns the token for a request, as a promise only if the token function returns one.
    *
-   * @param refused the token with which a node has just refused this request
-   * @throws INVALID_ARGUMENT; UNAUTHENTICATED without a cause where the promise is rejected or late, or the signal fires
+   * @param refused the token that a node has just rejected for this request
+   * @throws INVALID_ARGUMENT; UNAUTHENTICATED without a cause if the promise rejects or times out, or the signal fires
    */
   get(request: object, signal: AbortSignal | undefined, refused?: Token): Token | Promise<Token> {
     const source = this.#source
@@ -53,7 +53,10 @@ export class ClientToken {
     return isPromise(found) ? this.#wait(found, request, signal) : checkedIfAny(found)
   }
 
-  /** Ends a request that still waits for its token. @returns its error; undefined: it does not wait */
+  /**
+   * Aborts a request that is still waiting for its token.
+   * @returns its error, or undefined if it was not waiting
+   */
   recall(request: object): MillraceError | undefined {
     for (const [end, waiting] of this.#waits) {
       if (waiting !== request) continue
@@ -64,12 +67,15 @@ export class ClientToken {
     return undefined
   }
 
-  /** A node has opened a stream. */
+  /** Records that a node accepted a stream's token. */
   noteAccepted(): void {
     this.#refused = undefined
   }
 
-  /** A node has refused to open a stream. @returns false if it is the second token in a row: a third one would not help */
+  /**
+   * Records that a node rejected a stream's token.
+   * @returns false for a second distinct token in a row, since a third would not help
+   */
   noteRefused(token: Token): boolean {
     this.#refused ??= { token }
     return this.#refused.token === token
@@ -89,7 +95,7 @@ export class ClientToken {
     try {
       found.then(
         token => {
-          // From now on the request is sent, so it must not count as recalled.
+          // The request is about to be sent, so `recall` must no longer report it as unsent.
           this.#waits.delete(reject)
           resolve(token)
         },
@@ -106,7 +112,7 @@ export class ClientToken {
 
 const FUNCTION = 'option token: the function that should return it'
 
-/** Whether a call was not made, because the function has given no token. */
+/** Whether a call was never sent because the token function failed. */
 export function lacksToken({ code, cause }: MillraceError): boolean {
   return code === 'UNAUTHENTICATED' && cause === undefined
 }
@@ -116,14 +122,20 @@ function unanswered(): MillraceError {
   return new MillraceError('UNAUTHENTICATED', message, { retryable: true })
 }
 
-/** A provider may be away for a moment. With a MillraceError, the function itself says why, and whether to try again. */
+/**
+ * Converts a rejection of the token function. It is retryable, as the provider may be briefly down, unless a
+ * MillraceError says otherwise.
+ */
 function rejected(reason: unknown): MillraceError {
   if (reason instanceof MillraceError)
     return new MillraceError('UNAUTHENTICATED', withoutTokens(reason.message), { retryable: reason.retryable })
   return new MillraceError('UNAUTHENTICATED', `${FUNCTION} rejects with ${kindOf(reason)}`, { retryable: true })
 }
 
-/** A function with an optional parameter of its own may fail on a {@link TokenRefusal}: it is then asked without one. */
+/**
+ * Requests a new token. A function with an unrelated optional parameter may fail on a {@link TokenRefusal}, so it is
+ * then called without one.
+ */
 function renewed(source: Exclude<TokenSource, string>, refused: string): Token | PromiseLike<Token> {
   try {
     const found = source({ refused })
@@ -142,7 +154,7 @@ function checkedIfAny(token: Token): Token {
 }
 
 /**
- * The token without what files and variables add to it.
+ * Validates a token, and strips whitespace, quotes and similar artefacts of files and environment variables.
  *
  * @throws INVALID_ARGUMENT
  */
@@ -159,10 +171,10 @@ export function checkedToken(token: unknown): string {
   throw new MillraceError('INVALID_ARGUMENT', `option token: the token ${problem}; it is not shown here`)
 }
 
-/** Not what the error says: that may contain the token, as when a file with one is parsed as JSON. */
+/** Describes an error by name and code only. Its message may contain the token, as JSON parse errors do. */
 function kindOf(error: unknown): string {
   if (!(error instanceof Error)) return 'something that is no Error'
-  // `fetch` has the code in the cause.
+  // `fetch` puts the error code in the cause.
   const { code } = ('code' in error ? error : (error.cause ?? {})) as { readonly code?: unknown }
   return code !== undefined && /^\w+$/.test(String(code)) ? `${error.name} (${code})` : error.name
 }

@@ -1,8 +1,8 @@
 /**
- * Connections to nodes, opened when first used: per URL one that all calls and appends share, and others for read streams,
- * each with a bounded number of them. A node bounds the streams of a connection, and streams above that would wait in
- * silence; and a bulk read must not stand in the way of an acknowledgement. How bytes travel is the dialler's
- * business (HTTP/2 of Node, fetch of browsers, a router in the same process); everything above sees Connect clients.
+ * Lazily opened connections to nodes. Each URL has one connection for unary calls and appends, and separate ones for
+ * read streams, so that bulk reads cannot delay acknowledgements. Read streams per connection are capped, because
+ * streams above a node's limit would wait silently. The `Dial` function supplies the transport (Node's HTTP/2, `fetch`,
+ * or an in-process router); higher layers see only Connect clients.
  */
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import {
@@ -19,23 +19,23 @@ import { authorizedTransport } from './authorized-transport.ts'
 import type { ClientToken } from './client-token.ts'
 import { limitedTransport } from './limited-transport.ts'
 
-/** The versions of the protocol that this client speaks, as it says on every stream. */
+/** The protocol versions that this client supports, sent at the start of every stream. */
 export const CLIENT_HELLO: {
   readonly protocolMin: number
   readonly protocolMax: number
   readonly client: string
 } = { protocolMin: 1, protocolMax: 1, client: '@millrace/client' }
 
-/** One way to one node. */
+/** A transport to one node. */
 export interface Wire {
   readonly transport: Transport
-  /** Ends all calls and the connection under them. A later call may open it again. */
+  /** Aborts all calls and closes the connection. A later call may reopen it. */
   readonly reset: (reason: Error) => void
-  /** Whether calls cannot send and receive at a time, as a stream of appends does. Default: they can. */
+  /** Returns true if the transport lacks bidirectional streams, which append streams need. Default false. */
   readonly isOneWay?: () => boolean
 }
 
-/** Makes the wire to a node's base URL; connects no sooner than the first call. */
+/** Creates the transport for a node's base URL. It must not connect before the first call. */
 export type Dial = (url: string) => Wire
 
 export interface Connection {
@@ -49,11 +49,14 @@ export interface Connection {
   readonly flows: Client<typeof FlowService>
   readonly reset: (reason: Error) => void
   readonly isOneWay: () => boolean
-  /** Ends a unary call that still waits for its token. @returns its error; undefined: it may have been sent */
+  /**
+   * Aborts a unary call that is still waiting for its token.
+   * @returns its error, or undefined if it may have been sent
+   */
   readonly recall: (request: object) => MillraceError | undefined
 }
 
-/** A place for one read stream. */
+/** A slot for one read stream on a connection. */
 export interface ReadLease {
   readonly connection: Connection
   release(): void
@@ -64,7 +67,7 @@ interface ReadConnection {
   streams: number
 }
 
-/** Read streams of one connection; brokers allow 1,000 by default. */
+/** Maximum read streams per connection. Brokers allow 1,000 by default. */
 const READ_STREAMS_MAX = 256
 
 export class ConnectionPool {
@@ -87,7 +90,7 @@ export class ConnectionPool {
     return connection
   }
 
-  /** A connection with room for one more read stream. To be released when the stream has ended. */
+  /** Reserves a slot for a read stream. The caller must release it when the stream ends. */
   read(url: string): ReadLease {
     const connections = this.#reads.get(url) ?? []
     this.#reads.set(url, connections)
@@ -120,7 +123,7 @@ export class ConnectionPool {
     if (this.#closed !== undefined) throw this.#closed
     const { transport: plain, reset, isOneWay = () => false } = this.#dial(url)
     const limited = limitedTransport(url, plain)
-    // The time limit of a call begins when it has its token.
+    // A call's timeout starts only after its token has been obtained.
     const transport = this.#token === undefined ? limited : authorizedTransport(limited, this.#token)
     return {
       url,

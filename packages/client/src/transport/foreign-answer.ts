@@ -1,8 +1,8 @@
-/** Explains answers of other programs, and of nodes that are too old for a call. */
+/** Explains responses from servers that are not Millrace nodes, or are too old for a call. */
 import { Code, ConnectError } from '@connectrpc/connect'
 import { isFromBroker } from './rpc-error.ts'
 
-/** The error of a call to `url`, with advice where nobody there knows the call. */
+/** Adds advice to a call's error if the server at `url` does not implement the method. */
 export function withAdvice(url: string, reason: unknown): unknown {
   const error = ConnectError.from(reason)
   if (error.code !== Code.Unimplemented || isFromBroker(error)) return reason

@@ -1,21 +1,21 @@
 /**
- * The way to one address over HTTP/2: a session that is opened for the first call, and another one for the next call after
- * it was lost or the node let it run out. Calls that are under way stay with theirs.
+ * The HTTP/2 connection to one address. Opens a session on the first call, and a new one after that session is lost or
+ * receives GOAWAY. In-flight calls stay on their session.
  */
 import type { ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { Credentials } from '@millrace/credentials'
 import { Http2Session, notConnected } from './http2-session.ts'
 
-/** Also what connect-node calls a session manager. */
+/** Also implements connect-node's session manager interface. */
 export class Http2Connection {
   readonly authority: string
-  /** Node leaves the brackets of an IPv6 address out, and nodes refuse that. */
+  /** The explicit `:authority`. Node.js would omit the brackets of an IPv6 address, which brokers reject. */
   readonly #host: string
   readonly #credentials: Credentials
-  /** For new calls. */
+  /** The session for new calls. */
   #session: Http2Session | undefined
   readonly #sessions = new Set<Http2Session>()
-  /** The last one that was opened; it may have ended. */
+  /** The most recently opened session, which may have ended. */
   #newest: Http2Session | undefined
 
   constructor(url: string, credentials: Credentials) {
@@ -25,22 +25,25 @@ export class Http2Connection {
     this.#credentials = credentials
   }
 
-  /** Whether something there answered the last session, and not in HTTP/2. */
+  /** Whether the server answered the latest session in a protocol other than HTTP/2. */
   get isOtherProtocol(): boolean {
     return this.#newest?.isOtherProtocol === true
   }
 
-  /** Whether the other side ended the last session without a word. */
+  /** Whether the server closed the latest session without responding. */
   get isUnanswered(): boolean {
     return this.#newest?.isUnanswered === true
   }
 
-  /** For connect-node; such a call keeps the process alive while it is open. */
+  /** Opens a stream for connect-node. The stream keeps the process alive while it is open. */
   request(method: string, path: string, headers: OutgoingHttpHeaders): Promise<ClientHttp2Stream> {
     return this.open({ ...headers, ':method': method, ':path': path }, true)
   }
 
-  /** @throws Error caused by NotProcessedError where there is no way to the node */
+  /**
+   * Opens an HTTP/2 stream.
+   * @throws Error caused by NotProcessedError if the node is unreachable
+   */
   async open(headers: OutgoingHttpHeaders, keepsAlive: boolean): Promise<ClientHttp2Stream> {
     for (;;) {
       const session = await this.#usable()
@@ -49,7 +52,7 @@ export class Http2Connection {
     }
   }
 
-  /** Sessions look at what arrives themselves. */
+  /** Required by connect-node. Does nothing, because sessions track received bytes themselves. */
   notifyResponseByteRead(): void {}
 
   /** Ends all calls and the connection. The next call opens it again. */
@@ -61,14 +64,17 @@ export class Http2Connection {
   async #usable(): Promise<Http2Session> {
     const known = this.#session
     if (known !== undefined && (await known.answers())) return known
-    // A call that waited beside this one may have opened another session.
+    // A concurrent call may already have opened a new session.
     if (this.#session === known || this.#session === undefined) this.#session = this.#connect()
     const session = this.#session
     await session.opened
     return session
   }
 
-  /** @throws as `open`, where a TLS file cannot be used any more */
+  /**
+   * Opens a session.
+   * @throws Error caused by NotProcessedError if a TLS file has become unusable
+   */
   #connect(): Http2Session {
     let session: Http2Session
     try {

@@ -1,8 +1,7 @@
 /**
- * One HTTP/2 session, from its opening to its end. While calls are open, a silent node is pinged. An idle session is
- * pinged before it takes a call.
+ * One HTTP/2 session. Pings a silent node while calls are open, and before reusing an idle session.
  *
- * A session keeps the process alive only for calls that say so: a stream of appends stays open when there is nothing to do.
+ * The session keeps the process alive only for calls that request it, because an append stream stays open while idle.
  */
 import {
   type ClientHttp2Session,
@@ -15,73 +14,76 @@ import { type Credentials, dialProblem } from '@millrace/credentials'
 import { runningMs, type TimeLimit, timeLimit } from '../base/running-clock.ts'
 import { NotProcessedError } from './not-processed-error.ts'
 
-/** Bytes of one response stream that may be on the way before its reader takes them. */
+/** HTTP/2 flow-control window of each response stream. */
 const STREAM_WINDOW_BYTES = 1_048_576
-/** The same for all streams of a connection together; it starts at 64 KiB otherwise. */
+/** HTTP/2 flow-control window of the whole connection. The protocol's default is only 64 KiB. */
 const SESSION_WINDOW_BYTES = 16 * 1_048_576
 const PING_INTERVAL_MS = 3_000
 const PING_TIMEOUT_MS = 3_000
 const OPENING_MS = 3_000
 const IDLE_MS_MAX = 900_000
 
-/** These timers do not keep the process alive; a caller that waits has its own time limit, which does. */
+/** Session timers do not keep the process alive. A waiting caller's own timeout does. */
 const UNREFERENCED = { keepsAlive: false }
 
 export class Http2Session {
-  /** Rejects with an Error caused by NotProcessedError. */
+  /** Resolves when the session is connected. Rejects with an Error caused by NotProcessedError. */
   readonly opened: Promise<void>
   /** Resolves when the session has ended. */
   readonly closed: Promise<void>
   readonly #authority: string
   readonly #http2: ClientHttp2Session
-  /** Node would let the socket of a destroyed session go on dialling for minutes, and the process with it. */
+  /**
+   * Aborts the TCP connect. Node would otherwise keep dialling for minutes after the session is destroyed, keeping the
+   * process alive.
+   */
   #dialling: AbortController | undefined = new AbortController()
-  /** The other side has proved that it speaks HTTP/2. */
+  /** Whether the server's HTTP/2 SETTINGS frame has arrived. */
   #isHttp2 = false
   #isOtherProtocol = false
   #isEndedHere = false
-  /** The last stream that the other side has taken, once it takes no more. */
+  /** The last stream id that the server accepted, from its GOAWAY frame. */
   #lastTaken = Number.POSITIVE_INFINITY
   #streams = 0
-  /** Streams that keep the process alive. */
+  /** Number of streams that keep the process alive. */
   #keepAliveStreams = 0
   #bytesReceived = 0
   #receivedAt = Number.POSITIVE_INFINITY
-  /** Under way: Node refuses a ping where ten are unanswered. */
+  /** The in-flight ping. It is shared because Node allows only ten unanswered pings. */
   #ping: Promise<boolean> | undefined
-  /** Next check whether the node answers, or the end of an idle session. */
+  /** Timer for the next liveness check, or for closing an idle session. */
   #timer: TimeLimit | undefined
 
-  /** @throws Error where a TLS file cannot be used */
+  /** @throws Error if a TLS file is unusable */
   constructor(authority: string, credentials: Credentials) {
     this.#authority = authority
     const http2 = connect(authority, {
       ...(authority.startsWith('https:') && credentials.dialOptions),
       settings: { initialWindowSize: STREAM_WINDOW_BYTES, enablePush: false },
-      // For the socket, which gets all options. Node's types do not list this one.
+      // Node passes `signal` on to the socket, although its types do not list the option.
       ...{ signal: this.#dialling?.signal },
     })
     this.#http2 = http2
     this.closed = new Promise(resolve => http2.once('close', resolve))
     this.opened = this.#opening()
-    // Callers that wait for it get the error.
+    // Avoid an unhandled rejection if nobody awaits `opened`.
     this.opened.catch(() => {})
   }
 
-  /** Whether the first bytes that came were not those of HTTP/2. */
+  /** Whether the server responded in a protocol other than HTTP/2. */
   get isOtherProtocol(): boolean {
     return this.#isOtherProtocol
   }
 
-  /** Whether the other side has ended the session without a word. */
+  /** Whether the server closed the session without responding. */
   get isUnanswered(): boolean {
     return this.#http2.destroyed && !this.#isHttp2 && !this.#isOtherProtocol && !this.#isEndedHere
   }
 
   /**
-   * Whether a call may go over it. A session on which nothing came for a while has to answer first.
+   * Whether the session can carry a new call. Pings first if nothing was received recently.
    *
-   * @throws as `opened`
+   * @throws the connection error if the session fails to open
    */
   async answers(): Promise<boolean> {
     await this.opened
@@ -92,16 +94,16 @@ export class Http2Session {
     return false
   }
 
-  /** Undefined: the session has ended meanwhile. */
+  /** Opens a stream, or returns undefined if the session has ended. */
   open(headers: OutgoingHttpHeaders, keepsAlive: boolean): ClientHttp2Stream | undefined {
     if (this.#isOver()) return undefined
     const stream = this.#http2.request(headers)
     const destroy = stream.destroy.bind(stream)
-    // A session that fails ends all its streams with one error, and not all of them have the same outcome.
+    // Give each stream its own copy of a session error, because their outcomes can differ.
     stream.destroy = (error?: Error) => destroy(error && ownError(error))
     stream.prependListener('error', (error: Error) => {
       this.#detectOtherProtocol(error)
-      // With TLS 1.3 a client hears only after the handshake that its certificate is refused.
+      // With TLS 1.3, a client learns only after the handshake that its certificate was rejected.
       if (!this.#isHttp2 && dialProblem(error) !== undefined) error.cause ??= notProcessed(this.#authority, error)
       const isLeftOut = (stream.id ?? 0) > this.#lastTaken
       if (stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM && !isLeftOut) return
@@ -132,16 +134,16 @@ export class Http2Session {
       http2.once('connect', () => {
         patience.cancel()
         this.#dialling = undefined
-        // Node announces the connection a moment later. `close` rejects if the client was closed meanwhile.
+        // The session may have been destroyed before Node emitted `connect`. The `close` handler then rejects.
         if (http2.destroyed) return
-        // Not before: nothing else keeps the process alive while TLS begins.
+        // Unref only once connected: nothing else keeps the process alive during the TLS handshake.
         http2.unref()
         http2.setLocalWindowSize(SESSION_WINDOW_BYTES)
         this.#receivedAt = runningMs()
         this.#startIdleTimer()
         resolve()
       })
-      // The node is stopping. Node leaves a session without calls open then, and the server would wait for it.
+      // On GOAWAY, Node.js leaves an idle session open, and the stopping server would wait for it.
       http2.on('goaway', (_code, lastTaken) => {
         this.#lastTaken = lastTaken
         if (this.#streams === 0) http2.destroy()
@@ -162,12 +164,12 @@ export class Http2Session {
     })
   }
 
-  /** Takes no more calls; those under way may go on. */
+  /** Whether the session accepts no new calls. In-flight calls may continue. */
   #isOver(): boolean {
     return this.#http2.closed || this.#http2.destroyed
   }
 
-  /** Something of HTTP/1.1 answers in text, or does not offer HTTP/2 when TLS begins. */
+  /** Detects an HTTP/1.1 server, which either causes a protocol error or does not offer HTTP/2 in ALPN. */
   #detectOtherProtocol(error: Error): void {
     if (this.#isHttp2 || !('code' in error)) return
     if (error.code === 'ERR_HTTP2_ERROR' || String(error.code).endsWith('NO_APPLICATION_PROTOCOL')) {
@@ -194,7 +196,10 @@ export class Http2Session {
     if (!this.#http2.destroyed && this.#streams > 0) this.#scheduleCheck()
   }
 
-  /** Whether anything came since the last time; on a slow link the answer to a ping waits behind records. */
+  /**
+   * Whether any bytes arrived since the last check. They prove liveness on a slow link, where a pong queues behind
+   * records.
+   */
   #hasReceived(): boolean {
     const bytes = this.#http2.destroyed ? this.#bytesReceived : this.#http2.socket.bytesRead
     if (bytes === this.#bytesReceived) return false
@@ -203,7 +208,7 @@ export class Http2Session {
     return true
   }
 
-  /** Whether the node answers a ping, which all that ask meanwhile share. */
+  /** Whether the node answers a ping. Concurrent callers share one ping. */
   #answersPing(): Promise<boolean> {
     this.#ping ??= this.#sendPing().finally(() => {
       this.#ping = undefined
@@ -229,7 +234,7 @@ function ownError(error: Error): Error {
   return Object.assign(own, { ...error, name: error.name, stack: error.stack })
 }
 
-/** The error of a call for which there is no connection. */
+/** Creates the error for a call that could not connect. */
 export function notConnected(authority: string, error: unknown): Error {
   const { message, isPermanent } = notProcessed(authority, error)
   return new Error(message, { cause: new NotProcessedError(message, { cause: error, isPermanent }) })
@@ -238,7 +243,7 @@ export function notConnected(authority: string, error: unknown): Error {
 function notProcessed(authority: string, error: unknown): NotProcessedError {
   const problem = dialProblem(error)
   const { message = '', code = '' } = (error ?? {}) as { readonly message?: string; readonly code?: string }
-  // A connection that breaks during the handshake may come about the next time.
+  // A connection reset during the handshake may be transient.
   const isPermanent = problem !== undefined && code !== 'ECONNRESET'
   const why = problem ?? (message || 'the connection was closed')
   return new NotProcessedError(`no connection to ${authority}: ${why}`, { isPermanent })

@@ -1,7 +1,6 @@
 /**
- * The streams of a Connect transport straight on node:http2. The bytes are those of the Connect protocol, but a record set
- * goes out by reference, and a message of frames is handed out as it arrived. Calls that are no streams, or that have a
- * time limit, are left to connect-node.
+ * Connect streams implemented directly on node:http2, so that record sets and frames are not copied. Unary calls and
+ * streams with a timeout are delegated to connect-node.
  */
 import { type ClientHttp2Stream, constants, type IncomingHttpHeaders } from 'node:http2'
 import {
@@ -33,7 +32,7 @@ export interface Http2TransportOptions {
   readonly baseUrl: string
   readonly connection: Http2Connection
   readonly messageBytesMax: number
-  /** For everything else. */
+  /** The transport for unary calls and for streams with a timeout. */
   readonly other: Transport
 }
 
@@ -47,7 +46,7 @@ export function http2Transport(options: Http2TransportOptions): Transport {
         return other.stream(method, signal, timeoutMs, header, input, contextValues)
       }
       const path = `${prefix}/${method.parent.typeName}/${method.name}`
-      // A stream of appends stays open when there is nothing to do; appends under way have time limits that keep a process alive.
+      // An idle append stream must not keep the process alive. In-flight appends do that through their timeouts.
       const rests = method.methodKind === 'bidi_streaming'
       const headers = { ...REQUEST_HEADERS, ...Object.fromEntries(new Headers(header)), ':path': path }
       const stream = await connection.open(headers, !rests)
@@ -69,7 +68,7 @@ class Http2Call {
   readonly #stream: ClientHttp2Stream
   readonly #reader: MessageReader
   readonly #writer: MessageWriter
-  /** Why the call was ended on this side. */
+  /** Why the client ended the call. */
   #reason: Error | undefined
 
   constructor(stream: ClientHttp2Stream, messageBytesMax: number, signal: AbortSignal | undefined) {
@@ -83,7 +82,7 @@ class Http2Call {
     stream.once('close', () => signal.removeEventListener('abort', abort))
   }
 
-  /** Sends what there is to send; what fails there fails the call. */
+  /** Sends all input messages. An error from the input fails the call. */
   async send<I extends DescMessage>(schema: I, input: AsyncIterable<MessageInitShape<I>>): Promise<void> {
     const writer = this.#writer
     try {
@@ -98,7 +97,10 @@ class Http2Call {
     }
   }
 
-  /** @throws ConnectError where the answer is none of the protocol; Error where there is none */
+  /**
+   * Waits for the response headers.
+   * @throws ConnectError if the status is not 200; Error if no response arrives
+   */
   async headers(): Promise<Headers> {
     const headers = await new Promise<IncomingHttpHeaders>((resolve, reject) => {
       this.#stream.once('response', resolve)
@@ -117,7 +119,10 @@ class Http2Call {
     return response
   }
 
-  /** @throws ConnectError of the server; Error where the connection failed */
+  /**
+   * Yields the response messages.
+   * @throws ConnectError from the server; Error if the connection failed
+   */
   async *receive<O extends DescMessage>(schema: O): AsyncGenerator<MessageShape<O>> {
     try {
       for await (const { flags, message } of this.#reader) {

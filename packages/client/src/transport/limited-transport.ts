@@ -1,13 +1,13 @@
 /**
- * Time limits of calls by the clock of the SDK (`running-clock.ts`), instead of by the timers of Connect: those end a call
- * whose answer has arrived while the program computed or the laptop slept. The server learns of the limit as before.
+ * Enforces call timeouts with the SDK's clock (`running-clock.ts`). Connect's own timers would fail a call whose
+ * response arrived during an event-loop pause or system sleep. The timeout is still sent to the server.
  */
 import { Code, ConnectError, type Transport } from '@connectrpc/connect'
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 import { timeLimit } from '../base/running-clock.ts'
 import { withAdvice } from './foreign-answer.ts'
 
-/** How the Connect protocol tells a server when the caller gives up. */
+/** The Connect header that carries the call's timeout. */
 const LIMIT_HEADER = 'connect-timeout-ms'
 
 export function limitedTransport(url: string, transport: Transport): Transport {
@@ -15,7 +15,7 @@ export function limitedTransport(url: string, transport: Transport): Transport {
     async unary(method, signal, timeoutMs, header, input, contextValues) {
       if (timeoutMs === undefined) return transport.unary(method, signal, undefined, header, input, contextValues)
       const headers = new Headers(header)
-      // A server would take a longer one for none at all, or for one that is over.
+      // Omit a timeout above the timer maximum, which a server would ignore or treat as expired.
       if (timeoutMs <= TIMER_MS_MAX) headers.set(LIMIT_HEADER, String(Math.max(1, Math.floor(timeoutMs))))
       const call = new AbortController()
       const end = (): void => call.abort(signal?.reason)

@@ -1,16 +1,16 @@
-/** The TLS files that a program names for its client. */
+/** Validates and loads the `tls` option of `connect`. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
 import { checkOptions, MillraceError } from '@millrace/record'
 import type { Dial } from './connection.ts'
 
 interface DialTarget {
   readonly urls: readonly string[]
-  /** Of the program's own. */
+  /** The application's custom transport, if any. */
   readonly dial: Dial | undefined
 }
 
 /**
- * Reads the files once, so that wrong ones are noticed at once, and again for each connection.
+ * Reads the TLS files now, to fail early, and again for each connection.
  *
  * @throws INVALID_ARGUMENT naming the option
  */

@@ -1,6 +1,6 @@
 /**
- * The way to a node from Node: the Connect protocol over HTTP/2, without compression (values are compressed by the
- * producer, if at all), or over HTTP/1.1 where something on the way speaks nothing else.
+ * The Node.js transport: the Connect protocol over HTTP/2, falling back to HTTP/1.1 for proxies that need it. It uses
+ * no transport compression, since the producer compresses values.
  */
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
@@ -10,7 +10,7 @@ import { http2Transport } from './http2-transport.ts'
 import { ProtocolChoice } from './protocol-choice.ts'
 import { withSharedAppends } from './shared-appends.ts'
 
-/** The largest message: a few record sets with what is around them. */
+/** Maximum message size: enough for a few record sets plus overhead. */
 const MESSAGE_BYTES_MAX = 16 * 1_048_576
 
 export function nodeDial(url: string, credentials: Credentials = new Credentials()): Wire {

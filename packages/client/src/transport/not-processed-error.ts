@@ -1,14 +1,13 @@
 /**
- * No node has begun to process a call: there was no connection, or the other side refused the stream, which HTTP/2
- * allows only before anything was done (RFC 9113, section 8.7), or it ended the connection and named an earlier stream as
- * the last one that it took (section 6.8). Any such call may be made again. It is the cause
- * of the error of the call, or the cause of its cause.
+ * Proves that no node started processing a call, so that it is safe to retry: the connection failed, the server sent
+ * REFUSED_STREAM (RFC 9113, section 8.7), or its GOAWAY named an earlier stream (section 6.8). Found in the cause chain
+ * of the call's error.
  */
 export class NotProcessedError extends Error {
   override readonly name: string = 'NotProcessedError'
-  /** Somebody has to change something first, such as a certificate. */
+  /** Whether retries will fail until the configuration changes, such as a certificate. */
   readonly isPermanent: boolean
-  /** Somebody answered there, and may take the call over another connection. */
+  /** Whether the server refused the stream, and may accept the call on another connection. */
   readonly isRefused: boolean
 
   constructor(
@@ -20,10 +19,10 @@ export class NotProcessedError extends Error {
     this.isPermanent = options.isPermanent ?? false
   }
 
-  /** The one among the causes of an error. */
+  /** Finds a NotProcessedError in an error's cause chain. */
   static in(error: unknown): NotProcessedError | undefined {
     let at = error
-    // Causes may lead back to where they came from.
+    // Limit the depth, because a cause chain may be cyclic.
     for (let depth = 0; depth < 8 && at instanceof Error; depth++) {
       if (at instanceof NotProcessedError) return at
       at = at.cause

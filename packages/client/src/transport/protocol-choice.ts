@@ -1,6 +1,6 @@
 /**
- * HTTP/2 to an address, or HTTP/1.1 where that is all that is spoken there, as by most reverse proxies. HTTP/1.1 can do all
- * calls but one: a stream of appends sends and receives at a time.
+ * Uses HTTP/2, and falls back to HTTP/1.1 if the server supports only that, as many reverse proxies do. HTTP/1.1 cannot
+ * carry bidirectional streams.
  */
 import { Code, ConnectError, type Transport } from '@connectrpc/connect'
 import { dialProblem } from '@millrace/credentials'
@@ -10,7 +10,7 @@ import type { Http2Connection } from './http2-connection.ts'
 import { notConnected } from './http2-session.ts'
 import { NotProcessedError } from './not-processed-error.ts'
 
-/** A proxy may have answered for a node that was away: HTTP/2 is tried again after this time. */
+/** HTTP/2 is tried again after this time, since a proxy may only have been standing in for a node that was down. */
 const HTTP1_MS = 60_000
 
 export interface ProtocolChoiceOptions {
@@ -38,7 +38,7 @@ export class ProtocolChoice implements Transport {
   stream: Transport['stream'] = async (method, signal, timeoutMs, header, input) => {
     const { http1 } = this.#options
     if (method.methodKind !== 'server_streaming') {
-      // Where HTTP/1.1 does not help, HTTP/2 is tried each time.
+      // A bidirectional stream cannot use HTTP/1.1, so always try HTTP/2 again.
       this.#http1Until = 0
       return await this.#choose(transport => {
         if (transport !== http1) return transport.stream(method, signal, timeoutMs, header, input)
@@ -46,7 +46,7 @@ export class ProtocolChoice implements Transport {
         throw new MillraceError('UNREACHABLE', `${this.#url} speaks HTTP/1.1 only; ${why}`)
       })
     }
-    // An input can be read once, and two transports may need it.
+    // Buffer the input: it can be iterated only once, and the HTTP/1.1 fallback may need it again.
     const messages = await all(input)
     return await this.#choose(transport => transport.stream(method, signal, timeoutMs, header, each(messages)))
   }
@@ -70,7 +70,7 @@ export class ProtocolChoice implements Transport {
   }
 }
 
-/** A server that speaks TLS only gives no other sign of it. */
+/** Suggests https:// when a plain connection is closed without a response, which is how TLS-only servers behave. */
 function unanswered(url: string, cause: unknown): unknown {
   if (NotProcessedError.in(cause) !== undefined || !url.startsWith('http:')) return cause
   const message = `${url} ended the connection without an answer; if it speaks TLS only, use https://`

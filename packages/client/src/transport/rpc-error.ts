@@ -1,16 +1,16 @@
 /**
- * Converts errors of Connect and of the wire to {@link MillraceError}. Brokers attach an
- * `ErrorDetail` to every error; without one the error came from the way between, and only its Connect code is known.
+ * Converts Connect and transport errors to {@link MillraceError}. Brokers attach an `ErrorDetail` to every error; an
+ * error without one came from the network or a proxy, and only its Connect code is known.
  */
 import { Code, ConnectError } from '@connectrpc/connect'
 import { type ErrorDetail, ErrorDetailSchema, Outcome as WireOutcome } from '@millrace/proto'
 import { ERRORS, type ErrorCode, isErrorCode, MillraceError, type Outcome } from '@millrace/record'
 import { NotProcessedError } from './not-processed-error.ts'
 
-/** What is known of a call that failed on the way: whether its request can have reached anyone. */
+/** Whether a request that failed in transport may have reached a node. */
 export type Sent = 'sent' | 'not-sent'
 
-/** Any error of a call as MillraceError; one that is already is given back. */
+/** Converts a call's error to a MillraceError, unless it already is one. */
 export function rpcError(reason: unknown, sent: Sent): MillraceError {
   if (reason instanceof MillraceError) return reason
   const error = ConnectError.from(reason)
@@ -40,8 +40,8 @@ function codeOf(error: ConnectError, sent: Sent): ErrorCode {
     case Code.NotFound:
       return 'INVALID_ARGUMENT'
     default:
-      // Resets, refused connections and the like come as Canceled, Unavailable, Internal, Aborted or Unknown. A call
-      // that was cancelled on this side never gets here.
+      // Network failures arrive as Canceled, Unavailable, Internal, Aborted or Unknown. Locally cancelled calls are
+      // handled earlier.
       return sent === 'sent' ? 'CONNECTION_LOST' : 'UNREACHABLE'
   }
 }
@@ -51,19 +51,19 @@ export function isFromBroker(reason: unknown): boolean {
   return ConnectError.from(reason).findDetails(ErrorDetailSchema).length > 0
 }
 
-/** Whether the cluster does not let the caller do this: no other node will. */
+/** Whether the error is an authentication or permission failure, which every node would repeat. */
 export function isRefusal({ code }: MillraceError): boolean {
   return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED'
 }
 
-/** Whether a call that writes nothing can succeed when it is repeated: also one of which it is not known what it has done. */
+/** Whether an idempotent call may succeed on retry. Includes errors with an unknown outcome. */
 export function isTransient({ code, retryable }: MillraceError): boolean {
   const row = ERRORS[code]
-  // An error that says something else than its code is right.
+  // An error's own `retryable` flag overrides the default of its code.
   return retryable || (row.otherNodeMayHelp && !row.retryable)
 }
 
-/** An error of a broker; a code that this version does not know is INTERNAL, with what the broker says of it. */
+/** Converts a broker's error. An unknown code becomes INTERNAL, with the original in `details.code`. */
 export function detailError(detail: ErrorDetail, cause?: unknown): MillraceError {
   const code = isErrorCode(detail.code) ? detail.code : 'INTERNAL'
   const details: Record<string, string> = { ...detail.details }
@@ -80,7 +80,7 @@ export function detailError(detail: ErrorDetail, cause?: unknown): MillraceError
   })
 }
 
-/** What a broker knows of the write that it refuses. */
+/** The outcome that a broker reports for a failed write. */
 export function outcomeOf(detail: ErrorDetail): Outcome {
   return detail.outcome === WireOutcome.NOT_STORED ? 'not_stored' : 'unknown'
 }

@@ -1,4 +1,7 @@
-/** One call of AppendToStreams, with one token. It ends when it is idle, before a proxy would cut it. */
+/**
+ * One AppendToStreams stream, which multiplexes stream appends that use the same token. It closes when idle, before a
+ * proxy would cut it.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { Code, ConnectError, type Transport } from '@connectrpc/connect'
 import {
@@ -28,9 +31,11 @@ export class SharedAppendCall {
   readonly #over = new AbortController()
   #state: 'opening' | 'open' | 'finishing' = 'opening'
   #lastNumber = 0
-  /** Calls up to this one were given to the connection. */
+  /** The highest call number passed to the transport. */
   #lastSent = 0
-  /** Calls that were answered or never sent. The node still counts the others, also those that were given up. */
+  /**
+   * Number of calls that were answered or never sent. All others, even cancelled ones, count against the node's limit.
+   */
   #endedCalls = 0
   #heardMs = elapsedMs()
   #idleCheck: TimeLimit | undefined
@@ -41,7 +46,10 @@ export class SharedAppendCall {
     void this.#run(transport)
   }
 
-  /** Whether the link takes calls with this header, now or once it is open. A suspended process may have lost it unnoticed. */
+  /**
+   * Whether this stream can carry calls with this authorization header. False after a long silence, since a suspended
+   * process may have lost it unnoticed.
+   */
   isFor(authorization: string | null): boolean {
     return authorization === this.#authorization && this.#state !== 'finishing' && elapsedMs() - this.#heardMs < IDLE_MS
   }
@@ -50,7 +58,10 @@ export class SharedAppendCall {
     return this.#state === 'open' && this.#lastNumber - this.#endedCalls < LIMITS.sharedCallsMax
   }
 
-  /** Only while {@link hasRoom}. @returns undefined if the link has ended and the call has certainly not run */
+  /**
+   * Sends an append. Requires {@link hasRoom}.
+   * @returns undefined if the stream ended and the append certainly did not run
+   */
   async call(request: Uint8Array, signal: AbortSignal | undefined): Promise<AppendToStreamResponse | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<AppendToStreamResponse | undefined>()
     const number = ++this.#lastNumber
@@ -68,7 +79,7 @@ export class SharedAppendCall {
     }
   }
 
-  /** Takes no more calls, and ends after the last answer. */
+  /** Accepts no more calls, and closes the stream after the last response. */
   finish(): void {
     this.#state = 'finishing'
     this.#idleCheck?.cancel()
@@ -121,7 +132,7 @@ function refusal(detail: MessageInitShape<typeof ErrorDetailSchema>): ConnectErr
   return new ConnectError(detail.message ?? '', Code.Unknown, undefined, [{ desc: ErrorDetailSchema, value: detail }])
 }
 
-/** The code of the stream's error says nothing about the calls that it has carried. */
+/** Maps a stream failure to Unavailable, because its own code says nothing about the individual appends. */
 function lost(cause: unknown): ConnectError {
   return new ConnectError(ConnectError.from(cause).rawMessage, Code.Unavailable, undefined, undefined, cause)
 }

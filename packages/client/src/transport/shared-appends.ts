@@ -1,6 +1,6 @@
 /**
- * Sends small calls of AppendToStream over one stream. Calls are single until the node has answered on that stream, so earlier
- * nodes and buffering proxies need no detection, and no call waits for the stream to open.
+ * Multiplexes small AppendToStream calls over one stream. Calls stay unary until the node has responded on that stream,
+ * so older nodes and buffering proxies need no detection, and no call waits for the stream to open.
  */
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import type { Transport } from '@connectrpc/connect'
@@ -20,7 +20,7 @@ export function withSharedAppends(transport: Transport): Transport {
   let link: SharedAppendCall | undefined
   let nextOpenMs = 0
 
-  /** Follows a single call that has succeeded, which shows that the node is there and accepts the token. */
+  /** Opens the shared stream after a unary call has shown that the node is up and accepts the token. */
   const open = (authorization: string | null): void => {
     if (link?.isFor(authorization) === true || runningMs() < nextOpenMs) return
     nextOpenMs = runningMs() + OPEN_INTERVAL_MS

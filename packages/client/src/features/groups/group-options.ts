@@ -1,4 +1,4 @@
-/** How a topic is consumed as a member of a group. */
+/** Consumer group options and their validation. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { CONSUMER_ORDERS, type GroupOptionsSchema, type StartPosition } from '@millrace/proto'
 import {
@@ -12,35 +12,38 @@ import {
 } from '@millrace/record'
 import { warnOnce } from '../../base/warning.ts'
 
-/** Where a group begins that does not exist yet. */
+/** Where a newly created consumer group starts reading. */
 export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date }
 
-/** What counts only if this call creates the group; `client.groups.alter` changes the rest later. */
+/** Settings of a consumer group. They apply when the group is created; change them later with `client.groups.alter`. */
 export interface GroupSettings {
-  /** Failures after which a record is parked. Default 10. */
+  /** Number of failed attempts after which a record is parked. Default 10. */
   readonly attemptsMax?: number | undefined
-  /** Wait after the first failure, in ms; doubles with each one. Default 1,000. */
+  /** Backoff after a record's first failure. Doubles with each further failure. Default 1,000. */
   readonly backoffMinMs?: number | undefined
-  /** Default 300,000. */
+  /** Maximum backoff between attempts. Default 300,000. */
   readonly backoffMaxMs?: number | undefined
-  /** Workers that may be lost while they handle a record, until it is parked. Default 3. */
+  /** Number of workers lost while handling a record after which the record is parked. Default 3. */
   readonly deathsMax?: number | undefined
-  /** Records handed out in a second, of all partitions together. Default 0: any number. */
+  /** Maximum records handed out per second across all partitions. Default 0 (unlimited). */
   readonly ratePerSecond?: number | undefined
-  /** Records of one key that all workers together have at a time. Needs `order: 'none'`. Default 0: any number. */
+  /** Maximum records of one key in progress across all workers. Needs `order: 'none'`. Default 0 (unlimited). */
   readonly keyConcurrency?: number | undefined
-  /** Records of one key handed out in a second. Not with `order: 'partition'`. Default 0: any number. */
+  /** Maximum records of one key handed out per second. Not allowed with `order: 'partition'`. Default 0 (unlimited). */
   readonly keyRatePerSecond?: number | undefined
 }
 
 export interface NewGroupOptions extends GroupSettings {
-  /** Default `earliest`. */
+  /** Where the consumer group starts if this call creates it. Default `earliest`. */
   readonly start?: GroupStart | undefined
-  /** What is handled one after the other: records of one `key` (default), all of a `partition`, or `none`. */
+  /** Which records are handled sequentially: those of one `key` (default), those of one `partition`, or `none`. */
   readonly order?: 'key' | 'none' | 'partition' | undefined
 }
 
-/** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
+/**
+ * Validates and encodes the options of a new consumer group.
+ * @throws INVALID_NAME, INVALID_ARGUMENT naming the option
+ */
 export function groupOptions(options: NewGroupOptions): MessageInitShape<typeof GroupOptionsSchema> {
   const { start = 'earliest', order = 'key' } = options
   checkField('order', GROUP_FIELDS.order, order)
@@ -54,7 +57,7 @@ export function groupSettings(options: GroupSettings & { readonly paused?: boole
   return given
 }
 
-/** A group keeps the settings with which it was created. A caller that names others would wonder why they have no effect. */
+/** Warns about options that have no effect because the consumer group already exists with other settings. */
 export function warnOfOtherSettings(
   found: Omit<NewGroupOptions, 'start'> & { readonly topic: string; readonly group: string },
   options: NewGroupOptions,
@@ -67,7 +70,10 @@ export function warnOfOtherSettings(
 
 const NAME_CHARACTERS_MAX = 256
 
-/** @param by default, for members without a name */
+/**
+ * Validates a member's name.
+ * @param by the default name
+ */
 export function memberName(name: unknown, by: string): string {
   if (name === undefined) return by.slice(0, NAME_CHARACTERS_MAX)
   if (typeof name === 'string' && name !== '' && name.length <= NAME_CHARACTERS_MAX) return name

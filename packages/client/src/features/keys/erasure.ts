@@ -6,7 +6,7 @@ import { type ClusterDirectory, checkAnswers } from '../../cluster/cluster-direc
 import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
 
 export interface EraseOptions {
-  /** The nodes begin to remove the bytes at once, instead of gathering erasures for half of `eraseWithinMs`. */
+  /** Starts purging the key's bytes immediately, instead of batching erasures for half of `eraseWithinMs`. */
   readonly now?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -16,7 +16,6 @@ export interface ErasedKey {
   readonly key: Uint8Array
 }
 
-/** @throws MillraceError INVALID_ARGUMENT */
 export function checkEraseOptions(options: EraseOptions): void {
   checkOptions('erase()', options, ['now', 'signal'])
   if (typeof (options.now ?? false) !== 'boolean')
@@ -30,7 +29,7 @@ export async function eraseKey(
 ): Promise<void> {
   const erase = (): Promise<void> =>
     directory.change(async (connection, call) => {
-      // A node that stands still must not use up the long time limit.
+      // Probe first, so that a stalled node does not use up the long erase timeout.
       await checkAnswers(connection, call)
       await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(ofOlderNode)
     }, signal)

@@ -1,4 +1,4 @@
-/** The newest record of a key, as a reader gets it. */
+/** Implements `topic.latest()`. */
 import { toCaller } from '../../base/caller-error.ts'
 import { askLatest } from '../../cluster/latest-call.ts'
 import { DecodedColumns } from '../../reader/read-message.ts'
@@ -6,7 +6,10 @@ import { positionToken } from '../../reader/read-position.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { ReceivedRecord, type RecordOrigin } from '../../reader/received-record.ts'
 
-/** @returns undefined: no partition has the key. @throws as `askLatest` */
+/**
+ * Returns the newest record of a key, or undefined if there is none.
+ * @throws the errors of `askLatest`
+ */
 export async function latestRecord<T, K>(
   { directory, connectTimeoutMs }: ReaderContext,
   source: Pick<RecordOrigin<T, K>, 'topic' | 'valueCodec' | 'keyCodec'>,
@@ -16,7 +19,8 @@ export async function latestRecord<T, K>(
   const question = { topic: source.topic, topicId: 0, key, partitions: [], withControl }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
   const { record, partition, topicId, timeline } = await askLatest(directory, question, limit).catch(toCaller)
-  // An append under a condition follows, and has to go to the topic that has answered.
+  // If the topic was recreated, drop its stale metadata: a conditional append often follows and must reach the new
+  // topic.
   const known = directory.known(source.topic)
   if (known !== undefined && known.id < topicId) directory.forgetReplaced(source.topic, known.id)
   if (record === undefined) return undefined

@@ -1,7 +1,7 @@
 /**
- * A map that follows a topic: for each key the value of its newest record. It holds all of them in memory, up to a bound.
+ * An in-memory map from each key of a topic to its newest value, kept up to date by a live read.
  *
- * It must never look current when it has stopped following because of an error: then every look at it throws that error.
+ * A failed table must never appear current, so every access then throws the error.
  */
 import { MillraceError } from '@millrace/record'
 import { type Observable, Subject } from 'rxjs'
@@ -17,36 +17,41 @@ import type { TopicRead } from '../../reader/topic-read.ts'
 export interface TableOptions<T = unknown, K = string> {
   /** With more keys than this, the table fails with BUFFER_FULL. Default 100,000. */
   readonly keysMax?: number | undefined
-  /** Closes the table; before it has caught up, with CANCELLED. */
+  /** Closes the table. If the table has not caught up yet, `table()` rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
-  /** Gets each record whose key or value cannot be decoded, which is then passed over. Default: the table fails. */
+  /**
+   * Receives each record whose key or value cannot be decoded; the record is then skipped. By default the table fails.
+   */
   readonly undecodable?: UndecodableHandler<T, K> | undefined
 }
 
-/** What a record has done to a table. */
+/** A change that one record made to a table. */
 export interface TableChange<T, K = string> {
   readonly key: K
-  /** Undefined: the key was deleted. */
+  /** The new value, or undefined if the key was deleted. */
   readonly value: Exclude<T, null> | undefined
-  /** Undefined: the key is new. */
+  /** The previous value, or undefined if the key is new. */
   readonly previous: Exclude<T, null> | undefined
   readonly record: ReceivedRecord<T, K>
 }
 
-/** Keys are compared by their bytes, so arrays and objects work as keys, too. */
+/**
+ * A live, read-only map from each key to its newest value. Keys are compared by their encoded bytes, so arrays and
+ * objects work as keys.
+ */
 export interface Table<T, K = string> extends ReadonlyMap<K, Exclude<T, null>>, Disposable {
   /**
-   * The changes from the moment of subscribing on, each when the table has it. Completes when the table or the client is
-   * closed. Fails when the table does.
+   * Emits each change after it is applied; earlier changes are not replayed. Completes when the table or client is
+   * closed, and errors if the table fails.
    */
   readonly changes$: Observable<TableChange<T, K>>
-  /** Stops following. The table keeps what it has. */
+  /** Stops updating the table. Its contents stay readable. */
   close(): void
 }
 
 export interface TableSource<T, K> {
   readonly topic: string
-  /** Live, from the earliest record on. */
+  /** A live read from the earliest record. */
   readonly read: TopicRead<T, K>
   readonly codecs: { readonly key: Codec<K>; readonly value: Codec<T> }
   readonly keysMax: number
@@ -56,12 +61,15 @@ export interface TableSource<T, K> {
 }
 
 /**
- * The table remembers at least so many of its last tombstones. Where a key lies in several partitions, an older record of it may
- * arrive after its tombstone, and must not bring it back.
+ * Minimum number of recent tombstones that a table remembers. If a key spans partitions, an older record may arrive
+ * after its tombstone and must not resurrect the key.
  */
 const TOMBSTONES_MIN = 10_000
 
-/** Resolves when the table has every record that was there at the start. @throws what ends the read before; BUFFER_FULL */
+/**
+ * Resolves when the table has applied all records that existed at the start.
+ * @throws the read's error; BUFFER_FULL
+ */
 export async function openTable<T, K>(source: TableSource<T, K>): Promise<Table<T, K>> {
   const table = new FollowingMap(source)
   await table.follow()
@@ -72,7 +80,7 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
   readonly changes$: Observable<TableChange<T, K>>
   readonly #changes = new Subject<TableChange<T, K>>()
   readonly #source: TableSource<T, K>
-  /** By the text of each key: the object under which the map has it, and where its value comes from. */
+  /** By encoded key: the decoded key object used in the map, and the partition and timestamp of its value. */
   readonly #rows = new Map<string, AppendTime & { readonly key: K }>()
   #tombstones = new Map<string, AppendTime>()
   #olderTombstones = new Map<string, AppendTime>()
@@ -85,12 +93,12 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
     this.changes$ = this.#changes.asObservable()
   }
 
-  /** Resolves when it has caught up, and goes on. */
+  /** Starts applying records. Resolves when the table has caught up, and keeps applying afterwards. */
   follow(): Promise<void> {
     const { read, isStopped } = this.#source
     const fromCaller = callSite()
     return new Promise((resolve, reject) => {
-      // Where the read ends before, the loop says why.
+      // If the read fails before it catches up, `#applyAll` reports the error.
       read.caughtUp.then(resolve, () => {})
       this.#applyAll().catch((error: unknown) => {
         const reason = fromCaller(error)
@@ -225,9 +233,9 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
 }
 
 /**
- * Decodes a copy, since what a codec makes may be a view, which would keep the whole batch in memory.
+ * Decodes a copy of the bytes, because a codec may return a view that would keep the whole batch in memory.
  *
- * @param ofRecord decodes the same in the record, whose error says where it lies
+ * @param ofRecord repeats a failed decode through the record, whose error names the partition and offset
  */
 function decodeCopy<V>(codec: Codec<V>, bytes: Uint8Array, ofRecord: () => V): V {
   try {

@@ -1,4 +1,4 @@
-/** From records to the request `AppendAll`, and from its answer to their places. No I/O. */
+/** Builds `AppendAll` requests, and maps their responses to record positions. No I/O. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { AppendAllRequestSchema, AppendAllResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -17,8 +17,9 @@ export interface AppendedTo extends Appended {
 export type AppendAllInit = Omit<MessageInitShape<typeof AppendAllRequestSchema>, '$typeName' | '$unknown'>
 
 /**
- * @param shares the first one decides
- * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE, TOPIC_REPLACED; UNSUPPORTED for a condition on a key without an index
+ * @param shares the records by partition; the first partition coordinates the append
+ * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE, TOPIC_REPLACED; UNSUPPORTED for a key condition on a topic without an
+ * index
  */
 export function appendAllRequest(
   records: readonly RoutedRecord[],
@@ -37,7 +38,7 @@ export function appendAllRequest(
   }
   checkLimit('partitions beside the first one', rest.length, 'resultPartitionsMax')
   const sets = placement.encode(records, shares)
-  // The own records of the deciding partition count too: all travel in one message.
+  // The size limit includes the coordinating partition's records, because all records travel in one message.
   checkLimit('bytes of the records', setBytes(sets), 'resultBytesMax')
   return { ...sets[0]!, ...conditionsOf(records, first!), others: sets.slice(1) }
 }
@@ -60,7 +61,10 @@ function conditionsOf(records: readonly RoutedRecord[], { view, indexes }: Parti
   return { expect: wireExpectation(expect)! }
 }
 
-/** @returns in the order of the records. @throws INTERNAL */
+/**
+ * Returns each record's stored position, in input order.
+ * @throws INTERNAL if the response lacks a partition
+ */
 export function placesOf(shares: readonly PartitionShare[], { appended }: AppendAllResponse): AppendedTo[] {
   if (appended.length !== shares.length)
     throw new MillraceError('INTERNAL', `a broker answers for ${appended.length} of ${shares.length} partitions`)

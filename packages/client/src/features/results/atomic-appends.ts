@@ -1,6 +1,6 @@
 /**
- * Appends records all or none. Those of one partition are one batch of its producer, in order with its other appends. All others
- * are one call of `AppendAll`, which the partition of the first record counts once however often it is sent.
+ * Atomic appends. Records for a single partition become one producer batch, ordered with its other appends. Otherwise
+ * they become one `AppendAll` call, which the first record's partition coordinates and deduplicates.
  */
 
 import type { AppendAllResponse } from '@millrace/proto'
@@ -22,33 +22,35 @@ import type { PartitionShare, TopicViews } from './record-placement.ts'
 import type { ResultsContext } from './results-context.ts'
 import { isSameTopics, topicsOf } from './target-topics.ts'
 
-/** A call whose records have their partitions. It is repeated as it is. */
+/** An `AppendAll` call with its partitions resolved. Retries send it unchanged. */
 interface PlannedCall {
   readonly views: TopicViews
   readonly shares: readonly PartitionShare[]
   readonly request: AppendAllInit
-  /** Of the deciding partition. */
+  /** The call numbers in flight to the coordinating partition. */
   readonly open: OpenCalls
   readonly number: number
 }
 
-/** Enough for a leader to decide on many calls at a time, and well below the calls that a connection takes. */
+/** Concurrency limits: high enough for a leader to batch calls, and well below a connection's stream limit. */
 const CALLS_MAX = { partition: 128, node: 256 }
 const UINT32_MAX = 0xffff_ffff
-/** Ends the wait for one batch. No caller gets it. */
+/**
+ * Internal sentinel that aborts the single-batch path when the records span partitions. Never reaches the application.
+ */
 const SPREAD = new MillraceError('INTERNAL', 'the records belong to several partitions')
 
 export class AtomicAppends {
   readonly #context: ResultsContext
   readonly #queues = new CallQueues(CALLS_MAX)
-  /** By deciding partition. */
+  /** In-flight call numbers, by coordinating partition. */
   readonly #open = new Map<string, OpenCalls>()
 
   constructor(context: ResultsContext) {
     this.#context = context
   }
 
-  /** `client.appendAll()`. */
+  /** Implements `client.appendAll()`. */
   async appendAll(list: readonly OutgoingRecord[], signal: AbortSignal | undefined): Promise<AppendedTo[]> {
     const { directory, tracing } = this.#context
     const records = OutgoingRecord.unwrap('records', list, directory)
@@ -58,7 +60,11 @@ export class AtomicAppends {
     return await ended.promise
   }
 
-  /** `appendMany()` with `atomic`. @param headers for each record. @throws AppendManyError */
+  /**
+   * Implements `appendMany()` with `atomic`.
+   * @param headers added to each record
+   * @throws AppendManyError
+   */
   async appendMany<T, K>(
     target: AppendTarget<T, K>,
     inputs: readonly AppendInput<T, K>[],
@@ -102,7 +108,10 @@ export class AtomicAppends {
     })
   }
 
-  /** @returns undefined, and nothing is stored, where the records belong to several partitions */
+  /**
+   * Appends the records as one batch.
+   * @returns undefined, having stored nothing, if they span partitions
+   */
   async #asOneBatch(
     records: readonly RoutedRecord[],
     signal: AbortSignal | undefined,
@@ -139,13 +148,14 @@ export class AtomicAppends {
     const tryOnce = async (attempt: Attempt): Promise<PlannedAnswer> => {
       planned ??= await this.#plan(records, topics, attempt.signal)
       const call = planned
-      // The refusal was not about a topic that has changed.
+      // The refreshed topic metadata is unchanged, so the earlier rejection stands.
       if (refused !== undefined && isSameTopics(refused.views, call.views)) throw refused.error
       try {
         return { shares: call.shares, response: await this.#send(call, attempt) }
       } catch (reason) {
         const error = rpcError(reason, 'not-sent')
-        // What an old topic may have got must not go to the new one too, and conditions speak of the old one's offsets.
+        // Do not retry on a recreated topic if the old topic may have stored the records, or if conditions refer to its
+        // offsets.
         if (!targets.noteRefusal(error, call.views) || attempt.doubtMs() > 0 || records.some(hasCondition)) throw error
         call.open.end(call.number)
         planned = undefined
@@ -163,7 +173,7 @@ export class AtomicAppends {
 
   async #plan(records: readonly RoutedRecord[], topics: readonly string[], signal: AbortSignal): Promise<PlannedCall> {
     const { targets, placement, directory } = this.#context
-    // The topic may have got its index since it was described.
+    // The topic may have gained a key index since its metadata was cached.
     if (records.some(({ route }) => route.condition !== undefined) && directory.known(topics[0]!)?.hasKeys === false)
       await directory.refresh(topics[0]!, signal)
     const views = await targets.find(topics, 'atomic appends to several partitions', signal)
@@ -198,7 +208,7 @@ export class AtomicAppends {
       } catch (reason) {
         const error = rpcError(reason, 'sent')
         if (signal.aborted || !ERRORS[error.code].otherNodeMayHelp) throw error
-        // A call also takes long when the partition of another record is down.
+        // A timeout does not mark the node as unreachable: another record's partition may be the one that is down.
         if (!isFromBroker(error.cause) && error.code !== 'APPEND_TIMEOUT') directory.noteFailure(url, error.message)
         directory.forgetLeader(topic, partition, url)
         throw error

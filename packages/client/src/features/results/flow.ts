@@ -1,4 +1,4 @@
-/** A flow as callers describe it, and its conversion to and from messages. */
+/** The input types of flows, and their conversion to and from protocol messages. */
 import type { FlowCondition as WireCondition, Flow as WireFlow } from '@millrace/proto'
 import { type Flow, type OnParked, plainFlow } from '@millrace/proto/plain-flow'
 import { checkNumber, checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
@@ -9,20 +9,23 @@ interface ConditionBase {
   /** The topic of the jobs. Default: any. */
   readonly topic?: string | undefined
   readonly group: string
-  /** Default: the `onParked` beside `after`. */
+  /** Whether the flow waits for parked jobs or counts them as ended. Default: the flow's own `onParked`. */
   readonly onParked?: OnParked | undefined
 }
 
-/** Holds when a consumer group has ended all jobs of the flow. Needs feature level 16. */
+/** A condition that is met when a consumer group has finished all jobs of the flow. Needs feature level 16. */
 export interface AllJobsCondition extends ConditionBase {
   /** How many jobs the caller adds. The flow also waits for the jobs that these add as results, and for any other open job. */
   readonly jobs: number
   readonly done?: undefined
 }
 
-/** Holds as soon as a consumer group has ended a number of the flow's jobs, even if others are open. */
+/**
+ * A condition that is met once a consumer group has finished a given number of the flow's jobs, even if others are
+ * open.
+ */
 export interface FlowCondition extends ConditionBase {
-  /** Jobs that were dropped, cancelled or removed count too. */
+  /** Number of jobs that must finish. Dropped, cancelled and removed jobs count too. */
   readonly done: number
   readonly jobs?: undefined
 }
@@ -30,11 +33,14 @@ export interface FlowCondition extends ConditionBase {
 /** The last record of a flow. */
 export interface FlowInput<T, K = string>
   extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'partOf' | 'signal'> {
-  /** Names the flow, together with the topic. */
+  /** Identifies the flow within the topic. */
   readonly id: string
-  /** The record comes when all of these hold: at most 16. */
+  /** The record is released when all of these conditions are met. At most 16. */
   readonly after: AllJobsCondition | FlowCondition | readonly (AllJobsCondition | FlowCondition)[]
-  /** Applies to the conditions that do not set it. Default: `wait`. `count` needs feature level 16. */
+  /**
+   * Whether to `wait` for parked jobs (default) or `count` them as ended, for conditions that do not say. `count` needs
+   * feature level 16.
+   */
   readonly onParked?: OnParked | undefined
 }
 
@@ -42,7 +48,6 @@ export function isFlowInput<T, K>(input: Pick<FlowInput<T, K>, 'value'>): input 
   return (input as Partial<FlowInput<T, K>> | null | undefined)?.after !== undefined
 }
 
-/** @throws INVALID_ARGUMENT, INVALID_NAME */
 export function wireConditions({
   after,
   onParked,
@@ -76,7 +81,7 @@ function countsParked(onParked: OnParked | undefined): boolean | undefined {
   throw new MillraceError('INVALID_ARGUMENT', `onParked: ${String(onParked)} is none of wait, count`)
 }
 
-/** @throws UNSUPPORTED for a state of a later version */
+/** @throws UNSUPPORTED if the flow has a state that only newer clients know */
 export function flowOf(wire: WireFlow): Flow {
   const flow = plainFlow(wire)
   const { topic, id, state } = flow

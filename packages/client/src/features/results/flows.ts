@@ -1,4 +1,4 @@
-/** `client.flows`, and the call that schedules the last record of a flow. Any node takes these calls. */
+/** Implements `client.flows` and the call that schedules a flow's last record. Any node accepts these calls. */
 
 import type { StartFlowResponse } from '@millrace/proto'
 import { FLOW_STATES, type Flow, type FlowState } from '@millrace/proto/plain-flow'
@@ -26,29 +26,33 @@ import { type FlowInput, flowOf, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
 export interface ListFlowsOptions extends CallOptions {
-  /** Only those whose id begins so. */
+  /** Lists only flows whose id starts with this prefix. */
   readonly prefix?: string | undefined
-  /** Only those in this state, or in one of these. */
+  /** Lists only flows in this state, or in one of these states. */
   readonly state?: FlowState | readonly FlowState[] | undefined
 }
 
 export interface CancelFlowOptions extends CallOptions {
   /**
-   * Also cancel the jobs that have not ended: once the call has resolved, none is handed out. Needs the permission to consume
-   * with their groups.
+   * Also cancels the flow's unfinished jobs; none is handed out after the call resolves. Needs permission to consume as
+   * their consumer groups.
    */
   readonly jobs?: boolean | undefined
 }
 
+/** The result of `flows.cancel()` and `flows.finish()`. */
 export interface EndedFlow extends Flow {
-  /** False: it was over before, possibly by an attempt of this call whose answer was lost. */
+  /** False if the flow had already ended, possibly through an attempt of this call whose response was lost. */
   readonly hasEndedNow: boolean
 }
 
 const PAGE_FLOWS = 500
 const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'after', 'onParked', 'partOf', 'signal'] as const
 
-/** Every call is repeated for up to `appendTimeoutMs`, and throws UNSUPPORTED while nodes of the cluster are too old. */
+/**
+ * Inspects and ends flows. Every call is retried for up to `appendTimeoutMs`, and throws UNSUPPORTED if the cluster is
+ * too old for flows.
+ */
 export class Flows {
   readonly #context: ResultsContext
 
@@ -58,9 +62,9 @@ export class Flows {
   }
 
   /**
-   * How far a flow is. One that is over is remembered for a day.
+   * Returns a flow's state and progress. An ended flow is remembered for a day.
    *
-   * @returns undefined: nothing is known of it
+   * @returns undefined if the flow is unknown
    * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT
    */
   async get(flow: FlowName, options: CallOptions = {}): Promise<Flow | undefined> {
@@ -71,7 +75,7 @@ export class Flows {
   }
 
   /**
-   * The flows whose last records go to a topic, in the order of their ids.
+   * Lists the flows whose last record goes to `topic`, sorted by id.
    *
    * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, CANCELLED
    */
@@ -94,11 +98,11 @@ export class Flows {
   }
 
   /**
-   * Ends a flow, so that its last record never comes. One that is over stays as it is.
+   * Cancels a flow, so that its last record is never released. A flow that has already ended is unchanged.
    *
-   * @returns undefined: nothing is known of it
-   * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT; APPEND_TIMEOUT, with an unknown outcome, if a partition with jobs
-   * does not answer. The cluster then continues to cancel them
+   * @returns undefined if the flow is unknown
+   * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT; APPEND_TIMEOUT with outcome `unknown` if a partition with
+   * jobs does not respond, in which case the cluster keeps cancelling them
    */
   async cancel(flow: FlowName, options: CancelFlowOptions = {}): Promise<EndedFlow | undefined> {
     checkOptions('flows.cancel()', options, ['jobs', 'signal'])
@@ -107,7 +111,7 @@ export class Flows {
     return await this.#end({ ...checkedName(flow), cancelJobs: jobs }, signal)
   }
 
-  /** Appends the last record now, without waiting for the jobs. Otherwise as `cancel`. */
+  /** Releases a flow's last record now, without waiting for its jobs. Returns and throws like {@link cancel}. */
   async finish(flow: FlowName, options: CallOptions = {}): Promise<EndedFlow | undefined> {
     checkOptions('flows.finish()', options, ['signal'])
     return await this.#end({ ...checkedName(flow), finish: true }, options.signal)
@@ -129,7 +133,7 @@ export class Flows {
   }
 }
 
-/** `topic.schedule()` with `after`. */
+/** Implements `topic.schedule()` with `after`. */
 export async function startFlow<T, K>(
   context: ResultsContext,
   target: AppendTarget<T, K>,
@@ -151,12 +155,12 @@ export async function startFlow<T, K>(
       if (after.some(({ awaitsAll, countsParked }) => awaitsAll || countsParked))
         await context.targets.atLevel(topic, FLOW_RULES_LEVEL, 'after.jobs and onParked', attempt.signal)
       let view = await context.directory.topic(topic, attempt.signal)
-      // The level may have risen since the topic was looked up.
+      // The feature level may have risen since the topic's metadata was cached.
       if (view.featureLevel < KEY_PLACES_LEVEL && target.partitioner !== defaultPartitioner)
         view = await context.directory.refresh(topic, attempt.signal)
       const lastPartition = laterPartition(record, routeOf(target, {}), view)
       const home = schedulePartitionOf(id, null, Math.max(1, view.schedulePartitions))
-      // Unless the partitioner has chosen, the call is for whichever topic has the name.
+      // Pin the topic id only if the partitioner chose a partition. Otherwise any topic with this name will do.
       const topicId = BigInt(lastPartition === undefined ? 0 : view.id)
       const call: AnyCall<StartFlowResponse> = ({ flows }, limits) =>
         flows.startFlow({ ...request, topicId, lastPartition }, limits)
@@ -175,7 +179,7 @@ export async function startFlow<T, K>(
   throw new MillraceError('INTERNAL', `a broker answers with nothing about the flow ${id}`)
 }
 
-/** Calls that name the id of a flow keep their order. */
+/** Runs a flow call with retries. Calls for the same flow id keep their order. */
 function repeat<R>(
   { calls, targets }: ResultsContext,
   { topic, id }: { readonly topic: string; readonly id?: string },
@@ -189,12 +193,15 @@ function repeat<R>(
   return calls.make({ what: `flows of ${topic}`, signal, orderKey: id && `${topic}/${id}` }, checked).catch(toCaller)
 }
 
-/** Makes a call that has an effect, on the first node that answers. */
+/** Sends a write to the first node that responds. */
 function write<R>({ directory }: ResultsContext, attempt: Attempt, call: AnyCall<R>): Promise<R> {
   return directory.call((connection, limits) => attempt.write(() => call(connection, limits)), attempt.signal)
 }
 
-/** A copy, without what else a `Flow` has. @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
+/**
+ * Validates a flow name and copies only its topic and id.
+ * @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE
+ */
 function checkedName(flow: FlowName): FlowName {
   if (typeof flow?.topic !== 'string' || typeof flow.id !== 'string')
     throw invalid('a flow is named by { topic, id } of its last record')

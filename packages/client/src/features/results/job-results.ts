@@ -1,4 +1,4 @@
-/** The records of `delivery.ack({ append })`, from the call until they are addressed to their partitions. */
+/** Holds the records of `delivery.ack({ append })` until they are assigned to partitions and encoded. */
 import { MillraceError } from '@millrace/record'
 import { bytesOf, hasCondition, OutgoingRecord, type RoutedRecord, traced } from './outgoing-record.ts'
 import { type AddressedSet, checkLimit, setBytes, type TopicViews } from './record-placement.ts'
@@ -6,13 +6,13 @@ import type { ResultsContext } from './results-context.ts'
 import { topicsOf } from './target-topics.ts'
 
 export class JobResults {
-  /** What they take of memory, roughly. */
+  /** Approximate memory used by the records. */
   readonly bytes: number
   readonly #context: ResultsContext
   #records: readonly RoutedRecord[]
   #views: TopicViews | undefined
 
-  /** @throws INVALID_ARGUMENT */
+  /** @throws INVALID_ARGUMENT unless `append` is a list of this client's outgoing records without conditions */
   constructor(context: ResultsContext, append: unknown) {
     this.#context = context
     this.#records = OutgoingRecord.unwrap('append', append, context.directory)
@@ -21,17 +21,21 @@ export class JobResults {
       throw new MillraceError('INVALID_ARGUMENT', 'append: the results of a job take no expect; appendAll() does')
   }
 
-  /** Gives them the headers of their spans, where there is tracing. @param answer when the spans end */
+  /**
+   * Adds trace headers to the records if tracing is on.
+   * @param answer returns the promise that ends the spans
+   */
   trace(answer: () => Promise<void>): void {
     const { tracing } = this.#context
     if (tracing !== undefined) this.#records = traced(this.#records, tracing, answer())
   }
 
   /**
-   * To be called once.
+   * Assigns the records to partitions and encodes them. Call it only once.
    *
-   * @returns a promise only where topics have to be looked up
-   * @throws MillraceError RECORD_TOO_LARGE, UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED; APPEND_TIMEOUT if no node answers
+   * @returns a promise only if topics must be looked up
+   * @throws MillraceError RECORD_TOO_LARGE, UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED; APPEND_TIMEOUT if no node
+   * responds
    */
   address(): readonly AddressedSet[] | Promise<readonly AddressedSet[]> {
     const { targets, calls } = this.#context
@@ -43,7 +47,9 @@ export class JobResults {
     return found.then(views => this.#encode(views))
   }
 
-  /** The leader has not accepted them. The next attempt of the job must not repeat the mistake. */
+  /**
+   * Drops stale topic metadata after the leader has rejected the results, so that the job's next attempt can succeed.
+   */
   noteRefusal(error: MillraceError): void {
     if (this.#views !== undefined) this.#context.targets.noteRefusal(error, this.#views)
   }

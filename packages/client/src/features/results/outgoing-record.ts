@@ -8,10 +8,10 @@ import { routeOf } from '../../producer/expectation.ts'
 import type { Route } from '../../producer/route.ts'
 import { owned } from '../../producer/unrouted-records.ts'
 
-/** What `topic.record()` takes. `expect` counts only in `client.appendAll()`. */
+/** The input of `topic.record()`. `expect` is allowed only for records passed to `client.appendAll()`. */
 export type OutgoingInput<T, K = string> = Omit<AppendInput<T, K>, 'id' | 'signal'>
 
-/** A record with its topic, and with what decides its partition. It owns its bytes. */
+/** An encoded record with its topic and routing options. It shares no bytes with the caller. */
 export interface RoutedRecord {
   readonly topic: string
   readonly record: RecordInput
@@ -26,11 +26,11 @@ const REFUSED_MEMBERS: readonly (readonly [name: string, why: string])[] = [
   ['at', NOT_YET],
 ]
 
-/** For `delivery.ack({ append })` and `client.appendAll()`. It may be used more than once. */
+/** An encoded record for `delivery.ack({ append })` or `client.appendAll()`. It can be used more than once. */
 export class OutgoingRecord {
   readonly topic: string
   readonly #routed: RoutedRecord
-  /** Stands for the client. */
+  /** Identifies the client that created the record. */
   readonly #directory: ClusterDirectory
 
   /** Use `topic.record()`. */
@@ -41,8 +41,9 @@ export class OutgoingRecord {
   }
 
   /**
-   * @param name of the list, for errors
-   * @throws INVALID_ARGUMENT unless it is a list of records of the client that has this directory
+   * Validates and unwraps a list of outgoing records.
+   * @param name the list's name in error messages
+   * @throws INVALID_ARGUMENT unless every item was created by the client that owns `directory`
    */
   static unwrap(name: string, list: unknown, directory: ClusterDirectory): readonly RoutedRecord[] {
     if (!Array.isArray(list)) throw invalid(`${name}: must be a list such as [orders.record({ key, value })]`)
@@ -55,12 +56,19 @@ export class OutgoingRecord {
   }
 }
 
+/** Options of `delivery.ack()`. */
 export interface AckOptions {
-  /** Results of the job, made by `topic.record()`. They are appended once, and exactly if this acknowledgement counts. */
+  /**
+   * The job's results, created with `topic.record()`. They are appended exactly once, if and only if this
+   * acknowledgement commits.
+   */
   readonly append?: readonly OutgoingRecord[] | undefined
 }
 
-/** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
+/**
+ * Validates and encodes the input of `topic.record()`.
+ * @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE
+ */
 export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingInput<T, K>): RoutedRecord {
   if (typeof input !== 'object' || input === null)
     throw invalid(`record() takes an object such as { key, value }, not ${String(input)}`)
@@ -72,7 +80,7 @@ export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingIn
   return { topic: target.topic, record, route: routeOf(target, input, input.expect && [record]) }
 }
 
-/** What the records take of memory, roughly. */
+/** Approximate memory used by the records. */
 export function bytesOf(records: readonly RoutedRecord[]): number {
   return records.reduce((sum, { record }) => sum + estimateBytes(record), 0)
 }
@@ -82,10 +90,10 @@ export function hasCondition({ route }: RoutedRecord): boolean {
 }
 
 /**
- * Begins a span for each topic, side by side.
+ * Starts one sibling span per topic.
  *
- * @param ended ends the spans. Its failure is left to the caller
- * @returns the records with the headers of their spans
+ * @param ended ends the spans when it settles; the caller handles its rejection
+ * @returns the records with trace headers added
  */
 export function traced(
   records: readonly RoutedRecord[],

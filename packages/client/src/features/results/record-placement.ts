@@ -1,19 +1,19 @@
-/** Sorts records that count together into one record set for each partition. No I/O. */
+/** Groups the records of an atomic append into one record set per partition. No I/O. */
 import { LIMITS, MillraceError, RecordSetBuilder, routingBytes } from '@millrace/record'
 import type { TopicView } from '../../cluster/cluster-directory.ts'
 import { addAll, type Compression } from '../../producer/append-batch.ts'
 import { chosenPartition } from '../../producer/route.ts'
 import type { RoutedRecord } from './outgoing-record.ts'
 
-/** The records of one partition. */
+/** The records of an atomic append that go to one partition. */
 export interface PartitionShare {
   readonly view: TopicView
   readonly partition: number
-  /** Of its records in the call, rising. */
+  /** Indexes of the partition's records in the call, ascending. */
   readonly indexes: number[]
 }
 
-/** As the message `AddressedRecords`. */
+/** Mirrors the protocol message `AddressedRecords`. */
 export interface AddressedSet {
   readonly topic: string
   readonly topicId: bigint
@@ -26,7 +26,7 @@ export type TopicViews = ReadonlyMap<string, TopicView>
 export class RecordPlacement {
   readonly #compression: Compression
   #builder: RecordSetBuilder | undefined
-  /** By topic: where the next records without a key go. */
+  /** The next round-robin partition for keyless records, by topic. */
   readonly #turns = new Map<string, number>()
 
   constructor(compression: Compression) {
@@ -34,9 +34,10 @@ export class RecordPlacement {
   }
 
   /**
-   * Records without a key join others of their topic, so that a call needs as few partitions as possible.
+   * Assigns records to partitions. Keyless records join other records of their topic, to minimise the number of
+   * partitions.
    *
-   * @returns in the order of their first records
+   * @returns the partitions, in the order of their first records
    * @throws UNKNOWN_PARTITION, INVALID_ARGUMENT
    */
   place(records: readonly RoutedRecord[], views: TopicViews): readonly PartitionShare[] {
@@ -59,7 +60,10 @@ export class RecordPlacement {
     return [...shares.values()]
   }
 
-  /** @throws RECORD_TOO_LARGE, INVALID_ARGUMENT */
+  /**
+   * Encodes one record set per partition.
+   * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
+   */
   encode(records: readonly RoutedRecord[], shares: readonly PartitionShare[]): readonly AddressedSet[] {
     this.#builder ??= new RecordSetBuilder({ codec: this.#compression })
     const builder = this.#builder
@@ -81,7 +85,7 @@ export class RecordPlacement {
   }
 }
 
-/** @throws RECORD_TOO_LARGE */
+/** @throws RECORD_TOO_LARGE if `size` exceeds the limit */
 export function checkLimit(what: string, size: number, limit: 'resultPartitionsMax' | 'resultBytesMax'): void {
   const max = LIMITS[limit]
   if (size <= max) return

@@ -7,10 +7,10 @@ import type { StatusBoard } from '../../cluster/client-status.ts'
 import { type Attempt, retryWrite, type WriteOptions } from '../../cluster/retry.ts'
 
 export interface RepeatedCall {
-  /** For messages: `append to orders`. */
+  /** Describes the call in errors and in the client status, e.g. `append to orders`. */
   readonly what: string
   readonly signal?: AbortSignal | undefined
-  /** Calls with the same key take effect in their order. */
+  /** Calls with the same key take effect in call order. */
   readonly orderKey?: string | undefined
 }
 
@@ -18,12 +18,12 @@ export class RepeatedCalls {
   readonly #status: StatusBoard
   readonly #timeoutMs: number
   readonly #running = new Set<AbortController>()
-  /** With their topics. */
+  /** Pending writes and their topics. */
   readonly #open = new Map<Promise<unknown>, readonly string[]>()
-  /** By `orderKey`: resolves when all its calls so far have ended. */
+  /** For each `orderKey`, a promise that resolves when all its calls so far have ended. */
   readonly #tails = new Map<string, Promise<void>>()
   #refusal: MillraceError | undefined
-  /** An aborted signal, once the client is closed. It cancels calls that begin later. */
+  /** Set to an aborted signal when the client closes, to cancel calls that start later. */
   #closed: AbortSignal | undefined
 
   constructor(status: StatusBoard, appendTimeoutMs: number) {
@@ -31,7 +31,10 @@ export class RepeatedCalls {
     this.#timeoutMs = appendTimeoutMs
   }
 
-  /** @throws MillraceError, whose outcome is that of all attempts together; APPEND_TIMEOUT after `appendTimeoutMs` */
+  /**
+   * Runs a call with retries.
+   * @throws MillraceError with the combined outcome of all attempts; APPEND_TIMEOUT after `appendTimeoutMs`
+   */
   make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
     const { orderKey } = call
     if (orderKey === undefined) return this.#retry(call, attempt)
@@ -77,10 +80,10 @@ export class RepeatedCalls {
   }
 
   /**
-   * Resolves when every write so far has its result, good or bad.
+   * Resolves when every earlier write has succeeded or failed.
    *
-   * @param topic only those to this topic
-   * @throws APPEND_TIMEOUT, with outcome unknown, after `timeoutMs`
+   * @param topic wait only for writes to this topic
+   * @throws APPEND_TIMEOUT with outcome `unknown` after `timeoutMs`
    */
   async flush(timeoutMs: number | undefined, topic?: string): Promise<void> {
     const open = [...this.#open].filter(([, topics]) => topic === undefined || topics.includes(topic))
@@ -93,12 +96,12 @@ export class RepeatedCalls {
     }
   }
 
-  /** Takes no more writes. */
+  /** Rejects all further writes with `error`. */
   refuse(error: MillraceError): void {
     this.#refusal = error
   }
 
-  /** Ends all calls, each with its own outcome. */
+  /** Aborts all pending calls. Each fails with its own outcome. */
   close(error: MillraceError): void {
     this.#closed = AbortSignal.abort(error)
     for (const call of this.#running) call.abort(error)

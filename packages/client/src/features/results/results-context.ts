@@ -1,4 +1,4 @@
-/** What results, appends to several partitions, and flows need of their client. */
+/** The parts of the client that results, atomic appends and flows use. */
 import type { Tracing } from '../../base/tracing.ts'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import type { AppendBuffer } from '../../producer/append-buffer.ts'
@@ -12,7 +12,10 @@ export interface ResultsContext {
   readonly directory: ClusterDirectory
   readonly connections: ConnectionPool
   readonly buffer: AppendBuffer
-  /** @throws SHUTTING_DOWN */
+  /**
+   * Returns a topic's producer.
+   * @throws SHUTTING_DOWN
+   */
   readonly producer: (topic: string) => TopicProducer
   readonly calls: RepeatedCalls
   readonly targets: TargetTopics

@@ -1,4 +1,4 @@
-/** What is known of the topics to which records go together. */
+/** Looks up the metadata of the target topics of results, atomic appends and flows. */
 import type { MillraceError } from '@millrace/record'
 import { runningMs } from '../../base/running-clock.ts'
 import type { ClusterDirectory, TopicView } from '../../cluster/cluster-directory.ts'
@@ -14,13 +14,13 @@ export class TargetTopics {
     this.#ageMaxMs = topicAgeMaxMs
   }
 
-  /** Undefined: a topic has to be looked up, or the cluster was too old when it was. */
+  /** Returns the topics' cached metadata, or undefined if any is missing or has too low a feature level. */
   known(topics: readonly string[]): TopicViews | undefined {
     const views = new Map<string, TopicView>()
     for (const topic of topics) {
       const view = this.#directory.known(topic)
       if (view === undefined || view.featureLevel < RESULTS_LEVEL) return undefined
-      // It may have more partitions by now. Until a node answers, the known number is used.
+      // The topic may have gained partitions. Refresh in the background and use the cached count meanwhile.
       if (runningMs() - view.at > this.#ageMaxMs) this.#directory.refresh(topic).catch(() => {})
       views.set(topic, view)
     }
@@ -28,8 +28,9 @@ export class TargetTopics {
   }
 
   /**
-   * @param feature for the error: `results of jobs`
-   * @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED; UNSUPPORTED where the cluster is too old
+   * Returns the topics' metadata, fetching it if needed.
+   * @param feature named in the error, e.g. `results of jobs`
+   * @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED; UNSUPPORTED if the feature level is too low
    */
   async find(topics: readonly string[], feature: string, signal: AbortSignal): Promise<TopicViews> {
     const find = async (topic: string): Promise<[string, TopicView]> => [
@@ -42,13 +43,16 @@ export class TargetTopics {
   /** Looks up a topic, and requires a feature level of its cluster. Throws as {@link find} does. */
   async atLevel(topic: string, level: number, feature: string, signal: AbortSignal): Promise<TopicView> {
     let view = await this.#directory.topic(topic, signal)
-    // The cluster may have been upgraded since.
+    // The cluster may have been upgraded since the metadata was cached.
     if (view.featureLevel < level) view = await this.#directory.refresh(topic, signal)
     checkLevel(view, level, feature)
     return view
   }
 
-  /** @returns whether the error says that one of the views is out of date. They are then looked up again */
+  /**
+   * Evicts the topics' cached metadata if the error shows that it is stale.
+   * @returns whether it was stale
+   */
   noteRefusal({ code, details }: MillraceError, views: TopicViews): boolean {
     if (code !== 'TOPIC_REPLACED' && code !== 'UNKNOWN_TOPIC') return false
     for (const { name, id } of views.values()) {
@@ -64,7 +68,7 @@ export function topicsOf(records: readonly { readonly topic: string }[]): readon
   return [...new Set(records.map(({ topic }) => topic))]
 }
 
-/** Whether no name has gone to another topic between two views of the same names. */
+/** Whether no topic was recreated between two metadata snapshots. */
 export function isSameTopics(before: TopicViews, after: TopicViews): boolean {
   return [...before.values()].every(({ name, id }) => after.get(name)?.id === id)
 }

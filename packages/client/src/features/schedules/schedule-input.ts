@@ -1,30 +1,35 @@
-/** What a caller wants to come later. */
+/** The input of `topic.schedule()` and its validation. */
 import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
 import { type AppendInput, passedMembers } from '../../producer/append-input.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
-/** A record for later. It needs one of `delayMs`, `at`, `cron` and `everyMs`. */
+/** A record to schedule. Set exactly one of `delayMs`, `at`, `cron` and `everyMs`. */
 export interface ScheduleInput<T, K = string>
   extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'signal'>,
     ScheduleRules {
-  /** Replaces what waits under this id and key. Default: one of its own. */
+  /** Identifies the schedule, and replaces any scheduled record with the same id and key. Default: a random UUID. */
   readonly id?: string | undefined
-  /** Comes so many milliseconds after it was stored. */
+  /** Releases the record this many milliseconds after it is stored. */
   readonly delayMs?: number | undefined
-  /** Comes then: a date, or milliseconds since 1970. */
+  /** Releases the record at this time, given as a `Date` or in milliseconds since 1970. */
   readonly at?: Date | number | undefined
-  /** Comes again and again: `0 9 * * MON-FRI`, also with seconds in front. */
+  /**
+   * Releases the record repeatedly on a cron schedule such as `0 9 * * MON-FRI`. A leading seconds field is optional.
+   */
   readonly cron?: string | undefined
-  /** Of `cron`: `Europe/Berlin`. Default: UTC. */
+  /** The time zone for `cron`, such as `Europe/Berlin`. Default UTC. */
   readonly timeZone?: string | undefined
-  /** Comes again and again, first after this time. */
+  /** Releases the record repeatedly at this interval, starting after one interval. */
   readonly everyMs?: number | undefined
 }
 
+/** The result of `topic.schedule()`. */
 export interface Scheduled {
   readonly id: string
-  /** When it comes, or comes first: milliseconds since 1970. `Infinity`: it has ended by `until` or `times`. */
+  /**
+   * When the record is first due, in milliseconds since 1970. `Infinity` if `until` or `times` has ended the schedule.
+   */
   readonly due: number
 }
 
@@ -46,7 +51,10 @@ const MEMBERS = [
   'signal',
 ] as const
 
-/** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
+/**
+ * Validates and encodes the scheduling options.
+ * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE
+ */
 export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
   if ((input as AppendInput<unknown, unknown> | undefined)?.partOf !== undefined)
     throw new MillraceError('INVALID_ARGUMENT', 'partOf: a record that is scheduled by time cannot be a job of a flow')

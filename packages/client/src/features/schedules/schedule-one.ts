@@ -1,4 +1,4 @@
-/** One call of `schedule`: hands its record to the producer when it is its turn. */
+/** Implements one call of `topic.schedule()`. */
 import type { RecordInput } from '@millrace/record'
 import { untilAborted } from '../../base/cancellation.ts'
 import type { StoredRecord } from '../../producer/append-batch.ts'
@@ -8,7 +8,7 @@ import { routeOf } from '../../producer/expectation.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 import { owned } from '../../producer/unrouted-records.ts'
 
-/** In order with the calls that cancel the same record. */
+/** Passes a scheduled record to the producer, after any earlier cancellations of the same record. */
 export async function scheduleOne<T, K>(
   target: AppendTarget<T, K>,
   given: RecordInput,
@@ -27,9 +27,9 @@ export async function scheduleOne<T, K>(
     }
   }
   if (turn === undefined) return await send()
-  // Directly at its turn, with a signal or without: so calls keep their order, and `flush` finds them.
+  // Chain directly on the earlier calls, not via the signal, so that calls keep their order and `flush` sees them.
   const stored = turn.then(send)
-  // A caller that gives up before has its error, and `send` refuses the record.
+  // If the signal fires first, the caller already has its error, and `send` rejects the record.
   stored.catch(() => {})
   await untilAborted(turn, signal)
   return await stored

@@ -1,27 +1,33 @@
-/** What ends a repeated record, skips it, or limits the wait of a record that is replaced. */
+/** Options that end a recurring schedule, skip occurrences, or limit how long a record can be postponed. */
 import { checkNumber, checkOptions, MillraceError, validateGroupName } from '@millrace/record'
 import type { RecordSchedule } from '../../producer/route.ts'
 
 export interface ScheduleRules {
-  /** Of `cron` and `everyMs`: no time after this one counts. A date, or milliseconds since 1970. */
+  /** With `cron` or `everyMs`: no occurrence is due after this time. A `Date`, or milliseconds since 1970. */
   readonly until?: Date | number | undefined
   /**
-   * Of `cron` and `everyMs`: how often the record comes. Scheduling the same repetition again under its `id` does not
-   * start another count, not even after the last time; `schedules.cancel` does.
+   * With `cron` or `everyMs`: the total number of occurrences. Scheduling the same recurrence again under its `id` does
+   * not reset the count, even after the last occurrence; `schedules.cancel` does.
    */
   readonly times?: number | undefined
-  /** Of `cron` and `everyMs`: a time is skipped while this consumer group has neither done nor parked the last record. */
+  /**
+   * With `cron` or `everyMs`: skips an occurrence if this consumer group has not yet finished or parked the previous
+   * one.
+   */
   readonly overlap?: { readonly group: string } | undefined
   /**
-   * Of `delayMs` and `at`: the longest wait in milliseconds. It counts from the first call, and holds for all that replace
-   * the record before it has come.
+   * With `delayMs` or `at`: the maximum total delay in milliseconds, counted from the first call. Later calls that
+   * replace the record cannot postpone it further.
    */
   readonly atLatest?: number | undefined
 }
 
 type RulesInput = ScheduleRules & Readonly<Partial<Record<'id' | 'cron' | 'everyMs' | 'delayMs' | 'at', unknown>>>
 
-/** Checked here as on the leader, where one fault would refuse all records of the batch. @throws INVALID_ARGUMENT, INVALID_NAME */
+/**
+ * Validates the schedule options locally, because the leader would reject the whole batch for one invalid record.
+ * @throws INVALID_ARGUMENT, INVALID_NAME
+ */
 export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
   const { id, cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
   const isForRepeated = until !== undefined || times !== undefined || overlap !== undefined

@@ -1,4 +1,4 @@
-/** The records of a topic that wait. */
+/** Lists and cancels the scheduled records of a topic. */
 import {
   type CancelScheduledByPrefixResponse,
   type ListedRules,
@@ -20,12 +20,16 @@ import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import { encodeKey } from '../../producer/append-input.ts'
 import type { TopicProducer } from '../../producer/topic-producer.ts'
 
+/** A scheduled record or recurring schedule, as listed by `topic.schedules.list()`. */
 export interface ScheduledRecord<K = string> extends ListedRules {
   readonly id: string
   readonly key: K | null
-  /** When it comes next, milliseconds since 1970. Undefined: that is being worked out. `Infinity`: its `times` are used up. */
+  /**
+   * When the record is next due, in milliseconds since 1970. Undefined while that is being computed, and `Infinity`
+   * once `times` is exhausted.
+   */
   readonly due: number | undefined
-  /** Only of records that repeat. */
+  /** The cron expression. Like `timeZone` and `everyMs`, present only for recurring schedules. */
   readonly cron?: string
   readonly timeZone?: string
   readonly everyMs?: number
@@ -33,18 +37,18 @@ export interface ScheduledRecord<K = string> extends ListedRules {
 
 export interface CancelInput<K = string> {
   readonly id: string
-  /** As it was scheduled. */
+  /** The key with which the record was scheduled. */
   readonly key?: K | null | undefined
   readonly signal?: AbortSignal | undefined
 }
 
 export interface CancelAllInput {
-  /** The beginning of the ids. Not empty. */
+  /** The id prefix of the records to cancel. Must not be empty. */
   readonly prefix: string
   readonly signal?: AbortSignal | undefined
 }
 
-/** What `schedule` and `list` give may be passed to `cancel`. */
+/** Properties that `cancel` ignores, so that it accepts the objects returned by `schedule` and `list`. */
 const OF_RESULTS = [
   'due',
   'cron',
@@ -73,17 +77,17 @@ export class TopicSchedules<K = string> {
   }
 
   /**
-   * Ends the waiting of a record, also of one that repeats. Afterwards none comes. Calls may overlap: those for one
-   * record, also of `schedule`, count in their order.
+   * Cancels a scheduled record or recurring schedule; it is not released after this call resolves. Concurrent
+   * `schedule` and `cancel` calls for one record take effect in call order.
    *
-   * @returns whether one waited
+   * @returns whether such a record was scheduled
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT
    */
   async cancel(input: CancelInput<K>): Promise<boolean> {
     checkOptions('schedules.cancel()', input, ['id', 'key', 'signal'], OF_RESULTS)
     const { id, key, signal } = input
     checkRecordId(id)
-    // A copy: the caller may use its array again while this waits.
+    // Copy the key, because the caller may reuse its array while this call waits.
     const keyBytes = key == null ? null : new Uint8Array(encodeKey(this.#key, key))
     const topic = this.#topic
     const directory = this.#directory
@@ -93,7 +97,7 @@ export class TopicSchedules<K = string> {
     try {
       if (turn !== undefined) await untilAborted(turn, signal)
       const { schedulePartitions } = await directory.topic(topic, signal)
-      // A cluster that takes none says so.
+      // If the cluster does not support schedules, ask partition 0 anyway to get its error.
       const partition = schedulePartitionOf(id, keyBytes, Math.max(1, schedulePartitions))
       return (await directory.inTurn(topic, partition, cancel, signal)).cancelled
     } catch (reason) {
@@ -104,12 +108,12 @@ export class TopicSchedules<K = string> {
   }
 
   /**
-   * Cancels all records that wait for a time and whose id begins with `prefix`, whatever their keys, in portions. Afterwards
-   * none comes that was scheduled before the call; those that are scheduled meanwhile may stay. Needs the permission `manage`.
+   * Cancels all time-scheduled records whose id starts with `prefix`, regardless of key. Works in batches and is not
+   * atomic: records scheduled during the call may remain. Needs the `manage` permission.
    *
-   * @returns how many waited
-   * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT, CANCELLED. With the outcome `unknown` some may be
-   *   cancelled: call it again.
+   * @returns the number of cancelled records
+   * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT, CANCELLED. With outcome `unknown`, some records
+   * may have been cancelled; call it again.
    */
   async cancelAll(input: CancelAllInput): Promise<number> {
     checkOptions('schedules.cancelAll()', input, ['prefix', 'signal'])
@@ -120,7 +124,7 @@ export class TopicSchedules<K = string> {
     try {
       await untilAborted(this.#producer().flush(undefined), signal)
       const { schedulePartitions } = await this.#directory.refresh(topic, signal)
-      // A cluster that takes none says so.
+      // If the cluster does not support schedules, ask partition 0 anyway to get its error.
       for (let partition = 0; partition < Math.max(1, schedulePartitions); partition++) {
         for (let after: bigint | undefined = 0n; after !== undefined; ) {
           const request = { topic, partition, prefix, after }
@@ -139,7 +143,7 @@ export class TopicSchedules<K = string> {
   }
 
   /**
-   * All that wait, in no particular order.
+   * Lists the topic's scheduled records, in no particular order.
    *
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, CANCELLED
    */
@@ -149,7 +153,7 @@ export class TopicSchedules<K = string> {
     checkOptions('schedules.list()', options, ['signal'])
     const { signal } = options
     const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal).catch(toCaller)
-    // A cluster that takes none says so.
+    // If the cluster does not support schedules, ask partition 0 anyway to get its error.
     for (let partition = 0; partition < Math.max(1, schedulePartitions); partition++) {
       for (let after = 0n, more = true; more; ) {
         const request = { topic: this.#topic, partition, after }

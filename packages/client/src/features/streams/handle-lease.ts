@@ -1,4 +1,4 @@
-/** The lease that one handle holds, if any, and the signal that tells of its loss. */
+/** The lease that a stream handle holds, if any, and the signal that fires when the lease is lost. */
 import type { StreamInfo } from '@millrace/proto'
 import { type ErrorCode, MillraceError } from '@millrace/record'
 import type { StreamName } from './stream-calls.ts'
@@ -41,8 +41,8 @@ export class HandleLease {
   /**
    * Stops renewing the lease.
    *
-   * @param reason fires the signal
-   * @returns the id of its stream; undefined if the handle had no lease
+   * @param reason if given, aborts the handle's signal
+   * @returns the stream's id, or undefined if the handle had no lease
    */
   release(reason?: unknown): number | undefined {
     const held = this.#held
@@ -56,7 +56,10 @@ export class HandleLease {
     if (error instanceof MillraceError && ENDS.includes(error.code)) this.release(error)
   }
 
-  /** Holds the lease until the stream is closed or deleted. If that fails, the lease runs out, unless the handle is disposed of first. */
+  /**
+   * Holds the lease until a close or delete call completes. If the call fails, renewals stop and the lease expires,
+   * unless the handle is disposed of first.
+   */
   async until<T>(end: Promise<T>): Promise<T> {
     this.#isEnding = true
     try {

@@ -1,24 +1,27 @@
-/** What waits in the queue of a stream, and which of it shares a call. Pure. */
+/** The queued changes of a stream, and the rules for batching them into one call. Pure. */
 import type { StreamCall } from './stream-calls.ts'
 import type { StreamFormat } from './stream-values.ts'
 
-/** What the writer needs of a handle. */
+/** The state of a stream handle that `StreamWriter` uses. */
 export interface StreamHandle extends StreamFormat {
-  /** The stream that the handle changes. Undefined: it has not seen one, and may create it. 0: an earlier node has not named it. */
+  /**
+   * Id of the stream to which the handle is bound. Undefined if it is unbound and may create the stream; 0 if an older
+   * node reported no id.
+   */
   streamId: bigint | undefined
-  /** Whether it has created a stream with a lease, and so is its only writer. */
+  /** Whether the handle created the stream with a lease, and is therefore its only writer. */
   hasLease?: boolean
 }
 
 export interface AppendChange {
   readonly type: 'append'
   readonly handle: StreamHandle
-  /** Undefined: it only closes. */
+  /** The encoded value. Undefined if the change only closes the stream. */
   readonly data: Uint8Array | undefined
   readonly closes: boolean
 }
 
-/** Has a call of its own. */
+/** A stream change other than an append. It is never batched. */
 export interface OtherChange {
   readonly type: 'create' | 'delete' | 'fork' | 'abandon'
   readonly handle: StreamHandle
@@ -27,13 +30,16 @@ export interface OtherChange {
 
 export type StreamChange = AppendChange | OtherChange
 
-/** Far enough below the limit of a record that a node neither cuts the body nor packs its messages. */
+/**
+ * Maximum bytes of a batched call. Far enough below the record size limit that a node neither splits the body nor packs
+ * its messages into one record.
+ */
 const CALL_BYTES_MAX = 524_288
 
 /**
- * How many changes at the front of a queue go into the next call: one at least.
+ * Number of changes at the front of the queue to batch into the next call; at least one.
  *
- * @param queue with the size of each as a record
+ * @param queue the changes, each with its size as a record
  */
 export function sharedCount(queue: Iterable<{ readonly change: StreamChange; readonly bytes: number }>): number {
   let count = 0
@@ -48,7 +54,10 @@ export function sharedCount(queue: Iterable<{ readonly change: StreamChange; rea
   return count
 }
 
-/** Whether a change ends the stream of a writer from outside, whatever that writer has stored. */
+/**
+ * Whether another handle is closing or deleting a leased writer's stream. Such a change does not depend on that
+ * writer's appends.
+ */
 export function stops(change: StreamChange, writer: StreamHandle): boolean {
   const onlyEnds = change.type === 'delete' || (change.type === 'append' && change.data === undefined)
   return onlyEnds && writer.hasLease === true && change.handle !== writer

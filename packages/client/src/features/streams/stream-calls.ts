@@ -1,6 +1,6 @@
 /**
- * Calls about streams: chooses their node, and repeats them until they are answered. Any node takes them, so none waits for a
- * look-up, which a token for streams alone could not make. Answers say when it is worth looking for the leader.
+ * Routes and retries stream calls. Any node accepts them, so they never wait for a topic lookup, which a stream-only
+ * token could not make. A response from a non-leader triggers a background lookup.
  */
 
 import { ERRORS, MillraceError } from '@millrace/record'
@@ -12,36 +12,44 @@ import { unanswered } from '../../reader/until-answered.ts'
 import type { Connection } from '../../transport/connection.ts'
 import { isFromBroker, isRefusal, isTransient, rpcError } from '../../transport/rpc-error.ts'
 
-/** As requests name a stream. */
+/** Identifies a stream in requests. */
 export interface StreamName {
   readonly topic: string
   readonly stream: string
 }
 
-/** Where one attempt goes. */
+/** The destination of one attempt of a stream call. */
 export interface StreamRoute {
   readonly topic: string
-  /** A guess; 0 while the topic is not known. */
+  /** The stream's presumed partition, or 0 if the topic's metadata is not cached. */
   readonly partition: number
   readonly url: string
 }
 
 export interface StreamCall<R> {
-  /** One attempt. It must do no harm to make it again. @param isInDoubt an earlier one may have had its effect */
+  /**
+   * Makes one attempt, which must be idempotent.
+   * @param isInDoubt whether an earlier attempt may have taken effect
+   */
   send(
     streams: Connection['streams'],
     limits: { readonly signal: AbortSignal; readonly timeoutMs: number },
     isInDoubt: boolean,
   ): Promise<R>
-  /** Each of them ends the call. */
+  /** Signals that cancel the call. */
   readonly signals: readonly (AbortSignal | undefined)[]
-  /** By `runningMs`. */
+  /** The deadline, on the `runningMs` clock. */
   readonly deadline: number
-  /** The error at the deadline. @param last why the last attempt failed, if one did */
+  /**
+   * Creates the timeout error.
+   * @param last the error of the last failed attempt, if any
+   */
   late(last: MillraceError | undefined): MillraceError
 }
 
-/** Enough for a leader to decide on many streams in one entry, and well below the calls that a connection takes. */
+/**
+ * Concurrency limits: high enough for a leader to batch many streams in one entry, and well below a connection's limit.
+ */
 const CALLS_MAX = { partition: 128, node: 256 }
 /** The shortest time between two look-ups of a topic. */
 const LOOK_UP_MS = 1_000
@@ -52,7 +60,7 @@ export class StreamCalls {
   readonly attemptTimeoutMs: number
   readonly #context: ReaderContext
   readonly #queues = new CallQueues(CALLS_MAX)
-  /** By topic. */
+  /** Time of the last metadata lookup, by topic. */
   readonly #lookedUpAt = new Map<string, number>()
 
   constructor(context: ReaderContext, attemptTimeoutMs: number) {
@@ -60,7 +68,10 @@ export class StreamCalls {
     this.attemptTimeoutMs = attemptTimeoutMs
   }
 
-  /** @throws MillraceError, whose outcome is that of all attempts together */
+  /**
+   * Runs a stream call with retries.
+   * @throws MillraceError with the combined outcome of all attempts
+   */
   make<R>(name: StreamName, call: StreamCall<R>): Promise<R> {
     const { connections, status, now } = this.#context
     const options: WriteOptions = {
@@ -91,21 +102,26 @@ export class StreamCalls {
     return { topic, partition, url: this.#context.directory.likelyRoute(topic, partition).url }
   }
 
-  /** @param isLeader what the node says of itself; undefined: nothing, or this client may not look for the leader */
+  /**
+   * Records a response, and looks up the leader if needed.
+   * @param isLeader whether the responding node leads the partition; undefined if it did not say, or if this client may
+   * not look up leaders
+   */
   answered({ topic, partition, url }: StreamRoute, isLeader: boolean | undefined): void {
     const { directory, now } = this.#context
     directory.noteAnswer(url)
     if (isLeader === undefined || directory.routing === 'any') return
-    // The first look-up also finds the other nodes, which are needed when this one fails.
+    // Look up an uncached topic even when talking to its leader: the lookup also discovers the other nodes for
+    // failover.
     if (isLeader && directory.known(topic) !== undefined) return
     if (directory.isForwarding(topic, partition, url)) return
     if (now() < (this.#lookedUpAt.get(topic) ?? Number.NEGATIVE_INFINITY) + LOOK_UP_MS) return
     this.#lookedUpAt.set(topic, now())
-    // If it fails, calls are still forwarded, and a later answer leads here again.
+    // A failed lookup is harmless: calls are still forwarded, and a later response triggers another lookup.
     directory.refresh(topic).catch(() => {})
   }
 
-  /** The next attempt goes to another node, if that may help. */
+  /** Records a failed attempt, so that the next one goes to another node if that may help. */
   failed(route: StreamRoute, reason: unknown): void {
     const { directory } = this.#context
     const error = streamError(reason, route)
@@ -126,12 +142,12 @@ export class StreamCalls {
   }
 }
 
-/** For messages. */
+/** Names a stream in error messages. */
 export function described({ topic, stream }: StreamName): string {
   return `stream ${stream} of ${topic}`
 }
 
-/** Any error of a call about a stream. */
+/** Converts the failure of a stream call to a `MillraceError`, explaining it if the node is too old for streams. */
 export function streamError(reason: unknown, { url }: StreamRoute): MillraceError {
   const error = rpcError(reason, 'sent')
   if (error.code !== 'UNSUPPORTED' || isFromBroker(reason) || error.details.option !== undefined) return error
@@ -139,7 +155,10 @@ export function streamError(reason: unknown, { url }: StreamRoute): MillraceErro
   return new MillraceError('UNSUPPORTED', message, { cause: reason })
 }
 
-/** The error of a call that only reads, when `connectTimeoutMs` is over. @param last why its last attempt failed, if one did */
+/**
+ * Creates the error for a read-only call that exceeds `connectTimeoutMs`.
+ * @param last the error of the last failed attempt, if any
+ */
 export function unansweredError(context: ReaderContext, last: MillraceError | undefined): MillraceError {
   const error = unanswered(context)
   if (last === undefined) return error

@@ -1,8 +1,8 @@
 /**
- * Turns the chunks of a stream into values, each with the offset behind it. Pure.
+ * Decodes a stream's chunks into values, each with the offset that follows it. Pure.
  *
- * Nodes have no offsets for places inside a packed chunk. The SDK writes those as `OFFSET~COUNT`: so many messages behind that
- * offset. They sort between the offsets around them.
+ * Nodes have no offsets for positions inside a packed chunk (a JSON array of messages). The SDK writes those as
+ * `OFFSET~COUNT`, meaning COUNT messages after OFFSET, which sorts between the neighbouring offsets.
  */
 import type { StreamChunk } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -10,25 +10,25 @@ import { type Codec, text } from '../../base/codec.ts'
 import { described, type StreamName } from './stream-calls.ts'
 import { joined } from './stream-values.ts'
 
-/** One message of a JSON stream, a piece of text or bytes, or one value of another codec. */
+/** An item read from a stream: one JSON message, a chunk of text or bytes, or one value of another codec. */
 export interface StreamItem<T> {
   readonly value: T
-  /** The place behind this item: `read({ from: offset })` goes on with the next one. Later ones are greater, as texts. */
+  /** The position after this item: `read({ from: offset })` resumes with the next item. Offsets sort as strings. */
   readonly offset: string
-  /** When the leader stored it, in milliseconds since 1970. */
+  /** When the leader stored the item, in milliseconds since 1970. */
   readonly timestamp: number
 }
 
-/** A place in a stream. */
+/** A position in a stream. */
 export interface StreamPlace {
-  /** As nodes understand it. */
+  /** A stream offset in the form that nodes accept. */
   readonly offset: string
-  /** So many messages further. */
+  /** Number of messages to skip after `offset`. */
   readonly subOffset: number
 }
 
 const COUNT_DIGITS = 7
-/** Text that is held back because no chunk of it ends with a whole character. */
+/** Maximum bytes of text buffered while waiting for a chunk that ends on a character boundary. */
 const HELD_BYTES_MAX = 16 * 1_048_576
 
 export function placeOf(offset: string): StreamPlace {
@@ -36,19 +36,25 @@ export function placeOf(offset: string): StreamPlace {
   return before === undefined ? { offset, subOffset: 0 } : { offset: before, subOffset: Number(count) }
 }
 
-/** The id of the stream that ends at this offset. It follows the four digits of the generation. */
+/** Extracts the stream id from a stream's end offset, where it follows the four-digit generation. */
 export function streamIdOf(end: { readonly offset: string }): bigint {
   return BigInt(end.offset.slice(4, end.offset.indexOf('_')))
 }
 
 export class StreamItems<T> {
-  /** Behind the last chunk that was taken, as nodes understand it. */
+  /** The offset after the last decoded chunk, in the form that nodes accept. */
   offset: string
   readonly #name: StreamName
   readonly #codec: Codec<T>
-  /** Messages that the reader has had before. A fork may have them in other chunks than its source. */
+  /**
+   * Number of already-read messages still to skip. They may span chunks, since a fork can be chunked differently from
+   * its source.
+   */
   #skipped: number
-  /** Chunks of text that end inside a character. They are given with the chunk that completes it, so every offset is whole. */
+  /**
+   * Text chunks that end mid-character. They are emitted with the chunk that completes it, so no offset splits a
+   * character.
+   */
   #held: Uint8Array[] = []
   #heldBytes = 0
 
@@ -59,7 +65,10 @@ export class StreamItems<T> {
     this.#skipped = from.subOffset
   }
 
-  /** @throws UNDECODABLE, with the offset behind the value in its details */
+  /**
+   * Decodes a chunk into items.
+   * @throws UNDECODABLE, with the offset after the value in its details
+   */
   *of(chunk: Pick<StreamChunk, 'data' | 'offset' | 'timestamp' | 'isPacked'>): Generator<StreamItem<T>> {
     const before = this.offset
     const skipped = this.#skipped
@@ -73,14 +82,20 @@ export class StreamItems<T> {
     }
   }
 
-  /** The stream has no more chunks now. @throws INVALID_ARGUMENT if the read was to begin further on */
+  /**
+   * Called when the read reaches the stream's current end.
+   * @throws INVALID_ARGUMENT if the start offset lies beyond it
+   */
   caughtUp(): void {
     if (this.#skipped === 0) return
     const message = `from: the offset lies behind the end of ${described(this.#name)}, so it belongs to another stream`
     throw new MillraceError('INVALID_ARGUMENT', message, { details: { ...this.#name } })
   }
 
-  /** The stream is closed. @throws UNDECODABLE if it ends inside a character */
+  /**
+   * Called at the end of a closed stream.
+   * @throws UNDECODABLE if the stream ends mid-character
+   */
   end(): void {
     if (this.#held.length > 0) this.#decode(joined(this.#held), this.offset)
   }
@@ -99,7 +114,7 @@ export class StreamItems<T> {
     try {
       return this.#codec.decode(data)
     } catch (cause) {
-      // The codec cannot work at all: no value is to blame.
+      // UNSUPPORTED means that the codec cannot work at all, not that this value is bad.
       if (cause instanceof MillraceError && cause.code === 'UNSUPPORTED') throw cause
       const why = cause instanceof Error ? cause.message : String(cause)
       const message = `${described(this.#name)}: the value before ${offset} cannot be decoded: ${why}`
@@ -110,11 +125,11 @@ export class StreamItems<T> {
 
 function endsInsideCharacter(utf8: Uint8Array): boolean {
   const start = utf8.findLastIndex(byte => (byte & 0xc0) !== 0x80)
-  // The leading ones of its first byte are the length of a character.
+  // The number of leading 1 bits in a UTF-8 lead byte is the character's length.
   return start >= 0 && Math.clz32(~(utf8[start]! << 24)) > utf8.length - start
 }
 
-/** The elements of a valid JSON array as they were sent, so that a codec gets one message at a time. */
+/** Splits a valid JSON array into the raw bytes of its elements, so that the codec decodes one message at a time. */
 function unpacked(array: Uint8Array): readonly Uint8Array[] {
   const messages: Uint8Array[] = []
   let start = 1

@@ -15,16 +15,19 @@ export interface HeldLease extends StreamName {
   readonly ended: (reason: unknown) => void
 }
 
-/** Long leases are renewed this often too, because the answer tells a silent writer that its stream has ended. */
+/**
+ * Maximum renewal interval. It applies to long leases too, because the response notifies an idle writer that its stream
+ * has ended.
+ */
 const RENEW_MS_MAX = 1_000
 const RENEWALS_PER_LEASE = 5
-/** Twice the time that a node waits for leaders. */
+/** Timeout of a renewal call: twice the time that a node waits for the partition leaders. */
 const CALL_MS = 1_000
 
 export class StreamLeases {
   readonly #context: ReaderContext
   readonly #calls: StreamCalls
-  /** With the time at which the current series of refusals began. */
+  /** The held leases, each with the time since which its renewals have been rejected, if they have. */
   readonly #held = new Map<HeldLease, number | undefined>()
   #timer: TimeLimit | undefined
   #dueAt = Number.POSITIVE_INFINITY
@@ -39,7 +42,10 @@ export class StreamLeases {
     this.#schedule(lease.leaseMs)
   }
 
-  /** Stops renewing. @param reason passed to `ended` if the lease was still held */
+  /**
+   * Stops renewing a lease.
+   * @param reason passed to `ended` if the lease was still held
+   */
   remove(lease: HeldLease, reason?: unknown): void {
     if (this.#held.delete(lease) && reason !== undefined) lease.ended(reason)
     if (this.#held.size === 0) this.#context.status.remove(this)
@@ -59,7 +65,7 @@ export class StreamLeases {
     this.#timer = timeLimit(waitMs, () => this.#renewAll(), { keepsAlive: false })
   }
 
-  /** A round does not wait for the one before, whose node may be frozen. */
+  /** Renews all leases without waiting for the previous renewals, whose node may be frozen. */
   #renewAll(): void {
     this.#dueAt = Number.POSITIVE_INFINITY
     for (const leases of Map.groupBy(this.#held.keys(), ({ topic }) => topic).values()) {
@@ -85,7 +91,9 @@ export class StreamLeases {
     }
   }
 
-  /** A lease outlasts a cluster that is down, but not one that runs and refuses the renewals. */
+  /**
+   * Keeps a lease while the cluster is down, but drops it once a running cluster has rejected renewals for `leaseMs`.
+   */
   #renewalFailed(lease: HeldLease, error: MillraceError): void {
     const nowMs = this.#context.now()
     const refusedSince = this.#held.get(lease) ?? nowMs
@@ -96,7 +104,7 @@ export class StreamLeases {
 
   async #send(leases: readonly HeldLease[]): Promise<RenewLeasesResponse> {
     const { connections, directory } = this.#context
-    // Rounds go to different leaders, so a node that is cut off from some partitions does not get all of them.
+    // Route via a random stream's leader, so that a node cut off from some partitions does not get every renewal.
     const { topic, stream } = leases[Math.floor(Math.random() * leases.length)]!
     const route = this.#calls.route({ topic, stream })
     const partitions = Array.from(
@@ -107,14 +115,15 @@ export class StreamLeases {
       streams.renewLeases({ topic, stream, partitions }, { timeoutMs: CALL_MS })
     try {
       const answer = await send(connections.get(route.url))
-      // A client that has only created streams has to find the other nodes too.
+      // A client that has only created streams must also discover the other nodes.
       this.#calls.answered(route, answer.isLeader)
       return answer
     } catch (reason) {
       this.#calls.failed(route, reason)
       const error = streamError(reason, route)
       if (!ERRORS[error.code].otherNodeMayHelp) throw error
-      // Any refused append moves its node to the end of the list, so the next round may begin at a dead node again.
+      // Try all nodes now. Rejected appends reorder the node list, so the next renewal might start at a dead node
+      // again.
       return await directory.call(send)
     }
   }

@@ -12,11 +12,14 @@ export interface ListStreamsOptions extends CallOptions {
   readonly since?: number | Date | undefined
 }
 
-/** Most callers want the first few. Pages grow for those who go on. */
+/** The first page is small because most callers want only a few streams. Each later page doubles in size. */
 const FIRST_PAGE = 50
 const PAGE_MAX = 1_000
 
-/** @throws INVALID_ARGUMENT at once */
+/**
+ * Implements `topic.streams()`.
+ * @throws INVALID_ARGUMENT synchronously
+ */
 export function listStreams(
   directory: ClusterDirectory,
   topic: string,

@@ -1,4 +1,4 @@
-/** Options and results of the calls of a stream, and how they stand in messages. */
+/** Options and results of stream calls, and their conversion to protocol messages. */
 
 import { type CreateStreamRequest, type StreamDescription, type StreamInfo, streamDescription } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
@@ -7,35 +7,47 @@ import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { placeOf, type StreamPlace } from './stream-items.ts'
 
 export interface CreateStreamOptions extends CallOptions {
-  /** The stream expires when nobody has read it or written to it for so long. Rounded up to whole seconds. */
+  /** The stream expires after this long without a read or write. Rounded up to whole seconds. */
   readonly ttlMs?: number | undefined
-  /** The stream expires at this time, in milliseconds since 1970. Not together with `ttlMs`. */
+  /**
+   * The stream expires at this time, given as a `Date` or in milliseconds since 1970. Cannot be combined with `ttlMs`.
+   */
   readonly expireTime?: number | Date | undefined
   /**
-   * If this call creates the stream, its handle holds a lease, which the client renews. When the cluster has heard nothing for so
-   * long, it closes the stream as abandoned. At least 1,000; choose more than the longest pause of the process. Needs feature level 17.
+   * If this call creates the stream, the handle holds a lease that the client renews automatically. After this long
+   * without a renewal, the cluster closes the stream as abandoned. At least 1,000; choose more than the process's
+   * longest pause. Needs feature level 17.
    */
   readonly leaseMs?: number | undefined
 }
 
 export interface CreatedStream extends StreamDescription {
-  /** Whether this call has made the stream. True for only one of several callers. */
+  /** Whether this call created the stream. True for only one of several concurrent callers. */
   readonly created: boolean
 }
 
-/** A fork with neither `ttlMs` nor `expireTime` has those of its source. */
+/** Options of `stream.fork()`. Without `ttlMs` or `expireTime`, the fork inherits its source's expiry. */
 export interface ForkStreamOptions extends Omit<CreateStreamOptions, 'leaseMs'> {
-  /** The fork inherits all before this offset, such as that of the last item to keep. Default `latest`: all that there is. */
+  /**
+   * The fork inherits everything before this offset; pass the `offset` of the last item to keep. Default `latest`
+   * (everything).
+   */
   readonly at?: StreamFrom | undefined
 }
 
-/** The beginning of a stream, its present end, or an offset that an item, an append or `describe` has given. */
+/** A position in a stream: its start, its current end, or an offset from an item, `append` or `describe`. */
 export type StreamFrom = 'earliest' | 'latest' | (string & {})
 
 export interface StreamObserveOptions {
-  /** Default `earliest`. `{ last: n }`: so many items before the end, at most 10,000; needs feature level 17. */
+  /**
+   * Where to start. Default `earliest`. `{ last: n }` starts n items before the end (at most 10,000; needs feature
+   * level 17).
+   */
   readonly from?: StreamFrom | { readonly last: number } | undefined
-  /** Go on until the stream is closed; otherwise end when caught up. Default: false for `read`, true for `observe`. */
+  /**
+   * Whether to keep reading until the stream is closed, instead of ending when caught up. Default: false for `read`,
+   * true for `observe`.
+   */
   readonly live?: boolean | undefined
   /**
    * How long to wait for a stream that does not exist yet, before UNKNOWN_STREAM. Default: without limit for a live read from
@@ -49,27 +61,26 @@ export interface StreamReadOptions extends StreamObserveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** What an append has reached. */
+/** The result of appending to a stream or closing it. */
 export interface StreamEnd {
-  /** An offset behind the value. Values that were appended without waiting for this one may lie before it too. */
+  /** An offset after the appended value. It may also be after later values that were appended concurrently. */
   readonly offset: string
 }
 
 /** The options of a read, checked and with their defaults. */
 export interface ReadPlan {
   readonly from: StreamPlace
-  /** Items before the end at which the read begins instead. 0: it begins at `from`. */
+  /** If positive, the read starts this many items before the end instead of at `from`. */
   readonly last: number
   readonly live: boolean
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
 }
 
-/** As nodes call them. */
+/** Wire offsets for the start and the current end of a stream. */
 export const BEGINNING = '-1'
 export const END = 'now'
 
-/** @throws INVALID_ARGUMENT */
 export function readPlan({ from = 'earliest', live = false, waitMs, signal }: StreamReadOptions): ReadPlan {
   if (typeof live !== 'boolean') throw new MillraceError('INVALID_ARGUMENT', `live: ${live} is neither true nor false`)
   const isLast = typeof from === 'object' && from !== null
@@ -84,7 +95,6 @@ export function readPlan({ from = 'earliest', live = false, waitMs, signal }: St
   }
 }
 
-/** @throws INVALID_ARGUMENT */
 export function checkedPlace(option: string, from: StreamFrom): StreamPlace {
   if (typeof from === 'string' && from !== '')
     return placeOf(from === 'earliest' ? BEGINNING : from === 'latest' ? END : from)
@@ -94,7 +104,6 @@ export function checkedPlace(option: string, from: StreamFrom): StreamPlace {
   )
 }
 
-/** @throws INVALID_ARGUMENT */
 export function wireExpiry({
   ttlMs,
   expireTime,

@@ -1,6 +1,6 @@
 /**
- * Reads one stream. After a lost or silent connection another call goes on behind the last chunk, so none is missed or comes
- * twice. Pull only: nothing is fetched that is not asked for, but for what fits into the connection's window.
+ * Reads one stream. After a lost or silent connection, it resumes after the last chunk, without gaps or duplicates.
+ * Pull-based: it prefetches only what fits in the connection's flow-control window.
  */
 
 import type { ReadStreamResponse } from '@millrace/proto'
@@ -36,11 +36,14 @@ export interface StreamSource<T> {
   readonly handle: StreamHandle
 }
 
-/** How often the time limit for a message is doubled. */
+/** Maximum number of times that the silence timeout is doubled. */
 const SILENCES_MAX = 3
 
 export interface StreamProgress {
-  /** Resolves when the reader has handled all items that the stream had at some moment of the read. Rejects if the read ends before. */
+  /**
+   * Resolves the first time that the reader has handled all items up to the stream's current end. Rejects if the read
+   * ends first.
+   */
   readonly caughtUp: Promise<void>
 }
 
@@ -49,22 +52,22 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   readonly #plan: ReadPlan
   readonly #caughtUp = milestone()
   #items: StreamItems<T>
-  /** As in the plan, until a node has said where that is. */
+  /** The `from.last` count. Reset to 0 once a node has resolved it to an offset. */
   #last: number
   readonly #values: AsyncGenerator<StreamItem<T>, undefined>
-  /** Fires when the read ends, for whichever reason. */
+  /** Fires when the read ends for any reason. */
   readonly #ended = new AbortController()
   readonly #repairs = new RepairWait()
   #isLeft = false
-  /** A node has said whether the stream exists. */
+  /** Whether any node has reported whether the stream exists. */
   #wasAnswered = false
-  /** As in {@link StreamHandle}. A read goes by name, and then stays with the stream that it has found. */
+  /** Id of the stream being read. A read finds its stream by name and then stays bound to this id. */
   #streamId: bigint | undefined
-  /** Says more than the end of an attempt that had only the rest of `connectTimeoutMs`. */
+  /** The previous attempt's error. More useful than that of a final attempt cut short by `connectTimeoutMs`. */
   #lastError: MillraceError | undefined
-  /** Calls in a row that brought no message. */
+  /** Consecutive calls that returned no message. */
   #failures = 0
-  /** Those of them that were given up as silent. Each doubles the time limit, since the link may only be slow. */
+  /** Consecutive calls that timed out in silence. Each doubles the timeout, since the link may just be slow. */
   #silences = 0
 
   constructor(source: StreamSource<T>, plan: ReadPlan) {
@@ -87,7 +90,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     return this.#values.next().catch(toCaller)
   }
 
-  /** Ends the read, also while `next` waits. */
+  /** Ends the read, even while `next` is pending. */
   return(): Promise<IteratorResult<StreamItem<T>, undefined>> {
     this.#isLeft = true
     this.#ended.abort()
@@ -124,7 +127,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     }
   }
 
-  /** Of one call after the other. */
+  /** Yields the read's responses, reconnecting after failures. */
   async *#pages(): AsyncGenerator<ReadStreamResponse> {
     const { reader, calls, name } = this.#source
     const { signal } = this.#ended
@@ -138,12 +141,12 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
         if (signal.aborted) throw cancelled(signal)
         this.#recover(reason, route, reader.now() - startedAt)
       }
-      // The first try after a loss is made at once.
+      // The first retry after a lost connection has no backoff.
       if (++this.#failures > 1) await sleep(backoffMs(this.#failures - 1, Math.random(), BACKOFF), signal)
     }
   }
 
-  /** Returns at the end of the read. */
+  /** Yields the responses of one `ReadStream` call. Returns only when the read is complete. */
   async *#call(route: StreamRoute, startedAt: number): AsyncGenerator<ReadStreamResponse> {
     const { reader, calls, name } = this.#source
     const { live } = this.#plan
@@ -169,7 +172,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
           idleMs = page.idleMs
           this.#opened(route, page)
         }
-        // Only a sign of life.
+        // A response without an offset is a heartbeat.
         if (page.offset === '') continue
         yield page
         if (page.isClosed || (page.isUpToDate && !live)) return
@@ -182,7 +185,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   }
 
   #opened(route: StreamRoute, { isLeader, streamId, start, skipped }: ReadStreamResponse): void {
-    // Another fork of the same source accepts inherited offsets.
+    // Compare stream ids, because a new fork with the same name and source would accept the inherited offset.
     if (this.#streamId && streamId && streamId !== this.#streamId) throw this.#replaced()
     if (this.#last > 0) {
       if (start === '')
@@ -206,20 +209,20 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     return new MillraceError('UNKNOWN_STREAM', message, { cause, details: { ...name } })
   }
 
-  /** @throws where another try does not help */
+  /** Prepares a retry after a failed call, or throws if the error is permanent. */
   #recover(reason: unknown, route: StreamRoute, elapsedMs: number): void {
     const { reader, calls, name } = this.#source
     const error = streamError(reason, route)
     if (error.code === 'UNKNOWN_STREAM' && this.#streamId === undefined && elapsedMs < this.#plan.waitMs) {
       this.#wasAnswered = true
-      // All that it will have is newer than this read.
+      // The stream does not exist yet, so all its future items are newer than this read.
       if (this.#items.offset === END) this.#items.offset = BEGINNING
       this.#last = 0
       this.#caughtUp.resolve()
       reader.status.clear(this)
       return
     }
-    // The offset came from a node, so it is refused as one of another stream.
+    // The offset came from a node, so its rejection means that the stream was replaced.
     if (error.code === 'INVALID_ARGUMENT' && this.#streamId !== undefined && isFromBroker(reason))
       throw this.#replaced(error)
     if (!isTransient(error) || this.#repairs.isOver(error, reader)) throw error

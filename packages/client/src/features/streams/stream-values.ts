@@ -1,12 +1,14 @@
-/** How values stand in the body of an append to a stream. Pure. */
+/** Encodes values into the body of a stream append. Pure. */
 import { LIMITS, MillraceError } from '@millrace/record'
 import { bytes, type Codec, text } from '../../base/codec.ts'
 import { encode } from '../../producer/append-input.ts'
 
 /**
- * - `messages`: JSON. The stream keeps values apart.
- * - `pieces`: text and bytes. The stream is one long sequence, so values may be joined and cut.
- * - `whole`: any other codec. Only records keep its values apart, so each needs an append of its own.
+ * How a stream delimits values:
+ *
+ * - `messages`: JSON. The stream preserves value boundaries.
+ * - `pieces`: text and bytes. The stream is one sequence, so values may be joined and split.
+ * - `whole`: any other codec. Only record boundaries delimit values, so each value needs its own append.
  */
 export type Framing = 'messages' | 'pieces' | 'whole'
 
@@ -27,7 +29,7 @@ export function formatOf(codec: Codec<unknown>): StreamFormat {
 }
 
 /**
- * Bytes that nobody else holds. What a node would refuse is refused here, since it would take other values of its call along.
+ * Encodes a value into a fresh array. Validates it locally, because a node would reject the whole batched call.
  *
  * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE
  */
@@ -41,7 +43,7 @@ export function encodeValue<T>(codec: Codec<T>, framing: Framing, value: T): Uin
   return data
 }
 
-/** Codecs never get `null`. That the codec can read it shows that it fits its schema. */
+/** Encodes JSON `null`. Codecs never receive `null`, so the schema is checked by decoding it instead. */
 function encodeNull<T>(codec: Codec<T>, framing: Framing, value: unknown): Uint8Array {
   if (value !== null || framing !== 'messages')
     throw new MillraceError('INVALID_ARGUMENT', `value: ${value} cannot be appended to this stream`)
@@ -61,7 +63,10 @@ function checkSize(limit: keyof typeof LIMITS, size: number): void {
   throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit, size, max } })
 }
 
-/** Messages always travel in an array, which the node takes apart: so a value that is an array stays one message. */
+/**
+ * Builds an append's body. JSON messages are always wrapped in an array, which the node splits, so an array value stays
+ * one message.
+ */
 export function bodyOf(framing: Framing, values: readonly Uint8Array[]): Uint8Array {
   if (framing !== 'messages' || values.length === 0) return joined(values)
   const parts = values.flatMap((value, i) => [i === 0 ? OPEN : COMMA, value])

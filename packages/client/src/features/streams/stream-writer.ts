@@ -1,14 +1,14 @@
 /**
- * The changes that one client makes to one stream, in the order of their calls, whichever handles they come from. One call is
- * under way at a time, and the appends that wait meanwhile share the next. It exists only while it has work.
+ * Sends one client's changes to one stream in call order, across all handles. One call is in flight at a time, and
+ * appends queued meanwhile share the next call. A writer exists only while it has work.
  *
- * Exactly once: the client is one producer, and each call is the number 0 of a new, higher epoch. A call that is sent again is
- * therefore recognised as a duplicate, and one that was given up and arrives late is fenced by any later call. No call depends on
- * whether the one before was stored, so nothing has to be remembered between calls, and a refusal leaves no gap in the numbers.
+ * Exactly once: the client is one producer, and each call is sequence 0 of a new, higher epoch. A retry is therefore
+ * recognised as a duplicate, and an abandoned call that arrives late is fenced by any later call. No call depends on
+ * the outcome of the previous one, so no state is kept between calls and a rejection leaves no sequence gap.
  *
- * No holes: when an append or a creation fails, all appends that wait behind it fail too. But a handle whose stream is gone or
- * about to be deleted does not fail the writers of a new stream, and a creation does not fail other handles that are bound.
- * Nor does a writer with a lease fail the handle that stops it.
+ * No holes: when an append or creation fails, the appends queued behind it fail too. There are three exceptions. A
+ * handle whose stream is deleted, or about to be, does not fail the writers of a new stream. A failed creation does not
+ * fail other handles that are already bound. A leased writer does not fail another handle that closes its stream.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -25,21 +25,21 @@ import { streamIdOf } from './stream-items.ts'
 import type { StreamEnd } from './stream-options.ts'
 import { bodyOf } from './stream-values.ts'
 
-/** Of all writers of a client. */
+/** State shared by all stream writers of a client. */
 export interface WriterContext {
   readonly calls: Pick<StreamCalls, 'make'>
   readonly buffer: AppendBuffer
   readonly appendTimeoutMs: number
-  /** The same id each time, with a higher epoch. */
+  /** Returns the client's producer id with a new, higher epoch. */
   readonly nextProducer: () => { readonly producerId: string; readonly producerEpoch: bigint }
 }
 
 interface Waiter {
   readonly change: StreamChange
-  /** Taken of the buffer. */
+  /** Bytes reserved in the append buffer. */
   readonly bytes: number
   readonly deadline: number
-  /** Gives the caller its result. Only the first call counts. */
+  /** Settles the caller's promise. Later calls are ignored. */
   readonly settle: (result: Result) => void
 }
 
@@ -49,27 +49,31 @@ export class StreamWriter {
   readonly name: StreamName
   readonly #context: WriterContext
   readonly #onIdle: () => void
-  /** Not sent yet, in order. */
+  /** Unsent changes, in call order. */
   readonly #waiting = new Set<Waiter>()
   readonly #closed = new AbortController()
   #sent: readonly Waiter[] = []
-  /** Those who wait for results, each with the changes that have none yet. */
+  /** Pending `flush` calls, keyed by the changes that each still waits for. */
   readonly #flushes = new Map<Set<Waiter>, () => void>()
 
-  /** @param onIdle called once, when all changes have their results; the writer takes no more then */
+  /** @param onIdle called once, when all changes are settled; the writer must not be used afterwards */
   constructor(context: WriterContext, name: StreamName, onIdle: () => void) {
     this.name = name
     this.#context = context
     this.#onIdle = onIdle
-    // Appends that are made in one go share the first call.
+    // Defer by a microtask, so that synchronous appends share the first call.
     queueMicrotask(() => void this.#run())
   }
 
-  /** @returns the answer to its call. @throws BUFFER_FULL at once */
+  /**
+   * Queues a change.
+   * @returns the response to its call
+   * @throws BUFFER_FULL synchronously
+   */
   add(change: StreamChange, signal: AbortSignal | undefined): Promise<unknown> {
     const { buffer, appendTimeoutMs } = this.#context
     const data = change.type === 'append' ? change.data : undefined
-    // A character of the name has three bytes at most.
+    // Each UTF-16 code unit of the stream name takes at most three bytes in UTF-8.
     const bytes = data === undefined ? 0 : data.length + 3 * this.name.stream.length + RECORD_OVERHEAD_BYTES
     if (bytes > 0) buffer.check(bytes)
     buffer.take(bytes)
@@ -84,7 +88,7 @@ export class StreamWriter {
     const waiter = { change, bytes, deadline: runningMs() + appendTimeoutMs, settle }
     const abort = (): void => {
       if (this.#waiting.delete(waiter)) this.#finish(waiter, { error: withOutcome(cancelled(signal!), 'not_stored') })
-      // Its call goes on: others may share it, and those behind it must not overtake it.
+      // Do not abort the in-flight call: other changes may share it, and later ones must not overtake it.
       else settle({ error: withOutcome(cancelled(signal!), 'unknown') })
     }
     signal?.addEventListener('abort', abort, { once: true })
@@ -92,13 +96,13 @@ export class StreamWriter {
     return promise
   }
 
-  /** Resolves when every change so far has its result. */
+  /** Resolves when every earlier change has succeeded or failed. */
   flush(): Promise<void> {
     const open = new Set([...this.#sent, ...this.#waiting])
     return open.size === 0 ? Promise.resolve() : new Promise(resolve => this.#flushes.set(open, resolve))
   }
 
-  /** Fails all that is left. */
+  /** Fails all pending changes. */
   close(error: MillraceError): void {
     this.#failWaiting(error, () => true)
     this.#closed.abort(error)
@@ -157,7 +161,8 @@ export class StreamWriter {
       streams
         .appendToStream({ ...request, creates: handle.streamId === undefined, streamId: handle.streamId ?? 0n }, limits)
         .catch((reason: unknown) => {
-          // A full disk still takes a stop, which must not wait for these retries.
+          // Stop retrying DISK_FULL if another handle is waiting to close or delete the stream, which a full disk still
+          // allows.
           const { code, message, details } = rpcError(reason, 'sent')
           if (code !== 'DISK_FULL' || ![...this.#waiting].some(({ change }) => stops(change, handle))) throw reason
           throw new MillraceError(code, message, { details, retryable: false, cause: reason })
@@ -192,7 +197,7 @@ export class StreamWriter {
   }
 }
 
-/** The error of appends that wait behind a change that has failed. */
+/** Creates the error for appends queued behind a failed change. */
 function behind(cause: MillraceError): MillraceError {
   const { code, message, details, retryable } = cause
   const options = { outcome: 'not_stored', details, retryable, cause } as const

@@ -1,4 +1,4 @@
-/** The writers of a client: one for each stream that has changes under way. Together they are one idempotent producer. */
+/** A client's stream writers, one per stream with pending changes. Together they act as one idempotent producer. */
 
 import { checkNumber, MillraceError } from '@millrace/record'
 import { cancelled } from '../../base/cancellation.ts'
@@ -11,9 +11,9 @@ import { StreamWriter, type WriterContext } from './stream-writer.ts'
 
 export class StreamWriters {
   readonly #context: WriterContext
-  /** By topic and stream; names of topics have no slash. */
+  /** Writers by `topic/stream`. The key is unambiguous because topic names contain no slash. */
   readonly #writers = new Map<string, StreamWriter>()
-  /** Drawn when first needed: at the edge, there are no random numbers outside of a request. */
+  /** Generated lazily, because edge runtimes provide no random numbers outside a request. */
   #producerId: string | undefined
   #epoch = 0n
   #refusal: MillraceError | undefined
@@ -27,10 +27,10 @@ export class StreamWriters {
   }
 
   /**
-   * Makes a change after all earlier ones of its stream.
+   * Queues a change behind all earlier changes of its stream.
    *
-   * @returns the answer to its call
-   * @throws BUFFER_FULL, CANCELLED and SHUTTING_DOWN at once
+   * @returns the response to its call
+   * @throws BUFFER_FULL, CANCELLED and SHUTTING_DOWN synchronously
    */
   add<Answer>(name: StreamName, change: StreamChange, signal: AbortSignal | undefined): Promise<Answer> {
     if (this.#refusal !== undefined) throw this.#refusal
@@ -42,9 +42,9 @@ export class StreamWriters {
   }
 
   /**
-   * Resolves when every change so far has its result.
+   * Resolves when every earlier change has succeeded or failed.
    *
-   * @param topic only those of its streams
+   * @param topic wait only for this topic's streams
    * @throws APPEND_TIMEOUT
    */
   async flush(timeoutMs: number | undefined, topic?: string): Promise<void> {
@@ -57,12 +57,12 @@ export class StreamWriters {
     await (timeoutMs === undefined ? flushed : within(timeoutMs, flushed, late))
   }
 
-  /** Takes no more changes. Those that were made go on. */
+  /** Rejects further changes. Changes that are already queued continue. */
   refuse(error: MillraceError): void {
     this.#refusal = error
   }
 
-  /** Fails the changes that are left, each with its own outcome. */
+  /** Fails all pending changes, each with its own outcome. */
   close(error: MillraceError): void {
     for (const writer of this.#writers.values()) writer.close(error)
   }

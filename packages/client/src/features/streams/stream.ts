@@ -1,4 +1,7 @@
-/** A stream as callers hold it: a codec bound to a name. It owns a lease at most; calls in flight belong to the client. */
+/**
+ * The public stream handle: a codec bound to a stream name. It owns at most a lease; in-flight calls belong to the
+ * client.
+ */
 
 import type { AppendToStreamResponse, CreateStreamResponse, StreamDescription } from '@millrace/proto'
 import { checkNumber, checkOptions, MillraceError, validateStreamName } from '@millrace/record'
@@ -36,7 +39,7 @@ import { encodeValue, formatOf } from './stream-values.ts'
 import type { StreamWriters } from './stream-writers.ts'
 import { SurrogateCarry } from './surrogate-carry.ts'
 
-/** What a stream needs of its client. */
+/** The parts of the client that a stream handle uses. */
 export interface StreamContext {
   readonly reader: ReaderContext
   readonly calls: StreamCalls
@@ -46,20 +49,21 @@ export interface StreamContext {
 }
 
 /**
- * One stream of a topic. Its content type is that of the topic's codec:
+ * A handle for one stream of a topic. The topic's codec determines the content type and how values are delimited:
  *
- * - With `json()`, each value is one message, also an array.
- * - With `text` and `bytes`, the stream is one long sequence. Readers get it in pieces that need not be those that were appended.
- *   If a text ends with the first half of a surrogate pair, the handle stores that half with its next value.
- * - With any other codec, each value is stored by a call of its own and read as one item. Readers over HTTP get the bytes without
+ * - With `json()`, each value is one message, even an array.
+ * - With `text` and `bytes`, the stream is one continuous sequence, and readers may get it in different chunks than
+ *   were appended. If a string ends in the middle of a surrogate pair, that half is stored with the next value.
+ * - With any other codec, each value is stored by its own call and read as one item. HTTP readers get the bytes without
  *   boundaries.
  *
- * A handle is bound to the first stream that one of its calls finds. Once that stream is deleted, `append`, `close`, `fork` and
- * `delete` fail with UNKNOWN_STREAM, even if a new stream has the name. `create` binds the handle again. `describe` and new reads go by name.
+ * A handle binds to the first stream that one of its calls finds. Once that stream is deleted, `append`, `close`,
+ * `fork` and `delete` fail with UNKNOWN_STREAM, even if a new stream has the same name. `create` rebinds the handle.
+ * `describe` and new reads always look the stream up by name.
  *
- * `create`, `append`, `close`, `fork` and `delete` take effect in the order of their calls, across all handles that a client has
- * for the stream; `fork` is a call of the source. Each is tried for `appendTimeoutMs`. All calls may fail with UNKNOWN_TOPIC, and
- * with UNSUPPORTED where the topic has no `keys` or a node is too old.
+ * `create`, `append`, `close`, `fork` and `delete` take effect in call order across all of a client's handles for the
+ * stream; `fork` is ordered on the source. Each is retried for up to `appendTimeoutMs`. Any call may fail with
+ * UNKNOWN_TOPIC, or with UNSUPPORTED if the topic lacks `keys` or a node is too old.
  */
 export class Stream<T> {
   readonly topic: string
@@ -85,16 +89,16 @@ export class Stream<T> {
   }
 
   /**
-   * Fires when the handle loses its lease: within about a second after somebody else has closed or deleted the stream, and when the
-   * handle is disposed of or the client closed. Never fires without a lease.
+   * Fires when the handle loses its lease: within about a second after another caller closes or deletes the stream, or
+   * when the handle is disposed of or the client closed. Never fires without a lease.
    */
   get signal(): AbortSignal {
     return this.#lease.signal
   }
 
   /**
-   * Creates the stream, empty, and binds the handle to it. Succeeds with `created: false` if it exists with the same settings and is
-   * open; with `leaseMs`, also if it is closed.
+   * Creates an empty stream and binds the handle to it. Returns `created: false` if an open stream with the same
+   * settings exists; with `leaseMs`, the existing stream may also be closed.
    *
    * @example
    * await using answer = chats.stream(name)
@@ -118,7 +122,8 @@ export class Stream<T> {
     warnOfRetention(this.topic, info!)
     if (created && leaseMs !== undefined) {
       if (info!.leaseMs === undefined) {
-        // An earlier version has ignored the option. Nothing would ever close this stream, and its name would stay taken.
+        // An older node ignored `leaseMs`. Delete the stream, or it might never be closed and its name would stay
+        // taken.
         await this.delete()
         throw new MillraceError('UNSUPPORTED', 'leaseMs needs feature level 17: upgrade all nodes')
       }
@@ -130,19 +135,21 @@ export class Stream<T> {
   }
 
   /**
-   * Appends a value, exactly once also across lost connections and changes of leaders. Resolves when it is on the disks of a
-   * majority. Calls may overlap: they keep their order, and travel together. If one that was accepted fails, all that wait behind
-   * it fail too, with the outcome `not_stored`, so the stream has no hole.
+   * Appends a value exactly once, even across reconnects and leader changes. Resolves when the value is durable on a
+   * majority of replicas. Concurrent calls keep their order and are batched. If a queued append fails, all appends
+   * behind it fail with outcome `not_stored`, so the stream has no gap.
    *
-   * Creates the stream unless the handle is bound, so keep one handle for a stream that others may delete. If the first answer to
-   * an unbound handle is lost during a deletion, the value may be stored again in a new stream; `create()` first prevents that.
+   * An unbound handle creates the stream if needed, so reuse one handle for a stream that others may delete. If an
+   * unbound handle's first response is lost during a deletion, the value may be stored again in a new stream; call
+   * `create()` first to prevent that.
    *
    * @example
    * for await (const text of answer) await chat.append({ text })
    * await chat.close()
-   * @param options a `signal` gives up this value alone: not stored where it was not sent yet, otherwise unknown
-   * @throws MillraceError STREAM_CLOSED, UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT for another content type; APPEND_TIMEOUT.
-   *   `outcome` says what is known of the value. BUFFER_FULL, RECORD_TOO_LARGE and INVALID_ARGUMENT reject at once
+   * @param options `signal` cancels only this value, with outcome `not_stored` if it was unsent and `unknown` otherwise
+   * @throws MillraceError STREAM_CLOSED, UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT if the content type differs;
+   * APPEND_TIMEOUT. `outcome` says whether the value may be stored. BUFFER_FULL, RECORD_TOO_LARGE and INVALID_ARGUMENT
+   * reject immediately
    */
   async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('append()', options, ['signal'])
@@ -157,15 +164,15 @@ export class Stream<T> {
   }
 
   /**
-   * Closes the stream, after all earlier appends: its readers end, and it takes no more values. Without a last value, it
-   * succeeds also if the stream is closed already. Creates the stream where `append` would.
+   * Closes the stream after all earlier appends. Its readers end, and further appends fail. Without `last`, closing a
+   * closed stream succeeds. Like `append`, it creates the stream if the handle is unbound.
    *
-   * @param last a value that is stored together with the closing
-   * @throws MillraceError as `append`; STREAM_CLOSED also if the lease of this handle has run out
+   * @param last a final value, stored atomically with the close
+   * @throws MillraceError the errors of `append`; also STREAM_CLOSED if this handle's lease has expired
    */
   async close(last?: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('close()', options, ['signal'])
-    // Otherwise options in its place would be stored as a value.
+    // Catch options passed as the first argument, which would otherwise be stored as a value.
     if (last instanceof Object && 'signal' in last && last.signal instanceof AbortSignal)
       throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
     const value = last === undefined && !this.#carry.isEmpty ? ('' as T) : last
@@ -182,7 +189,8 @@ export class Stream<T> {
   async delete(options: CallOptions = {}): Promise<void> {
     checkOptions('delete()', options, ['signal'])
     const send: OtherChange['send'] = async (streams, limits, isInDoubt) => {
-      // An empty append needs no permission to read. With the id, a retry cannot delete a newer stream.
+      // Get the stream id through an empty append, which needs no read permission. With the id, a retry cannot delete a
+      // newer stream.
       this.#handle.streamId ||= streamIdOf(await streams.appendToStream(this.#name, limits))
       const { streamId } = this.#handle
       await streams.deleteStream({ ...this.#name, streamId }, limits).catch((reason: unknown) => {
@@ -195,9 +203,9 @@ export class Stream<T> {
   }
 
   /**
-   * Erases every stream that has had this name, as `topic.erase` does. Readers fail, and forks lose what they have inherited.
+   * Erases every stream that has had this name, like `topic.erase`. Readers fail, and forks lose their inherited items.
    *
-   * @throws MillraceError as `topic.erase`
+   * @throws MillraceError the errors of `topic.erase`
    */
   async erase(options: EraseOptions = {}): Promise<void> {
     checkEraseOptions(options)
@@ -210,9 +218,9 @@ export class Stream<T> {
   }
 
   /**
-   * The stream as it is after all that was acknowledged. Does not count as a use for `ttlMs`.
+   * Describes the stream, including all acknowledged changes. Does not reset the `ttlMs` timer.
    *
-   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; after `connectTimeoutMs` without an answer, why there was none
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; the last error if no attempt succeeds within `connectTimeoutMs`
    */
   async describe(options: CallOptions = {}): Promise<StreamDescription> {
     checkOptions('describe()', options, ['signal'])
@@ -231,11 +239,12 @@ export class Stream<T> {
   }
 
   /**
-   * Creates a stream of the same topic that begins with what this one has, and then goes its own way. Nothing is copied.
+   * Creates a stream in the same topic that starts with this stream's items and then continues independently. No data
+   * is copied.
    *
    * @example
    * const retry = await chat.fork('chat/42/retry', { at: question.offset })
-   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT where another stream has that name
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT if another stream has that name
    */
   async fork(name: string, options: ForkStreamOptions = {}): Promise<Stream<T>> {
     checkOptions('fork()', options, ['at', 'ttlMs', 'expireTime', 'signal'])
@@ -256,16 +265,19 @@ export class Stream<T> {
   }
 
   /**
-   * Reads item by item. Continues automatically after lost connections and failed nodes, so that none is missed or comes twice.
-   * A live read waits for a stream that does not exist yet (see `waitMs`), and ends when the stream is closed. Leaving the loop
-   * ends the read.
+   * Reads the stream item by item. Resumes automatically after connection or node failures, without gaps or duplicates.
+   * A live read waits for a stream that does not exist yet (see `waitMs`), and ends when the stream is closed. Leaving
+   * the loop ends the read.
    *
    * @example
    * for await (const { value, offset } of chat.read({ from: saved, live: true })) show(value, offset)
-   * @throws INVALID_ARGUMENT at once. While reading: UNKNOWN_STREAM or STREAM_GONE, also when the stream is deleted or expires;
-   *   INVALID_ARGUMENT for an offset of another stream; STREAM_ABANDONED after the last item, if the writer has lost its lease;
-   *   UNDECODABLE, whose `details.offset` is behind the value; UNREACHABLE if
-   *   no node answers at first; CANCELLED; SHUTTING_DOWN when the client is closed
+   * @throws INVALID_ARGUMENT synchronously for invalid options. While iterating:
+   * - UNKNOWN_STREAM or STREAM_GONE if the stream is missing, deleted or expired
+   * - INVALID_ARGUMENT for an offset of another stream
+   * - STREAM_ABANDONED after the last item, if the writer lost its lease
+   * - UNDECODABLE, whose `details.offset` resumes after the bad value
+   * - UNREACHABLE if the first connection fails
+   * - CANCELLED, or SHUTTING_DOWN when the client is closed
    */
   read(options: StreamReadOptions = {}): AsyncIterableIterator<StreamItem<T>, undefined> & StreamProgress {
     checkOptions('read()', options, ['from', 'live', 'waitMs', 'signal'])
@@ -273,10 +285,11 @@ export class Stream<T> {
   }
 
   /**
-   * `read` as a cold Observable, live by default; each subscription reads on its own. It completes when the stream is closed, and
-   * a live one also when the client is. Items come as fast as `next` returns: for slow asynchronous work, use `read`.
+   * Like `read`, but returns a cold Observable and is live by default. Each subscription reads independently. It
+   * completes when the stream is closed or, if live, when the client is closed. There is no backpressure, so use `read`
+   * for slow asynchronous work.
    *
-   * @throws INVALID_ARGUMENT at once
+   * @throws INVALID_ARGUMENT synchronously
    */
   observe(options: StreamObserveOptions = {}): Observable<StreamItem<T>> & StreamProgress {
     checkOptions('observe()', options, ['from', 'live', 'waitMs'])
@@ -309,7 +322,7 @@ export class Stream<T> {
     try {
       await this.#change({ type: 'abandon', send }, {})
     } catch (error) {
-      // The lease runs out anyway, and an error here would hide the one that has ended the writer.
+      // The lease expires anyway, and throwing from disposal would hide the error that ended the writer.
       if (!(error instanceof MillraceError)) throw error
     }
   }

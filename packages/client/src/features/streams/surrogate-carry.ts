@@ -7,7 +7,7 @@ export class SurrogateCarry {
     return this.#half === ''
   }
 
-  /** @returns the text to store now */
+  /** @returns the text to store now, without a trailing high surrogate unless `isLast` */
   next(text: string, isLast: boolean): string {
     const all = this.#half + text
     const end = !isLast && /[\ud800-\udbff]/.test(all.slice(-1)) ? -1 : all.length
@@ -15,7 +15,10 @@ export class SurrogateCarry {
     return all.slice(0, end)
   }
 
-  /** @returns a function that goes back to the present state. Of overlapping appends that fail in order, the first one counts */
+  /**
+   * @returns a function that restores the current state. If several concurrent appends fail, only the first restore
+   * applies
+   */
   mark(): () => void {
     const [half, rewinds] = [this.#half, this.#rewinds]
     return () => {

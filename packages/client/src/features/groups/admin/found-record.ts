@@ -1,26 +1,28 @@
-/** One record as a consumer group sees it. */
+/** The state of one record in a consumer group. */
 import { type FindRecordResponse, type OutcomeName, outcomeName, RecordPlace } from '@millrace/proto'
 import { checkNumber } from '@millrace/record'
 import { sleep } from '../../../base/cancellation.ts'
 import { type OpenRecord, openRecord } from './open-records.ts'
 
-/** As `append` returns it, and as a record says it. */
+/** Identifies a record. The result of `append` and a received record both fit this type. */
 export interface RecordName {
   readonly partition: number
   readonly offset: number
 }
 
+/** The state of one record in a consumer group. */
 export type FoundRecord =
-  /** Nobody had it yet; `before`: records of its partition that are not done and come before it. */
+  /**
+   * The record has not been handed out yet. `before` counts the unfinished records that precede it in its partition.
+   */
   | { readonly state: 'ahead'; readonly before: number }
-  /** A member has it or its results are in transit, it comes again, or it is parked. */
+  /** The record is held by a member, has results in transit, awaits redelivery, or is parked. */
   | OpenRecord
-  /** It does not come again. `outcome` is absent where the node does not know it. */
+  /** The record will not be redelivered. `outcome` is absent if the node does not know it. */
   | { readonly state: 'done'; readonly outcome?: OutcomeName }
-  /** By retention; or the group began after it. */
+  /** Retention removed the record, or the consumer group started after it. */
   | { readonly state: 'removed'; readonly outcome?: OutcomeName }
 
-/** @throws INVALID_ARGUMENT */
 export function wireName(record: RecordName): { readonly partition: number; readonly offset: bigint } {
   const partition = checkNumber('partition', record?.partition)
   return { partition, offset: BigInt(checkNumber('offset', record.offset)) }
@@ -29,7 +31,7 @@ export function wireName(record: RecordName): { readonly partition: number; read
 const FOLLOW_MIN_MS = 20
 const FOLLOW_MAX_MS = 500
 
-/** What `find` says, whenever that changes, until the record does not come again. Asks less often as time passes. */
+/** Polls `find` with backoff and yields each new state, until the record is done, parked or removed. */
 export async function* followRecord(
   find: () => Promise<FoundRecord>,
   signal: AbortSignal | undefined,
@@ -37,7 +39,7 @@ export async function* followRecord(
   let last = ''
   for (let waitMs = FOLLOW_MIN_MS; ; waitMs = Math.min(2 * waitMs, FOLLOW_MAX_MS)) {
     const found = await find()
-    // The figures of a member change with its other records.
+    // Ignore the member's statistics, which also change with its other records.
     const seen = JSON.stringify({ ...found, member: undefined })
     if (seen !== last) yield found
     if (found.state === 'done' || found.state === 'parked' || found.state === 'removed') return

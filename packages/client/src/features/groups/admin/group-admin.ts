@@ -1,4 +1,4 @@
-/** Consumer groups as people manage them. Any node takes these calls. */
+/** Consumer group administration. Any node accepts these calls. */
 import {
   orderName,
   type StartPosition,
@@ -40,96 +40,108 @@ import {
   wireState,
 } from './open-records.ts'
 
+/** A consumer group and its settings. */
 export interface ConsumerGroup extends Readonly<Record<keyof GroupSettings, number>> {
   readonly topic: string
   readonly group: string
-  /** What is handled one after the other. */
+  /** Which records are handled sequentially: those of one key, those of one partition, or none. */
   readonly order: 'key' | 'none' | 'partition'
-  /** Whether records are not handed out for now. */
+  /** Whether hand-outs are paused. */
   readonly paused: boolean
 }
 
+/** A consumer group's progress in one partition. */
 export interface GroupPartition {
   readonly partition: number
-  /** 0: no leader answers, and the rest is not known. */
+  /** Node id of the leader. 0 if no leader responded, in which case the other fields are unknown. */
   readonly leaderNode: number
-  /** Why no replica of the partition can go on; absent while one can. */
+  /** Why all replicas of the partition have halted. Absent while any replica can make progress. */
   readonly haltReason?: string
   readonly highWatermark: number
-  /** Every record below it is done, waits for another attempt, or is parked. */
+  /** Every record below this offset is done, awaits redelivery, or is parked. */
   readonly cursor: number
-  /** Records that are not done: the lag. */
+  /** The lag: the number of records that are not done. */
   readonly unsettled: number
-  /** When the oldest of them was appended, milliseconds since 1970. */
+  /** When the oldest unsettled record was appended, in milliseconds since 1970. */
   readonly oldestTime: number | undefined
-  /** The same for those that are not parked. */
+  /** Like `oldestTime`, but ignoring parked records. */
   readonly oldestOpenTime: number | undefined
   readonly handedOut: number
-  /** Records that failed and come again. */
+  /** Number of failed records that await redelivery. */
   readonly waiting: number
   readonly parked: number
-  /** Records that retention removed before they were done. */
+  /** Number of records that retention removed before they were done. */
   readonly removed: number
-  /** Index of an entry that contradicts the state of the group, which hands out nothing here until a seek; 0: none. */
+  /**
+   * Index of a log entry that contradicts the consumer group's state, or 0 if none. Hand-outs in this partition stop
+   * until a seek.
+   */
   readonly stoppedAt: number
-  /** So many records have failed, or are held by members, that no new one is handed out. */
+  /** Whether hand-outs of new records have stopped because too many records have failed or are held by members. */
   readonly full: boolean
   readonly members: readonly GroupMember[]
   /** The oldest records that failed. */
   readonly failed: readonly FailedRecord[]
-  /** Those that members have had for longest. `openRecords` lists all, as for the next two. */
+  /**
+   * The records that members have held longest. Use `openRecords` to list all handed-out, waiting or parked records.
+   */
   readonly handedOutRecords: readonly OpenRecord[]
-  /** The oldest ones. */
+  /** The oldest records that await redelivery. */
   readonly waitingRecords: readonly OpenRecord[]
   readonly parkedRecords: readonly OpenRecord[]
 }
 
 export interface GroupDescription extends ConsumerGroup {
   readonly partitions: readonly GroupPartition[]
-  /** Kafka consumers of the topic, also those without a partition. Each is among the `members` of its partitions, too. */
+  /**
+   * Kafka consumers of the topic, including those without a partition. Each also appears in `members` of its
+   * partitions.
+   */
   readonly kafkaMembers: readonly GroupMember[]
 }
 
 export interface SeekOptions extends CallOptions {
-  /** An empty list names no partition. Default: all. */
+  /** Partitions to seek in. Default: all. An empty list selects none. */
   readonly partitions?: readonly number[] | undefined
-  /** Only says what would happen. */
+  /** Returns the result of the seek without performing it. */
   readonly dryRun?: boolean | undefined
 }
 
+/** A partition's offsets before and after `groups.seek()`. */
 export interface SoughtPartition {
   readonly partition: number
   readonly from: number
   readonly to: number
 }
 
+/** Selects records by partition and offset. */
 export interface ParkedOptions extends CallOptions {
-  /** Default: all. */
+  /** Selects only records of this partition. Default: all partitions. */
   readonly partition?: number | undefined
-  /** An empty list names no record. Default: all. */
+  /** Selects only records at these offsets. Default: all. An empty list selects none. */
   readonly offsets?: readonly number[] | undefined
 }
 
 /** Chooses parked records by why and when they were parked, instead of by `offsets`. */
 export interface MatchingOptions extends Omit<ParkedOptions, 'offsets'> {
   /**
-   * Only what failed for this reason; `#` stands for any number. For `drop` all other numbers count, for `retry` only codes,
-   * as in `HTTP 404`.
+   * Selects only records that failed with this reason; `#` matches any number. `drop` compares all other numbers
+   * exactly, while `retry` compares only status codes, as in `HTTP 404`.
    */
   readonly reason?: string | undefined
-  /** Only what was parked before this time, in milliseconds since 1970 or as a `Date`. */
+  /** Selects only records parked before this time, given as a `Date` or in milliseconds since 1970. */
   readonly parkedBefore?: number | Date | undefined
-  /** At most so many, the first ones. Default: all. */
+  /** Selects only the first `max` matching records. Default: all. */
   readonly max?: number | undefined
 }
 
 export interface TakeBackOptions extends ParkedOptions {
-  /** Only from this member. */
+  /** Selects only records held by this member. */
   readonly member?: number | undefined
 }
 
 export interface ReleaseOptions extends ParkedOptions {
-  /** Never hand them out again. */
+  /** Drops the parked records permanently instead of retrying them. */
   readonly drop?: boolean | undefined
 }
 
@@ -145,9 +157,10 @@ export class GroupAdmin {
   }
 
   /**
-   * Creates the group if it is not there. One that exists stays as it is, and a warning names the settings that differ.
+   * Creates the consumer group unless it exists. An existing group is left unchanged, and a warning names any settings
+   * that differ.
    *
-   * @returns whether it was created
+   * @returns whether the group was created
    */
   async ensure(topic: string, group: string, options: NewGroupOptions & CallOptions = {}): Promise<boolean> {
     checkOptions('groups.ensure()', options, ['start', 'order', ...SETTINGS, 'signal'])
@@ -158,14 +171,17 @@ export class GroupAdmin {
     return answer.created
   }
 
-  /** @param topic default: groups of all topics */
+  /** Lists the consumer groups of `topic`, or of all topics if it is omitted. */
   async list(topic = '', options: CallOptions = {}): Promise<ConsumerGroup[]> {
     checkOptions('groups.list()', options, SIGNAL)
     const answer = await this.#directory.call(({ groups }, call) => groups.listGroups({ topic }, call), options.signal)
     return answer.groups.map(described)
   }
 
-  /** @throws UNKNOWN_TOPIC, UNKNOWN_GROUP, as all following methods */
+  /**
+   * Returns a consumer group's settings, members and progress per partition.
+   * @throws UNKNOWN_TOPIC, UNKNOWN_GROUP, like every method that needs an existing group
+   */
   async describe(topic: string, group: string, options: CallOptions = {}): Promise<GroupDescription> {
     checkOptions('groups.describe()', options, SIGNAL)
     const request = { topic, group }
@@ -178,9 +194,9 @@ export class GroupAdmin {
   }
 
   /**
-   * One page of the records that members have, that wait for another attempt, or that are parked.
+   * Returns one page of the open records: those that are handed out, await redelivery, or are parked.
    *
-   * @param options `after`: `next` of the page before; `max`: records, 100 by default, at most 1,000
+   * @param options `after` is the previous page's `next`; `max` is the page size (default 100, at most 1,000)
    */
   async openRecords(
     topic: string,
@@ -216,9 +232,9 @@ export class GroupAdmin {
   }
 
   /**
-   * All open records, page after page.
+   * Iterates over all records that are handed out, await redelivery, or are parked.
    *
-   * @throws UNREACHABLE where a node did not answer: the list would have a gap
+   * @throws UNREACHABLE if a node does not respond, because the list would be incomplete
    */
   async *allOpenRecords(
     topic: string,
@@ -238,7 +254,7 @@ export class GroupAdmin {
     } while (next !== undefined)
   }
 
-  /** Changes what `settings` names. */
+  /** Changes the given settings of a consumer group and keeps the others. */
   async alter(
     topic: string,
     group: string,
@@ -253,22 +269,24 @@ export class GroupAdmin {
     return described(present(answer.group))
   }
 
-  /** Hands out nothing until `resume`. Members keep what they have. */
+  /** Stops hand-outs until `resume`. Members keep the records that they hold. */
   async pause(topic: string, group: string, options: CallOptions = {}): Promise<void> {
     checkOptions('groups.pause()', options, SIGNAL)
     await this.alter(topic, group, { paused: true }, options)
   }
 
+  /** Resumes hand-outs after `pause`. */
   async resume(topic: string, group: string, options: CallOptions = {}): Promise<void> {
     checkOptions('groups.resume()', options, SIGNAL)
     await this.alter(topic, group, { paused: false }, options)
   }
 
   /**
-   * Continues elsewhere, backwards too. Records that members hold are taken from them.
+   * Moves the consumer group's position forwards or backwards, and revokes the records that members hold.
    *
-   * @param to also an offset, which then counts in each of the partitions; or a record, for its partition
-   * @returns where the group was, and where it is
+   * @param to `'earliest'`, `'latest'`, `{ time }`, an `{ offset }` for every selected partition, or a record (for its
+   * partition only)
+   * @returns the old and new offset of each partition
    */
   async seek(
     topic: string,
@@ -286,21 +304,27 @@ export class GroupAdmin {
     return answer.partitions.map(({ partition, from, to: now }) => ({ partition, from: Number(from), to: Number(now) }))
   }
 
-  /** Hands out parked records again. @returns how many */
+  /**
+   * Redelivers parked records.
+   * @returns the number of records
+   */
   retry(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
     return this.#release('retry', { topic, group, drop: false }, options)
   }
 
-  /** Never hands out parked records again. @returns how many */
+  /**
+   * Drops parked records, so that they are never redelivered.
+   * @returns the number of records
+   */
   drop(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
     return this.#release('drop', { topic, group, drop: true }, options)
   }
 
   /**
-   * Takes records from members that have them for too long, and gives them to others: the `signal` of their handlers fires,
-   * and their results do not count.
+   * Revokes records from members, such as stuck ones, and hands them to others. The `signal` of each affected handler
+   * fires, and its settlement is ignored.
    *
-   * @returns how many
+   * @returns the number of records
    */
   async takeBack(topic: string, group: string, options: TakeBackOptions = {}): Promise<number> {
     checkOptions('groups.takeBack()', options, ['member', 'partition', 'offsets', 'signal'])
@@ -311,11 +335,11 @@ export class GroupAdmin {
   }
 
   /**
-   * Ends a record for the group, whether it waits, is parked or is being handled: then the `signal` of its handler fires, and
-   * its result does not count.
+   * Cancels a record for this consumer group, whether it is waiting, parked or being handled. The `signal` of a running
+   * handler fires, and its settlement is ignored.
    *
-   * @returns false: it was over before
-   * @throws OFFSET_OUT_OF_RANGE for one that is not there, or that is far ahead of the group
+   * @returns false if the record had already finished
+   * @throws OFFSET_OUT_OF_RANGE if the record does not exist or is far ahead of the group
    */
   async cancel(topic: string, group: string, record: RecordName, options: CallOptions = {}): Promise<boolean> {
     checkOptions('groups.cancel()', options, SIGNAL)
@@ -325,7 +349,10 @@ export class GroupAdmin {
     return (await this.#directory.inTurn(topic, request.partition, cancel, signal)).cancelled
   }
 
-  /** Where a record is for the group. @throws OFFSET_OUT_OF_RANGE for one that is not there yet */
+  /**
+   * Returns a record's state in the consumer group.
+   * @throws OFFSET_OUT_OF_RANGE if the record does not exist yet
+   */
   async find(topic: string, group: string, record: RecordName, options: CallOptions = {}): Promise<FoundRecord> {
     checkOptions('groups.find()', options, SIGNAL)
     const request = { topic, group, ...wireName(record) }
@@ -335,10 +362,10 @@ export class GroupAdmin {
   }
 
   /**
-   * Waits for a record: gives what `find` says, and again when that has changed, such as the report of its handler. The last
-   * state is `done`, `parked` or `removed`. It asks at least twice a second, and may miss what lasts less.
+   * Yields a record's state (see {@link find}) and then each change, including progress reports, until the state is
+   * `done`, `parked` or `removed`. Polls at least twice a second and may miss shorter-lived states.
    *
-   * @throws as `find`; CANCELLED
+   * @throws the errors of `find`; CANCELLED
    */
   async *follow(
     topic: string,
@@ -373,27 +400,25 @@ export class GroupAdmin {
         .released
     }
     const request = { ...what, ...wireRecords(options) }
-    // On the wire, an empty list means all.
+    // On the wire, an empty offset list would select all records.
     if (offsets?.length === 0) return 0
     const answer = await this.#directory.change(({ groups }, call) => groups.releaseParked(request, call), signal)
     return answer.released
   }
 
-  /** Its members end with GROUP_DELETED. */
+  /** Deletes a consumer group. Its members fail with GROUP_DELETED. */
   async delete(topic: string, group: string, options: CallOptions = {}): Promise<void> {
     checkOptions('groups.delete()', options, SIGNAL)
     await this.#directory.callOnce(({ groups }, call) => groups.deleteGroup({ topic, group }, call), options.signal)
   }
 }
 
-/** @throws INVALID_ARGUMENT */
 function wireRecords({ partition, offsets = [] }: ParkedOptions): { offsets: bigint[]; partition?: number } {
   if (partition !== undefined) checkNumber('partition', partition)
   for (const offset of offsets) checkNumber('offset', offset)
   return { offsets: offsets.map(BigInt), ...(partition !== undefined && { partition }) }
 }
 
-/** @throws INVALID_ARGUMENT */
 function wireMatching(options: MatchingOptions & Pick<ParkedOptions, 'offsets'>): {
   error: string
   recordsMax: number
@@ -416,12 +441,12 @@ function wireMatching(options: MatchingOptions & Pick<ParkedOptions, 'offsets'>)
 
 function seekPosition(to: GroupStart | { readonly offset: number }): { position: StartPosition['position'] } {
   if (typeof to !== 'object' || !('offset' in to)) return startPosition(to)
-  // A record has further members.
+  // A record passed as the position has additional properties, so skip the check for unknown ones.
   if (!('partition' in to)) checkOptions('a position', to, ['offset'])
   return { position: { case: 'offset', value: BigInt(checkNumber('offset', to.offset)) } }
 }
 
-/** @throws UNSUPPORTED where a node was too old to know a setting, and left it out */
+/** @throws UNSUPPORTED if an older node ignored one of the settings */
 function checkKnown(settings: GroupSettings, group: WireGroup | undefined): void {
   const answered = fieldsIn(GROUP_FIELDS, group?.settings ?? {})
   const unknown = Object.keys(groupSettings(settings)).find(name => !Object.hasOwn(answered, name))
@@ -434,7 +459,7 @@ function present(group: WireGroup | undefined): WireGroup {
   return group
 }
 
-/** A node that does not know a setting yet has its default. */
+/** Decodes a consumer group, filling in defaults for settings that an older node omits. */
 function described({ topic, group, order, settings }: WireGroup): ConsumerGroup {
   const known = { ...defaultsOf(GROUP_FIELDS), ...fieldsIn(GROUP_FIELDS, settings ?? {}) }
   return { topic, group, ...known, order: orderName(order) ?? 'key' }

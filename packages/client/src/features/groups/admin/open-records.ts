@@ -9,82 +9,95 @@ import {
 import { MillraceError } from '@millrace/record'
 import type { CallOptions } from '../../../cluster/topic-admin.ts'
 
-/** Who takes part in a group. Times are milliseconds since 1970. */
+/** A member of a consumer group. Times are milliseconds since 1970. */
 export interface GroupMember {
   readonly member: number
   readonly handedOut: number
   readonly connected: boolean
-  /** As it calls itself; by default host name and process id. Empty, as the next two, where the leader does not know it. */
+  /**
+   * The member's own name, by default its host name and process id. Like `address` and `identity`, empty if the leader
+   * does not know it.
+   */
   readonly name: string
   readonly address: string
   readonly identity: string
   readonly joinedTime: number | undefined
-  /** When it got the record that it has had for longest. */
+  /** When the member received the record that it has held longest. */
   readonly heldSince: number | undefined
-  /** Its handlers that run on after their time limit, for records of any partition: those have failed. */
+  /**
+   * Number of the member's handlers, across all partitions, still running past their timeout. Their records have
+   * failed.
+   */
   readonly overdueHandlers: number
-  /** Records that it has done, as far as the leader knows. */
+  /** Number of records that the member has finished, as far as the leader knows. */
   readonly done: number
 }
 
-/** A record that a handler failed at. */
+/** A record whose handler has failed. */
 export interface FailedRecord {
   readonly offset: number
   readonly attempts: number
-  /** Times that its member was lost. */
+  /** How many times a member was lost while handling this record. */
   readonly deaths: number
-  /** Next attempt, milliseconds since 1970; undefined: it is parked. */
+  /** Time of the next attempt, in milliseconds since 1970. Undefined if the record is parked. */
   readonly dueTime: number | undefined
   readonly error: string
 }
 
-/** What a handler has said last with `delivery.report()`. */
+/** A handler's latest progress report from `delivery.report()`. */
 export interface RecordReport {
-  /** From 0 to 100; undefined: it has not said that. */
+  /** Progress from 0 to 100, or undefined if the handler reported none. */
   readonly percent: number | undefined
-  /** Empty also for callers that may neither read the topic nor consume it as this group. */
+  /** The handler's note. Empty for callers that may neither read the topic nor consume it as this group. */
   readonly note: string
-  /** When it arrived, milliseconds since 1970. */
+  /** When the report arrived, in milliseconds since 1970. */
   readonly time: number
 }
 
+/** A record that a consumer group has handed out at least once and has not finished. */
 export interface OpenRecord extends FailedRecord {
   readonly partition: number
-  /** A member has it; it failed and comes again; or somebody has to retry or drop it. */
+  /** `handedOut`: held by a member. `waiting`: awaits redelivery. `parked`: stays until it is retried or dropped. */
   readonly state: 'handedOut' | 'waiting' | 'parked'
-  /** When it was handed out, failed or was parked, milliseconds since 1970; undefined where that was not kept. */
+  /** When the record entered its current state, in milliseconds since 1970. Undefined if that was not recorded. */
   readonly since: number | undefined
-  /** The member that holds the record. Undefined with `handedOut`: the record was acknowledged, and its results have not arrived. */
+  /**
+   * The member that holds the record. Undefined in state `handedOut` if the record was acknowledged and its results are
+   * still in transit.
+   */
   readonly member: GroupMember | undefined
-  /** Of the handler that has it now. */
+  /** The latest progress report of the record's current handler. */
   readonly report?: RecordReport
 }
 
 export interface OpenRecordsOptions extends CallOptions {
-  /** Default: all. */
+  /** Lists only records in this state. Default: all states. */
   readonly state?: OpenRecord['state'] | undefined
-  /** Only what failed for this reason; of its numbers only codes count, as in `HTTP 404`. */
+  /**
+   * Lists only records that failed with this reason. Numbers in it are ignored, except status codes as in `HTTP 404`.
+   */
   readonly reason?: string | undefined
-  /** Only what this member has. */
+  /** Lists only records held by this member. */
   readonly member?: number | undefined
 }
 
 export interface OpenRecordsPage {
-  /** By partition and offset. */
+  /** The records, sorted by partition and offset. */
   readonly records: readonly OpenRecord[]
-  /** Why records failed, the most frequent reason first; with the first page only. Numbers other than codes are replaced by `#`. */
+  /**
+   * Failure reasons, most frequent first, on the first page only. Numbers other than status codes are replaced by `#`.
+   */
   readonly reasons: readonly {
     readonly reason: string
     readonly records: number
     readonly lastTime: number | undefined
   }[]
-  /** More records follow: `after` of the next page. */
+  /** Pass this as `after` to get the next page. Undefined on the last page. */
   readonly next: Pick<OpenRecord, 'partition' | 'offset'> | undefined
-  /** Nodes that lead partitions and did not answer: their records are missing here. */
+  /** Partition leaders that did not respond. Their records are missing from this page. */
   readonly nodesMissing: readonly number[]
 }
 
-/** @throws INVALID_ARGUMENT */
 export function wireState(state: OpenRecord['state'] | undefined): OpenRecordState {
   if (state === undefined) return OpenRecordState.UNSPECIFIED
   if (Object.hasOwn(OPEN_RECORD_STATES, state)) return OPEN_RECORD_STATES[state]

@@ -1,13 +1,13 @@
 import { toCaller } from '../../../base/caller-error.ts'
 
 /**
- * The answer to a settlement. Settlements are sent together with others after a while; waiting for one (`await`) has
- * them sent at once.
+ * The leader's confirmation of a settlement. Settlements are normally batched; awaiting the confirmation sends the
+ * settlement immediately.
  */
 export class Confirmation implements PromiseLike<undefined> {
   readonly #committed: () => Promise<void>
 
-  /** @param committed sends the settlement at once, and resolves when the leader has answered */
+  /** @param committed sends the settlement immediately, and resolves when the leader has responded */
   constructor(committed: () => Promise<void>) {
     this.#committed = committed
   }

@@ -10,13 +10,16 @@ import { type ConsumeOptions, type ConsumerScope, type Join, RUN_OPTIONS } from 
 
 const WINDOW = 32
 
-/** Each subscription is a member of its own, which leaves when it is unsubscribed. */
+/**
+ * The result of `consume()`. Call `run` to start a worker, or subscribe to receive deliveries. Each subscription is a
+ * separate member of the consumer group, and leaves it on unsubscribe.
+ */
 export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> {
   readonly #join: Join<T, K>
   readonly #scope: ConsumerScope
   readonly #group: string
   readonly #ready: LatestMilestone
-  /** For `run`. Without types of records, so that a topic of jobs stays one of `unknown`. */
+  /** Default options of `run`. Typed with `never` so that `Topic<T>` stays assignable to `Topic<unknown>`. */
   readonly #defaults: RunOptions<never, never>
 
   /** Use `topic.consume()` or `client.consume()`. */
@@ -64,18 +67,19 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
   }
 
   /**
-   * Resolves when the latest subscription, or worker, takes part in its group: also with `start: 'latest'` the group gets
-   * every record that is appended after that. Rejects when it ends before. Nothing begins without `subscribe` or `run`.
+   * Resolves when the latest subscription or worker has joined its consumer group, and rejects if it ends first. The
+   * group receives every record appended afterwards, even with `start: 'latest'`. Stays pending until you call
+   * `subscribe` or `run`.
    */
   get ready(): Promise<void> {
     return this.#ready.promise
   }
 
   /**
-   * Runs a handler for each record, several at a time, in order per key. A handler that throws has failed: its record
-   * comes again after a while.
+   * Starts a worker that calls `handler` for each record, up to `concurrency` at a time and by default in order per
+   * key. If the handler throws, the record is redelivered after a backoff.
    *
-   * @param options default: those of `consume`
+   * @param options override the options given to `consume`
    * @throws INVALID_ARGUMENT naming the option
    */
   run(handler: GroupHandler<T, K>, options: RunOptions<T, K> = {}): GroupWorker {

@@ -1,8 +1,8 @@
 const CAUSES_MAX = 4
 
 /**
- * What a handler has thrown, as one line: with its causes, since `fetch` says there what went wrong.
- * `fetch failed: connect ECONNREFUSED 127.0.0.1:8080`
+ * Formats a thrown value as one line. Includes its causes, because `fetch` puts the details there: `fetch failed:
+ * connect ECONNREFUSED 127.0.0.1:8080`.
  */
 export function failureReason(thrown: unknown): string {
   const parts: string[] = []
@@ -17,7 +17,7 @@ export function failureReason(thrown: unknown): string {
 function messageOf(thrown: NonNullable<unknown>): string {
   if (typeof thrown !== 'object') return String(thrown)
   if ('message' in thrown && typeof thrown.message === 'string') {
-    // Several connections that were tried have their errors in a list, and no message of their own.
+    // After several failed connection attempts, Node throws an AggregateError with an empty message.
     if (thrown.message !== '' || !(thrown instanceof AggregateError)) return thrown.message
     return thrown.errors.map(error => failureReason(error)).join(', ')
   }

@@ -1,4 +1,4 @@
-/** A record that a consumer group has given to this member. */
+/** A record handed out to a consumer group member, with the methods that settle it. */
 import { checkOptions, isInRange, MillraceError, optionsError, outOfRange } from '@millrace/record'
 import { warnOnce } from '../../../base/warning.ts'
 import type { Processable } from '../../../observe/delivery.ts'
@@ -15,39 +15,47 @@ import { Confirmation } from './confirmation.ts'
 import { failureReason } from './failure-reason.ts'
 import { validReport } from './valid-report.ts'
 
+/** Options of `delivery.nack()`. */
 export interface NackOptions {
-  /** When the record comes again, in ms, up to 49.7 days. Default: by the backoff of the group. */
+  /** Delay before redelivery, up to 49.7 days. Default: the consumer group's backoff. */
   readonly delayMs?: number | undefined
-  /** Shown where the group is described. */
+  /** The failure reason, shown by `groups.describe`. */
   readonly reason?: string | undefined
 }
 
+/** Options of `delivery.release()`. */
 export interface LaterOptions {
-  /** When the record comes again, in ms, up to 49.7 days. Default: 1 s; at once where the worker is being stopped. */
+  /**
+   * Delay before redelivery, up to 49.7 days. Default 1 s, or 0 if the handler was interrupted by a stopping worker.
+   */
   readonly delayMs?: number | undefined
-  /** Whether all records of its key wait as long, also with `order: 'none'`. Needs feature level 16. Default: false. */
+  /** Delays all records with the same key too, even with `order: 'none'`. Needs feature level 16. Default false. */
   readonly key?: boolean | undefined
 }
 
 const LATER_MS = 1_000
 
-/** Where a record is held. */
+/** The member-side operations through which a delivery settles its record. */
 export interface RecordHolder {
   readonly results: ResultsContext
   settleWithResults(held: HandedOutRecord, results: JobResults): void
   settle(held: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void
   report(held: HandedOutRecord, report: Report): void
-  /** Resolves when the result counts. @throws RECORD_TAKEN_BACK */
+  /**
+   * Resolves when the settlement is committed.
+   * @throws RECORD_TAKEN_BACK
+   */
   confirmed(held: HandedOutRecord): Promise<void>
 }
 
+/** A record handed out by a consumer group. Settle it with `ack`, `nack`, `park` or `release`. */
 export class GroupDelivery<T, K = string> implements Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
-  /** 1 for the first one. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number
   /**
-   * Rises with every hand-out of records of this key; those that came together have the same one. A store that refuses a
-   * lower one is safe from a handler that goes on although its record was given to somebody else.
+   * A fencing token that increases with each hand-out of this key's records; records handed out together share it. A
+   * store that rejects lower tokens is safe from a stale handler whose record has gone to another member.
    */
   readonly fence: number
   readonly #held: HandedOutRecord
@@ -64,15 +72,15 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * Fires when the record is no longer this member's, or when the handler has reached its time limit (a `TimeoutError`), so
-   * that its result does not count any more; and, with `stopGraceMs`, when the worker is being stopped: then there is time
-   * to save the work and to call `release()`.
+   * Fires when the record is revoked or the handler times out (with a `TimeoutError`); the handler's settlement is then
+   * ignored. Also fires `stopGraceMs` after the worker is asked to stop; the handler can then still save its work and
+   * call `release()`.
    */
   get signal(): AbortSignal {
     return this.#held.signal
   }
 
-  /** Whether the record is kept aside, and does not come again. Known once `nack` or `park` was awaited. */
+  /** Whether the record is parked and will not be redelivered. Valid after `nack` or `park` has been awaited. */
   get parked(): boolean {
     return this.#held.isParked
   }
@@ -83,18 +91,17 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * Done. Waiting for the result (`await delivery.ack()`) waits until that is on the disks of a majority.
+   * Marks the record as done. Await the returned value to wait until that is durable on a majority of replicas.
    *
-   * Results in `append` can be read a moment after that. Where they cannot be appended, the record has failed: its reason says
-   * why, `onFailure` gets the error, and waiting rejects with it. Nothing is thrown here, as with `nack`.
+   * The results in `append` become readable shortly afterwards. If they cannot be appended, the record fails with that
+   * reason, `onFailure` receives the error, and awaiting rejects with it. This method never throws synchronously.
    *
    * @example
    * await delivery.ack({ append: [paid.record({ key, value }), mails.record({ value: mail })] })
-   * @throws RECORD_TAKEN_BACK where somebody waits and the record was no longer this member's, or the handler had reached
-   *   its time limit; also `park`, and `nack` where the record was taken away
+   * @throws RECORD_TAKEN_BACK when awaited, if the record was revoked or the handler timed out
    */
   ack(options?: AckOptions): Confirmation {
-    // As a callback it may get `null` or a number.
+    // When `ack` is passed as a callback, its argument may be `null` or a number.
     if (typeof options !== 'object' || options === null || this.#held.isOverdue) return this.#end('done')
     const held = this.#held
     const holder = this.#holder
@@ -118,12 +125,14 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * Failed: the record comes again, and later records of its key wait for it.
+   * Marks the attempt as failed. The record is redelivered, and later records of its key wait for it.
    *
-   * A `delayMs` that is no number, negative, or above 2^32 - 1 (49.7 days) is refused: the record comes again by the backoff
-   * of the group, its reason says why, `onFailure` gets the error, and waiting for the result rejects with it. An unknown
-   * option is reported in the same way, and a delay beside it counts. Nothing is thrown here, since this may be a callback,
-   * where an error would end the program.
+   * If `delayMs` is not a number from 0 to 2^32 - 1 (49.7 days), the consumer group's backoff applies instead: the
+   * failure reason names the mistake, `onFailure` receives the error, and awaiting rejects with it. An unknown option
+   * is reported the same way, but a valid delay still applies. This method never throws synchronously, so it is safe in
+   * callbacks.
+   *
+   * @throws RECORD_TAKEN_BACK when awaited, if the record was revoked
    */
   nack(options: NackOptions = {}): Confirmation {
     const { delayMs, reason } = options ?? {}
@@ -136,28 +145,31 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * Says how far the handler is, for `groups.find`, `groups.follow` and the console. It replaces the last report, is not
-   * stored, and ends with this attempt. It may be called in a loop: the latest one leaves at most ten times a second, when
-   * the handler awaits something. A wrong one is left out with a warning; nothing is thrown.
+   * Reports the handler's progress to `groups.find`, `groups.follow` and the console. A report replaces the previous
+   * one, is not persisted, and ends with this attempt. Safe to call in a loop: the latest report is sent at most ten
+   * times a second, when the handler awaits something. An invalid report is ignored with a warning.
    */
   report(report: Report): void {
     const valid = validReport(report, this.record.topic)
     if (valid !== undefined) this.#holder.report(this.#held, valid)
   }
 
-  /** Why `ack`, `nack` or `release` has not taken its options. */
+  /** The error with which `ack`, `nack` or `release` rejected its options, if any. */
   get refusal(): MillraceError | undefined {
     return this.#refusal
   }
 
-  /** Keeps the record aside until somebody releases it; its key goes on. */
+  /**
+   * Parks the record until `groups.retry` or `groups.drop` is called for it. Later records of its key proceed.
+   * @throws RECORD_TAKEN_BACK when awaited, if the record was revoked or the handler timed out
+   */
   park(reason: string): Confirmation {
     return this.#end('parked', { error: failureReason(reason) })
   }
 
   /**
-   * Gives the record back as it was, to come again later: that counts no attempt. Later records of its key wait for it. A
-   * delay is refused as that of `nack`; the record comes again after 1 s then.
+   * Returns the record for later redelivery without counting an attempt. Later records of its key wait for it. An
+   * invalid `delayMs` is reported as in `nack`, and the delay is then 1 s.
    */
   release(options: LaterOptions = {}): Confirmation {
     const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS, key = false } = options ?? {}
@@ -171,9 +183,9 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * The handler has thrown. What cannot be decoded now cannot be decoded later: it is parked.
+   * Settles the record after its handler has thrown: nacks it, or parks it if it cannot be decoded.
    *
-   * @returns false where the handler was told to stop because its worker does: that is no failure
+   * @returns false if a stopping worker had interrupted the handler; the record is then released and has not failed
    */
   fail(error: unknown): boolean {
     if (this.#held.isInterrupted) {

@@ -9,24 +9,25 @@ import { isCalledByHandlerOf } from './current-handler.ts'
 import type { GroupDelivery } from './group-delivery.ts'
 
 /**
- * The record is done when the handler is, and has failed when it throws. `delivery` is for everything else: its signal,
- * `park`, or a wait of one's own with `nack`.
+ * Handles one record. Returning acknowledges the record, and throwing fails it. Use `delivery` for finer control, such
+ * as its abort `signal`, `park`, or `nack` with a custom delay.
  */
 export type GroupHandler<T, K> = (record: ReceivedRecord<T, K>, delivery: GroupDelivery<T, K>) => unknown
 
+/** Options of a worker, accepted by `run()` and `consume()`. */
 export interface RunOptions<T = unknown, K = unknown> {
-  /** Handlers at a time. Default 1. */
+  /** Maximum number of handlers that run concurrently. Default 1. */
   readonly concurrency?: number | undefined
-  /** Called with what a handler has thrown, for the log of the program. The description of the group shows it too. */
+  /** Called with each error that a handler throws, typically to log it. `groups.describe` shows the error too. */
   readonly onFailure?: ((error: unknown, delivery: GroupDelivery<T, K>) => unknown) | undefined
   /**
-   * How long handlers may go on after `stop()`, in ms, before their `signal` fires. One that throws after that has not
-   * failed: its record goes to another worker. Default: as long as they need.
+   * How long handlers may continue after `stop()` before their `signal` fires. Throwing after that is not a failure:
+   * the record goes to another worker. Default: no limit.
    */
   readonly stopGraceMs?: number | undefined
   /**
-   * How long a handler may take, in ms. After that its record has failed, and its `signal` fires with a `TimeoutError`. One
-   * that goes on leaves its place to the next, as long as at most `concurrency` do. Default: as long as it needs.
+   * Timeout of each handler. When it expires, the record fails and `signal` fires with a `TimeoutError`. Up to
+   * `concurrency` timed-out handlers may keep running without blocking new ones. Default: no limit.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -35,32 +36,33 @@ export interface WorkerOptions {
   readonly concurrency: number | undefined
   readonly timeoutMs: number | undefined
   readonly stopGraceMs: number | undefined
-  /** How long leaving may take after the last handler. */
+  /** How long to wait for settlements to be confirmed after the last handler has ended. */
   readonly closeTimeoutMs: number
-  /** Workers that are to be stopped when the client is closed. */
+  /** Workers to stop when the client is closed. */
   readonly workers: Set<GroupWorker>
 }
 
-/** What a worker asks of its member. */
+/** The settings and callbacks that a worker passes to its consumer group member. */
 export interface WorkerLimits {
   readonly concurrency: number
   readonly timeoutMs: number
   readonly fetchesAhead: boolean
-  /** The group exists, and gets what is appended from now on. */
+  /** Called once the consumer group exists and will receive all later appends. */
   readonly joined: () => void
   readonly failed: (error: Error) => void
   readonly worker: object
 }
 
+/** A running worker of a consumer group, returned by `consume().run()`. */
 export class GroupWorker implements AsyncDisposable {
   /**
-   * Resolves when the worker takes part in its group, which then exists: also one with `start: 'latest'` gets every record
-   * that is appended after that. Rejects when the worker ends before.
+   * Resolves when the worker has joined its consumer group, and rejects if the worker ends first. The group receives
+   * every record appended afterwards, even with `start: 'latest'`.
    */
   readonly ready: Promise<void>
   /**
-   * Resolves when the worker was stopped, and rejects when it cannot go on: its topic does not exist, or its group was
-   * deleted. A program that does not handle that ends with the error, as with any unhandled rejection.
+   * Resolves when the worker has stopped. Rejects on a fatal error, such as a missing topic or a deleted consumer
+   * group. Like any unhandled rejection, that ends the process unless you handle it.
    */
   readonly finished: Promise<void>
   readonly #member: Membership
@@ -101,29 +103,29 @@ export class GroupWorker implements AsyncDisposable {
   }
 
   /**
-   * Starts no more handlers, waits for those that run and have not reached their time limit, and resolves when their
-   * results are committed. Records that were not started go to other members at once.
+   * Stops the worker gracefully: starts no more handlers, waits for running ones that have not timed out, and resolves
+   * when their settlements are committed. Unstarted records go to other members immediately.
    *
-   * A handler that calls it waits for nothing: the worker ends after that handler, and `finished` says when.
+   * When called from a handler, it resolves immediately; use `finished` to learn when the worker has stopped.
    *
-   * @throws CANCELLED, with outcome unknown, when results are not confirmed in time: their records may come again
+   * @throws CANCELLED with outcome `unknown` if settlements are not confirmed in time; those records may be redelivered
    */
   stop(): Promise<void> {
     const finished = this.finish()
     if (!isCalledByHandlerOf(new Set([this]))) return finished.catch(toCaller)
-    // Nobody waits for it.
+    // Nothing awaits the stop, so report its failure as a warning.
     finished.catch((error: Error) => warnOnce(error.message))
     return Promise.resolve()
   }
 
-  /** Like `stop`, and waits for the handler that calls it, too. */
+  /** Like `stop`, but always waits for all handlers. Do not await it inside a handler. */
   finish(): Promise<void> {
     const limits = { limitMs: this.#closeTimeoutMs, graceMs: this.#stopGraceMs }
     this.#stopping ??= this.#member.stop(limits).finally(() => this.#forget())
     return this.#stopping
   }
 
-  /** Leaves at once: what was not confirmed comes again, here or elsewhere. */
+  /** Leaves the consumer group immediately. Records whose settlement is unconfirmed may be redelivered. */
   async abandon(): Promise<void> {
     this.#forget()
     await this.#member.close()

@@ -1,4 +1,4 @@
-/** Takes part in the consumer group of one topic, and makes deliveries of its records. */
+/** Joins the consumer group of one topic, and wraps its records in deliveries. */
 import {
   checkNumber,
   checkOptions,
@@ -21,38 +21,38 @@ import { compareSettings } from './changed-settings.ts'
 import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
 import type { GroupWorker, RunOptions } from './group-worker.ts'
 
+/** Options of `topic.consume()`. */
 export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOptions, RunOptions<T, K> {
-  /** Members with the same name share the work. */
+  /** Name of the consumer group. Members of the same group share the topic's records. */
   readonly group: string
-  /** Who this member is, for people who look at the group. Default: host name and process id. */
+  /** This member's name in descriptions of the consumer group. Default: host name and process id. */
   readonly name?: string | undefined
-  /** Records that an observable may have unsettled at a time. Default 32. */
+  /** Maximum unsettled deliveries per subscription. Default 32. */
   readonly window?: number | undefined
 }
 
-/** Of `client.consume()`. */
+/** Options of `client.consume()`. */
 export interface ConsumeTopicsOptions<T = unknown, K = unknown> extends ConsumeOptions<T, K> {
   /**
-   * A whole number from 1 to 1,000 for each topic. While all have records, handlers start in this ratio; the share of a topic
-   * without records goes to the others. Default: a topic gets a handler only when those before it have no record.
+   * An integer weight from 1 to 1,000 per topic. Handlers start in this ratio, and an empty topic's share goes to the
+   * others. Default: strict priority in the order of the topics.
    */
   readonly weights?: readonly number[] | undefined
 }
 
-/** What a consumption needs of its client. */
+/** The parts of the client that consumers use. */
 export interface ConsumerScope {
   readonly reader: ReaderContext
   readonly results: ResultsContext
-  /** How long leaving may take after the last handler. */
+  /** How long to wait for settlements to be confirmed after the last handler has ended. */
   readonly closeTimeoutMs: number
-  /** Workers that are to be stopped when the client is closed. */
+  /** Workers to stop when the client is closed. */
   readonly workers: Set<GroupWorker>
-  /** Members whose subscriptions have ended, until they have left: they need the connections of the client. */
+  /** Pending departures of unsubscribed members. The client keeps its connections open until they finish. */
   readonly leaving: Set<Promise<void>>
   readonly tracing: Tracing | undefined
 }
 
-/** What it needs of its topic. */
 export interface ConsumedTopic<T, K> {
   readonly name: string
   readonly value: Codec<T>
@@ -61,13 +61,13 @@ export interface ConsumedTopic<T, K> {
 
 export interface MemberLimits<T, K>
   extends Pick<GroupMemberOptions, 'concurrency' | 'places' | 'timeoutMs' | 'fetchesAhead'> {
-  /** @param ended to be called when a handler ends that was overdue */
+  /** @param ended must be called when a timed-out handler finally ends */
   readonly deliver: (delivery: GroupDelivery<T, K>, held: HandedOutRecord, ended: () => void) => void
   readonly joined?: () => void
   readonly failed: (error: Error) => void
 }
 
-/** Takes part once more: each worker and each subscription is a member of its own. */
+/** Joins the consumer group as a new member. Called once per worker or subscription. */
 export type Join<T, K> = (limits: MemberLimits<T, K>) => Membership
 
 export const RUN_OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
@@ -92,7 +92,10 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
   ...RUN_OPTIONS,
 }
 
-/** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
+/**
+ * Validates the options of `consume` and returns a function that joins the consumer group.
+ * @throws INVALID_NAME, INVALID_ARGUMENT naming the option
+ */
 export function joinTopic<T, K>(
   { reader, results }: ConsumerScope,
   topic: ConsumedTopic<T, K>,
@@ -147,14 +150,13 @@ export function joinTopic<T, K>(
   }
 }
 
-/** The partition of a record. */
+/** State shared by the deliveries of one partition. */
 interface Source<T, K> extends RecordHolder {
   readonly origin: RecordOrigin<T, K>
-  /** As they were when `origin` was made. */
+  /** The topic's timelines when `origin` was created. */
   readonly timelines: readonly TopicTimeline[]
 }
 
-/** What the records of one partition share. */
 function originOf<T, K>(
   { name, value, key }: ConsumedTopic<T, K>,
   context: ReaderContext,

@@ -1,13 +1,13 @@
-/** Takes part in the groups of several topics for one worker, whose handlers they share. */
+/** Joins the consumer groups of several topics for one worker. The topics share the worker's handler slots. */
 import type { Membership } from '../member/group-member.ts'
 import { HandlerPlaces } from '../member/handler-places.ts'
 import { WeightedPlaces } from '../member/weighted-places.ts'
 import type { Join } from './join-topic.ts'
 
 /**
- * @param joins in order of preference. If one of them cannot go on, none does: its records would be missed.
- * @param closeTimeoutMs how long the others then wait for the answers to what they have settled
- * @param weights one for each of `joins`, instead of the order of preference
+ * @param joins in priority order. A fatal error in one topic stops all, so that no topic is silently skipped
+ * @param closeTimeoutMs how long the other members then wait for their settlements to be confirmed
+ * @param weights one per entry of `joins`; replaces the priority order
  */
 export function joinTopics<T, K>(
   joins: readonly Join<T, K>[],

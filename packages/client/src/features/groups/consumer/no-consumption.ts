@@ -1,11 +1,11 @@
-/** Stands for a consumption where there can be none. Keeps members and workers out of programs for browsers. */
+/** A `consume()` stub that keeps the member and worker code out of browser bundles. */
 import { MillraceError } from '@millrace/record'
 import { throwError } from 'rxjs'
 import type { Consumption } from './consumption.ts'
 import type { GroupWorker } from './group-worker.ts'
 import type { ConsumedTopic, ConsumeOptions } from './join-topic.ts'
 
-/** A browser can send a stream or receive one, and a member does both at a time. */
+/** Returns a consumption that fails with UNSUPPORTED: members need a bidirectional stream, which browsers lack. */
 export function noConsumption<T, K>(
   _scope: unknown,
   { name }: ConsumedTopic<T, K>,
@@ -17,7 +17,7 @@ export function noConsumption<T, K>(
     `browsers cannot consume as a member of a group; take records with ${route}`,
   )
   const ready = Promise.reject(error)
-  // A caller that does not await it gets the same error from `finished`, or from the subscription.
+  // A caller that ignores `ready` gets the same error from `finished` or from the subscription.
   ready.catch(() => {})
   const stop = async (): Promise<void> => {}
   const run = (): Pick<GroupWorker, keyof GroupWorker> => {

@@ -3,10 +3,10 @@ import { warnOnce } from '../../../base/warning.ts'
 import type { Report } from '../member/report-queue.ts'
 
 /**
- * A copy of what a handler reports. A wrong report only causes a warning: it must not fail the job, and often comes from a
- * callback, where an error would end the program.
+ * Validates and copies a handler's progress report. An invalid report only causes a warning: it must not fail the job,
+ * and throwing inside a callback would crash the process.
  *
- * @returns undefined for a wrong one
+ * @returns undefined if the report is invalid
  */
 export function validReport(given: Report, topic: string): Report | undefined {
   const { percent, note } = given ?? {}
@@ -16,7 +16,7 @@ export function validReport(given: Report, topic: string): Report | undefined {
   return undefined
 }
 
-/** Without the value, or a loop would warn in each round. */
+/** The message omits the invalid value, so that `warnOnce` deduplicates warnings from a loop. */
 function problemOf(percent: unknown, note: unknown): string | undefined {
   if (percent !== undefined && !isInRange('percent', percent)) return `percent must be a ${rangeText('percent')}`
   return note === undefined || typeof note === 'string' ? undefined : 'note must be text'

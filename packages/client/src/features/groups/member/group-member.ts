@@ -1,6 +1,6 @@
 /**
- * A member of a consumer group: takes part in every partition of a topic through one stream to each node that leads some
- * of them, and starts records as long as there are places for handlers.
+ * A member of a consumer group. Joins every partition of a topic through one stream per leader node, and starts
+ * handlers while slots are free.
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ConsumeEvent, ConsumeRequestSchema, type GroupOptionsSchema } from '@millrace/proto'
@@ -28,35 +28,36 @@ export interface GroupMemberOptions {
   readonly group: string
   readonly name: string
   readonly options: MessageInitShape<typeof GroupOptionsSchema>
-  /** Records that may be handled at a time. */
+  /** Maximum number of records handled concurrently. */
   readonly concurrency: number
-  /** Shared with the members of other topics. Default: its own. */
+  /** Handler slots shared with the members of other topics. By default the member has its own. */
   readonly places?: HandlerPlaces
-  /** How long a handler may take, in ms. Default: as long as it needs. */
+  /** Timeout of each handler. Default: no limit. */
   readonly timeoutMs?: number
-  /** Whether records may be here before a handler is free for them. */
+  /** Whether to prefetch records before a handler is free. */
   readonly fetchesAhead: boolean
   /**
-   * Starts a handler. It must call `settled` once it has settled the record, and `ended` when a handler ends that was overdue.
+   * Starts a handler. Must call the member's `settled` after settling the record, and `ended` when a timed-out handler
+   * ends.
    */
   readonly start: (held: HandedOutRecord, partition: MemberPartition) => void
-  /** A node has let it take part in the group. */
+  /** Called when a node has admitted the member to the consumer group. */
   readonly joined: () => void
-  /** Trying again does not help. */
+  /** Called on a non-retryable error. */
   readonly failed: (error: MillraceError) => void
 }
 
-/** What is left to do with members that take part. */
+/** The methods that end a membership in a consumer group. */
 export type Membership = Pick<GroupMember, 'stop' | 'leave' | 'close'>
 
-/** Quick handlers begin so many records with one message. */
+/** Maximum number of records announced to the leader in advance when handlers are fast. */
 const BEGIN_RECORDS = 512
-/** Well below the time for which a member trusts an answer. */
+/** Heartbeat interval. Must be well below `TRUST_MS`, for which a response proves that the membership is alive. */
 const HEARTBEAT_MS = 2_000
-/** How long a node may take to answer a call. */
+/** Timeout of the unary call that probes a node. */
 const CALL_MS = 3_000
 const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 2_000 }
-/** A member that took part for so long starts over with its backoff. */
+/** The rejoin backoff resets after the member has stayed joined for this long. */
 const STEADY_MS = 2_000
 
 export class GroupMember implements PlaceUser, RoomUser {
@@ -75,26 +76,26 @@ export class GroupMember implements PlaceUser, RoomUser {
   readonly #limit: HandlerLimit<HandedOutRecord>
   readonly #room: MemberRoom
   #groupId = 0n
-  /** Handlers that run now, and have not reached their time limit. */
+  /** Number of running handlers that have not timed out. */
   #running = 0
-  /** Handlers that run on after it. */
+  /** Number of handlers still running past their timeout. */
   #overdue = 0
-  /** What `elapsedMs` said when it was read last. */
+  /** Cached reading of `elapsedMs`. */
   #elapsed = { readMs: Number.NEGATIVE_INFINITY, ms: 0 }
-  /** Its handler has not returned yet. */
+  /** The record whose handler is currently on the call stack. */
   #starting: HandedOutRecord | undefined
-  /** Partition that the next search for a record begins with. */
+  /** Round-robin position: the partition at which the next search for a record starts. */
   #turn = 0
   #searchedMs: number
   #topicId = 0
-  /** Whether a search for partitions is under way. */
+  /** Whether a lookup of the topic's partitions is in progress. */
   #isSearching = false
   #isStopping = false
   #leaving: Promise<void> | undefined
   readonly #progress = new Condition()
-  /** With which less preferred topics wait. */
+  /** Decides how long lower-priority topics wait for this topic's records. */
   readonly #patience = new Patience()
-  /** Lets others have the places that were kept free. */
+  /** Releases reserved handler slots to other topics when the wait expires. */
   #patienceTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(context: ReaderContext, options: GroupMemberOptions) {
@@ -128,7 +129,6 @@ export class GroupMember implements PlaceUser, RoomUser {
     void this.#findPartitions()
   }
 
-  /** As the following ones for {@link HandlerPlaces}. */
   get running(): number {
     return this.#running
   }
@@ -145,23 +145,23 @@ export class GroupMember implements PlaceUser, RoomUser {
     return announcing
   }
 
-  /** How many handlers may run. */
+  /** Number of handlers that this member may run now. */
   get places(): number {
     return this.#shared.of(this)
   }
 
-  /** A handler has settled its record, or is overdue. */
+  /** Called when a handler has settled its record or timed out. */
   settled(record: HandedOutRecord): void {
     this.#running--
     this.#limit.end(record)
-    // The loop that has started it goes on by itself.
+    // The handler settled synchronously, so the loop in `work` continues without a wake-up.
     if (record === this.#starting) return
     this.#pace.end(record, runningMs())
     if (record.isOverdue) this.#setOverdue(this.#overdue + 1)
     this.#shared.work()
   }
 
-  /** An overdue handler has ended. */
+  /** Called when a timed-out handler finally ends. */
   ended(): void {
     this.#setOverdue(this.#overdue - 1)
     this.#shared.work()
@@ -173,11 +173,11 @@ export class GroupMember implements PlaceUser, RoomUser {
   }
 
   /**
-   * Starts nothing more, waits for the handlers, and leaves when everything that was settled is committed. Overdue handlers
-   * run on: their records have failed.
+   * Starts no more handlers, waits for the running ones, and leaves once all settlements are committed. Does not wait
+   * for timed-out handlers, whose records have already failed.
    *
-   * @param graceMs after this time handlers are told to stop
-   * @throws MillraceError CANCELLED when that takes longer than `limitMs` after the last handler
+   * @param graceMs time after which the handlers' signals fire
+   * @throws MillraceError CANCELLED if settlements are still unconfirmed `limitMs` after the last handler has ended
    */
   async stop({ limitMs, graceMs }: { readonly limitMs: number; readonly graceMs: number }): Promise<void> {
     this.#beginToStop()
@@ -192,8 +192,8 @@ export class GroupMember implements PlaceUser, RoomUser {
   }
 
   /**
-   * Does not wait for handlers: their records go to other members. Leaves when what was settled before is answered, or after
-   * `limitMs`, so that a caller that awaits a settlement learns whether it counts.
+   * Leaves without waiting for handlers; their records go to other members. Waits up to `limitMs` for earlier
+   * settlements to be confirmed, so that callers awaiting them learn the outcome.
    */
   leave(limitMs: number): Promise<void> {
     this.#leaving ??= this.#leave(limitMs)
@@ -202,7 +202,8 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   async #leave(limitMs: number): Promise<void> {
     this.#isStopping = true
-    // An operator may end the subscription just before it settles its last delivery. Handlers that end by their signal come later.
+    // Wait one microtask: an RxJS operator may unsubscribe just before it settles its last delivery. Handlers that end
+    // because of the abort signal resume after this microtask.
     const taken = Promise.resolve().then(async () => {
       if (this.#partitions.every(partition => partition.isAnswered)) return await this.close()
       for (const partition of this.#partitions) partition.takeFromHandlers()
@@ -219,7 +220,10 @@ export class GroupMember implements PlaceUser, RoomUser {
     this.#giveAllBack()
   }
 
-  /** @returns false where `limitMs` was over before */
+  /**
+   * Closes the member once all settlements are confirmed.
+   * @returns false if `limitMs` expired first
+   */
   async #closeWhenAnswered(limitMs: number): Promise<boolean> {
     for (const link of this.#links.values()) link.commitNow()
     let isLate = false
@@ -234,7 +238,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     return !isUnconfirmed
   }
 
-  /** Leaves at once. What was not settled goes to other members. Resolves when the nodes know. */
+  /** Leaves immediately; unsettled records go to other members. Resolves when the nodes have been notified. */
   async close(): Promise<void> {
     if (this.#over.signal.aborted) return
     this.#over.abort()
@@ -251,16 +255,16 @@ export class GroupMember implements PlaceUser, RoomUser {
     await Promise.all(links.map(link => link.leave()))
   }
 
-  /** Resolves when it holds, or the member is closed. */
+  /** Resolves when the predicate holds or the member is closed. */
   async #until(holds: () => boolean): Promise<void> {
     const isOver = (): boolean => this.#over.signal.aborted || holds()
     if (!isOver()) await this.#progress.until(isOver)
   }
 
   /**
-   * Takes part in all partitions of the topic, also in those that are added later.
+   * Looks up the topic's partitions and joins the new ones.
    *
-   * @param failures searches in a row that failed
+   * @param failures consecutive failed lookups
    */
   async #findPartitions(failures = 0): Promise<void> {
     const { directory } = this.#context
@@ -283,14 +287,14 @@ export class GroupMember implements PlaceUser, RoomUser {
     }
   }
 
-  /** Finds the leader of a partition, and takes part there. */
+  /** Finds a partition's leader and joins the partition there. */
   async #attach(partition: MemberPartition): Promise<void> {
     if (this.#over.signal.aborted) return
     const { directory, now } = this.#context
     try {
       const { leaderNodes } = await directory.topic(this.#options.topic, this.#over.signal)
       const { url } = await directory.route(this.#options.topic, partition.partition, this.#over.signal, this.#topicId)
-      // Every node passes the stream on to the one that is meant.
+      // Name the leader's node id, so that any node can forward the stream to it.
       const node = leaderNodes[partition.partition] ?? 0
       if (this.#over.signal.aborted) return
       const link = this.#linkTo(url, node)
@@ -312,12 +316,15 @@ export class GroupMember implements PlaceUser, RoomUser {
     await this.#retry(reason, partition.failures, () => this.#attach(partition))
   }
 
-  /** Does not wait for the next try: a long outage would leave a chain of promises behind. */
+  /**
+   * Schedules a retry after a backoff. Does not await the retry, or a long outage would build an unbounded promise
+   * chain.
+   */
   async #retry(reason: MillraceError, failures: number, tryAgain: () => Promise<void>): Promise<void> {
     const { signal } = this.#over
     const { closed } = this.#context
     if (signal.aborted) return
-    // A partition that has halted does not end the work in others.
+    // A halted partition must not stop work on the other partitions.
     const hasOthers = reason.code === 'PARTITION_HALTED' && this.#partitions.some(({ isHalted }) => !isHalted)
     if (closed.aborted || !(hasOthers || isTransient(reason))) {
       this.#fail(closed.aborted ? cancelled(closed) : reason)
@@ -335,7 +342,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     void tryAgain()
   }
 
-  /** Trying again does not help. */
+  /** Closes the member after a non-retryable error. */
   #fail(reason: MillraceError): void {
     void this.close()
     this.#options.failed(reason)
@@ -382,12 +389,12 @@ export class GroupMember implements PlaceUser, RoomUser {
         const isComplete = !this.#isSearching && this.#partitions.every(partition => partition.link !== undefined)
         if (isComplete) this.#context.status.clear(this)
       },
-      // Not before: what it says last may take back a record that could start after what it says first.
+      // Start handlers only after a whole response is processed: a later event in it may revoke a record.
       changed: () => this.#shared.work(),
       ended: reason => {
         this.#check.ended(reason)
         if (this.#links.get(key) === link) this.#links.delete(key)
-        // The node may have another address by now, or this program needs another way to it.
+        // The node's address may have changed, or the client may need another route to it.
         if (reason.code === 'UNREACHABLE' || reason.code === 'NO_LEADER') directory.noteFailure(url, reason.message)
         for (const partition of this.#partitions) if (partition.link === link) void this.#rejoin(partition, reason)
       },
@@ -398,7 +405,7 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   #take(link: NodeLink, event: ConsumeEvent): void {
     const partition = this.#partitions[event.partition]
-    // What was on its way when the member turned to another leader does not count.
+    // Ignore events that were in flight when the member switched to another leader.
     if (partition?.link !== link) return
     if (event.event.case === 'left') {
       void this.#rejoin(partition, detailError(event.event.value))
@@ -412,7 +419,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     try {
       partition.take(event, this.timelines.at(-1)?.id ?? FIRST_TIMELINE)
     } catch (reason) {
-      // Damaged on the way: a new stream sends it again.
+      // The hand-out was corrupted in transit. The leader resends it on a new stream.
       link.close(rpcError(reason, 'not-sent'))
     }
   }
@@ -420,7 +427,7 @@ export class GroupMember implements PlaceUser, RoomUser {
   work(): void {
     let nowMs: number | undefined = runningMs()
     this.#pace.handlers = this.#shared.expectedBy(this, nowMs)
-    // A handler without a promise may stop this member.
+    // A synchronous handler may stop this member, so check `mayStart` in each iteration.
     while (nowMs !== undefined && this.mayStart && this.#running < this.places) nowMs = this.#startNext(nowMs)
     this.#progress.notify()
     if (this.mayStart) {
@@ -430,7 +437,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     } else if (!this.#over.signal.aborted) this.#giveAllBack()
   }
 
-  /** Keeps free places for records that nodes seem to have. */
+  /** Reserves free handler slots while a node appears to have records for this topic. */
   #keepPlaces(): void {
     const hasMore = (link: NodeLink): boolean => link.isWaiting || this.#patience.isEarly(runningMs() - link.backlogMs)
     if (this.#running >= this.places) this.#patience.end()
@@ -447,13 +454,16 @@ export class GroupMember implements PlaceUser, RoomUser {
     return !this.#isStopping && !this.#over.signal.aborted
   }
 
-  /** Also what was on its way when this member stopped. */
+  /**
+   * Withdraws all credit and returns all unstarted records, including those that arrived after the member began to
+   * stop.
+   */
   #giveAllBack(): void {
     for (const link of this.#links.values()) link.withdraw(link.granted)
     for (const partition of this.#partitions) partition.giveBack()
   }
 
-  /** Lets the leaders know which records start next. If this program ends then, they know which ones may be the reason. */
+  /** Announces to the leaders which records start next, so that they know which records may have caused a crash. */
   #begin(): void {
     const burst = Math.min(this.#pace.burst, BEGIN_RECORDS)
     let announced = 0
@@ -467,7 +477,10 @@ export class GroupMember implements PlaceUser, RoomUser {
       left -= this.#partitions[(this.#turn + i) % count]!.begin(nowMs, left, burst > 0)
   }
 
-  /** @returns when the handler has returned; undefined: no record can start */
+  /**
+   * Starts one handler.
+   * @returns the time at which the handler returned, or undefined if no record can start
+   */
   #startNext(nowMs: number): number | undefined {
     const count = this.#partitions.length
     const elapsed = this.#elapsedAt(nowMs)
@@ -495,7 +508,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     return undefined
   }
 
-  /** Reading that clock takes longer than many a handler. */
+  /** Returns `elapsedMs`, cached for 1 ms because reading it costs more than a fast handler. */
   #elapsedAt(nowMs: number): number {
     if (nowMs - this.#elapsed.readMs > 1) this.#elapsed = { readMs: nowMs, ms: elapsedMs() }
     return this.#elapsed.ms

@@ -1,10 +1,10 @@
-/** A record that a handler is given, until the leader has answered what became of it. */
+/** A record handed out to this member, tracked until the leader confirms its settlement. */
 import { MillraceError } from '@millrace/record'
 import type { RecordColumns } from '../../../reader/received-record.ts'
 import type { JobResults } from '../../results/job-results.ts'
 import { HeldRecord } from './held-record.ts'
 
-/** Records that are stored together. */
+/** The decoded batch that contains a handed-out record. */
 export interface StoredRun {
   readonly baseOffset: number
   readonly columns: RecordColumns
@@ -12,23 +12,23 @@ export interface StoredRun {
 }
 
 export class HandedOutRecord extends HeldRecord {
-  /** Until a handler is given it. */
+  /** The record's batch. Cleared when a handler receives the record. */
   #run: StoredRun | undefined
-  /** Whether the leader has parked it: it does not come again. */
+  /** Whether the leader has parked the record. */
   isParked = false
-  /** Settles the record when its handler has reached its time limit. */
+  /** Settles the record when its handler times out. */
   onOverdue: ((reason: DOMException) => void) | undefined = undefined
-  /** What its acknowledgement appends. */
+  /** The results that the record's acknowledgement appends. */
   results: JobResults | undefined = undefined
-  /** Why its results were not accepted, by this client or by the leader. */
+  /** Why the client or the leader rejected the record's results. */
   refusal: MillraceError | undefined = undefined
   onRefused: ((refusal: MillraceError) => void) | undefined = undefined
   #isOverdue = false
   #isOver = false
   #error: MillraceError | undefined = undefined
-  /** Made when somebody waits. */
+  /** Created only when a caller awaits the confirmation. */
   #answer: PromiseWithResolvers<void> | undefined = undefined
-  /** Made when it is asked for: most handlers never do. */
+  /** Created lazily, since most handlers never use the abort signal. */
   #abort: AbortController | undefined = undefined
   #reason: DOMException | undefined = undefined
 
@@ -37,74 +37,80 @@ export class HandedOutRecord extends HeldRecord {
     this.#run = run
   }
 
-  /** To be called once, for the handler. It is not kept: many results wait for an answer, and values can be large. */
+  /**
+   * Returns the record's batch and drops the reference, so that unconfirmed settlements do not retain large values.
+   * Call it only once.
+   */
   takeRun(): StoredRun {
     const run = this.#run!
     this.#run = undefined
     return run
   }
 
-  /** False once a handler was given the record. */
+  /** Whether the record has this key. Always false once a handler has received the record. */
   hasKey(key: Uint8Array): boolean {
     const own = this.#run?.columns.key(this.offset - this.#run.baseOffset)
     return own?.length === key.length && own.every((byte, at) => byte === key[at])
   }
 
-  /** Fires when the handler is to stop. */
+  /** Fires when the handler should stop. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController()
     if (this.#reason !== undefined) this.#abort.abort(this.#reason)
     return this.#abort.signal
   }
 
-  /** Whether the handler was told to stop although the record is still this member's. */
+  /** Whether the handler's signal has fired while the member still holds the record. */
   get isInterrupted(): boolean {
     return this.#reason !== undefined && !this.#isOver
   }
 
-  /** Whether the handler has reached its time limit, so that what it says about the record does not count. */
+  /** Whether the handler has timed out, so that its settlement is ignored. */
   get isOverdue(): boolean {
     return this.#isOverdue
   }
 
-  /** Tells the handler to stop. */
+  /** Fires the handler's abort signal. */
   interrupt(why: string): void {
     this.#interrupt(new DOMException(why, 'AbortError'))
   }
 
-  /** The handler has reached its time limit. The record is settled first: a listener of the signal must not do it. */
+  /**
+   * Handles a handler timeout. Fails the record before firing the signal, so that no abort listener can settle it
+   * first.
+   */
   expire(reason: DOMException): void {
     this.#isOverdue = true
     this.onOverdue?.(reason)
     this.#interrupt(reason)
   }
 
-  /** The leader has taken in what the handler has made of it. */
+  /** Records that the leader has confirmed the settlement. */
   confirm(): void {
     this.#end(undefined)
   }
 
-  /** Its results are not appended, and it has failed. */
+  /** Records that the results were rejected, which fails the record. */
   refuse(refusal: MillraceError): void {
     this.refusal = refusal
     this.onRefused?.(refusal)
   }
 
-  /** Nobody can say any more whether its results count. */
+  /** Ends the record with an unknown outcome: its results may or may not have been appended. */
   doubt(): void {
     const message = `it is not known whether record ${this.offset} counts with these results or those of another attempt`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }
 
-  /** The record was taken away: its result does not count. */
+  /** Marks the record as revoked, so that its settlement is ignored. */
   lose(): void {
-    // Nobody knows of it.
+    // No handler has received the record, so there is nobody to notify.
     if (this.#run !== undefined) return
     if (this.outcome === undefined) this.interrupt('the record was taken away')
     this.#end(this.#takenBack())
   }
 
-  /** The member cannot hear any more whether the result counts. */
+  /** Ends the record when no confirmation can arrive any more. A pending settlement gets the outcome `unknown`. */
   abandon(): void {
     if (this.outcome === undefined) {
       this.lose()
@@ -114,12 +120,18 @@ export class HandedOutRecord extends HeldRecord {
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }
 
-  /** The answer to an overdue handler. @throws RECORD_TAKEN_BACK */
+  /**
+   * Rejects the settlement of a timed-out handler.
+   * @throws RECORD_TAKEN_BACK
+   */
   async refused(): Promise<never> {
     throw this.#takenBack()
   }
 
-  /** Resolves when the result counts. @throws RECORD_TAKEN_BACK, or why its results were refused */
+  /**
+   * Resolves when the settlement is committed.
+   * @throws RECORD_TAKEN_BACK, or the error that rejected the results
+   */
   async confirmed(): Promise<void> {
     if (!this.#isOver) {
       this.#answer ??= Promise.withResolvers<void>()
@@ -142,7 +154,8 @@ export class HandedOutRecord extends HeldRecord {
   #end(error: MillraceError | undefined): void {
     if (this.#isOver) return
     this.#isOver = true
-    // What was given back is not this member's either way. A listener of the signal may do it, and its error would end Node.
+    // A release never fails, since the member loses the record either way. It may run in an abort listener, where an
+    // error would crash Node.
     if (this.outcome !== 'returned') this.#error = error
     this.#answer?.resolve()
   }

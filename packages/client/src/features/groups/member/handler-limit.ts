@@ -1,18 +1,20 @@
 /**
- * The time limit of the handlers of one member. It is the same for all, so they reach it in the order in which they have
- * begun, and one timer serves them. Each is told at most once.
+ * Enforces the handler timeout of one member. All handlers have the same timeout, so they expire in start order and one
+ * timer suffices. Each handler expires at most once.
  */
 import { runningMs, type TimeLimit, timeLimit } from '../../../base/running-clock.ts'
 
 export class HandlerLimit<H> {
   readonly #limitMs: number
   readonly #reached: (handler: H) => void
-  /** When the handlers that run began, in that order. */
+  /** Start times of the running handlers, oldest first. */
   readonly #begunMs = new Map<H, number>()
-  /** Until the first one may have reached its limit. It may have ended by then: most are too quick for a timer each. */
+  /**
+   * Fires at the oldest handler's deadline. Not reset when that handler ends: a timer per handler would cost too much.
+   */
   #timer: TimeLimit | undefined
 
-  /** @param limitMs `Infinity`: there is none */
+  /** @param limitMs the timeout, or `Infinity` for none */
   constructor(limitMs: number, reached: (handler: H) => void) {
     this.#limitMs = limitMs
     this.#reached = reached
@@ -28,7 +30,7 @@ export class HandlerLimit<H> {
     this.#begunMs.delete(handler)
   }
 
-  /** No handler is told any more. */
+  /** Cancels all pending timeouts. */
   close(): void {
     this.#begunMs.clear()
     this.#timer?.cancel()
@@ -46,7 +48,7 @@ export class HandlerLimit<H> {
       }
       late.push(handler)
     }
-    // The first one may end another one, or close the member.
+    // One timeout callback may end another handler or close the member, so recheck each handler.
     for (const handler of late) if (this.#begunMs.delete(handler)) this.#reached(handler)
   }
 }

@@ -1,22 +1,23 @@
 /**
- * The places for handlers of one worker. Its members share them, one for each topic, in order of preference. Decisions only:
- * members start handlers, and say what they do.
+ * The handler slots of one worker, shared in priority order by its members (one per topic). This module only decides;
+ * members start the handlers and report their counts.
  *
- * As many handlers as there are places may run on after their time limit, beside the others. Each one more keeps its place.
+ * Timed-out handlers that keep running occupy no slot, up to as many as there are slots. Each further one occupies a
+ * slot.
  */
 
 export interface PlaceUser {
-  /** Its handlers that have not reached their time limit. */
+  /** Number of running handlers that have not timed out. */
   readonly running: number
-  /** Those that run on after it. */
+  /** Number of handlers still running past their timeout. */
   readonly overdue: number
-  /** Places that it is about to take: those who come after it leave them free. */
+  /** Slots that this member is about to use. Lower-priority members leave them free. */
   readonly coming: number
-  /** Starts handlers while there are places. */
+  /** Starts handlers while slots are free. */
   work(): void
 }
 
-/** More handlers than that never get a record at the same time. */
+/** Upper bound on a worker's concurrency, never reached in practice. */
 const PLACES_MAX = 1_000_000
 
 export class HandlerPlaces {
@@ -28,17 +29,17 @@ export class HandlerPlaces {
     this.count = Math.min(count, PLACES_MAX)
   }
 
-  /** @param user comes after those before it */
+  /** Adds a member with lower priority than all earlier ones. */
   add(user: PlaceUser): void {
     this.#users.push(user)
   }
 
-  /** Whether somebody starts handlers only when this user has nothing to start. */
+  /** Whether any other member has lower priority than this one. */
   isPreferred(user: PlaceUser): boolean {
     return this.#users.at(-1) !== user
   }
 
-  /** How many handlers a user may run, those that it runs included. */
+  /** Number of handlers that a member may run, including those already running. */
   of(user: PlaceUser): number {
     let left = this.count - this.keptFrom(user)
     let overdue = 0
@@ -49,15 +50,15 @@ export class HandlerPlaces {
     return Math.max(user.running, left - Math.max(0, overdue - this.count))
   }
 
-  /** For how many handlers a user should fetch records ahead. */
+  /** Number of handlers for which a member should prefetch records. */
   expectedBy(user: PlaceUser, _nowMs: number): number {
     return this.of(user)
   }
 
-  /** A user starts a handler. That does not change an order of preference. */
+  /** Called when a member starts a handler. Only weighted scheduling uses it. */
   started(_user: PlaceUser, _nowMs: number): void {}
 
-  /** Something has changed: all start what they can, in their order. A handler that ends at once may call it meanwhile. */
+  /** Lets each member start handlers, in priority order. Reentrant calls from synchronous handlers are ignored. */
   work(): void {
     if (this.#isWorking) return
     this.#isWorking = true
@@ -68,7 +69,7 @@ export class HandlerPlaces {
     }
   }
 
-  /** Free places that a user leaves to others. */
+  /** Number of free slots that a member must leave to other members. */
   protected keptFrom(user: PlaceUser): number {
     let kept = 0
     for (const other of this.#users) {

@@ -1,9 +1,9 @@
-/** A record that a member holds for a consumer group, until the leader has answered what became of it. */
+/** A record that a consumer group member holds until the leader confirms its settlement. */
 import type { AddressedSet } from '../../results/record-placement.ts'
 
-/** A message that says which records begin. */
+/** A message that announces to the leader which records are about to start. */
 export interface Notice {
-  /** Whether it reaches the leader however this program ends. */
+  /** Whether the message has been written, so that it reaches the leader even if this process crashes. */
   isSent: boolean
 }
 
@@ -20,24 +20,24 @@ export interface SettleDetails {
   readonly results?: SettledResults
 }
 
-/** Records that are appended if their job counts as done. */
+/** Records that are appended if their job's acknowledgement commits. */
 export interface SettledResults {
-  /** What they take of memory. */
+  /** Memory used by the results. */
   readonly bytes: number
-  /** Undefined: their partitions are being looked up, and the leader must not hear of the job yet. */
+  /** Undefined while the results' partitions are being looked up. The acknowledgement must not be sent until then. */
   sets: readonly AddressedSet[] | undefined
 }
 
 export class HeldRecord {
   readonly fence: number
   readonly offset: number
-  /** What it shares with records that must be handled in order; 0: nothing. */
+  /** Ordering lock: records with the same lock are handled in order. 0 means unordered. */
   readonly lock: number
   readonly attempt: number
   state: RecordState = 'waiting'
-  /** Of a waiting record that begins now: the message that tells the leader. */
+  /** The message that announces this record's start to the leader. Set only between announcement and start. */
   notice: Notice | undefined = undefined
-  /** What became of it, as the leader is told. */
+  /** The outcome reported to the leader. */
   outcome: HandledAs | undefined = undefined
   details: SettleDetails | undefined = undefined
 

@@ -4,7 +4,7 @@ import { HeldRecords } from './held-records.ts'
 
 const NOW_MS = 1_000_000
 
-/** Of a member that the leader has just answered. */
+/** Creates the held records of a member whose heartbeat the leader has just answered. */
 function heldRecords(): HeldRecords<HeldRecord> {
   const held = new HeldRecords<HeldRecord>()
   held.answered(NOW_MS)

@@ -1,15 +1,15 @@
 /**
- * The records of one partition that this member holds for a consumer group, and what it may do with them. Decisions
- * only: the caller runs handlers, sends what was settled, and passes on what the leader says.
+ * Tracks the records of one partition that a member holds, and decides which may start. No I/O: the caller runs
+ * handlers, sends settlements, and passes in the leader's events.
  *
- * Records with the same lock are handled in the order of their offsets, one after the other. After a failure nothing of
- * that lock starts until the leader has answered, because it takes back the records behind the failed one. The same holds for a
- * record that is done with results, which the leader may refuse.
+ * Records with the same lock run sequentially in offset order. After a failure, the lock stays blocked until the leader
+ * responds, because the leader revokes the records behind the failed one. An acknowledgement with results blocks the
+ * lock too, because the leader may reject it.
  *
- * Nothing starts either while the leader may have given the records to others: before it has said what is left of each
- * hand-out, after this member has joined it, and when it has not answered for a while.
+ * No record starts while the leader may have reassigned it: after a join, until the leader has confirmed each hand-out,
+ * and whenever the leader has been silent for too long.
  *
- * The leader is told which records begin, before they do. So when a member dies, it knows which ones may be the reason.
+ * Records are announced to the leader before they start, so that it knows which records may have crashed a member.
  */
 import { Fifo } from '@millrace/record'
 import {
@@ -22,44 +22,47 @@ import {
   type SettledRecord,
 } from './held-record.ts'
 
-/** Records that must be handled one after the other. */
+/** The records that share one ordering lock and must run sequentially. */
 interface Lane<R> {
-  /** By offset, rising. */
+  /** Unstarted records in offset order. */
   readonly waiting: R[]
-  /** The one that is handled now, or whose results the leader has not answered. */
+  /** The record that is being handled, or whose results await the leader's response. */
   running: R | undefined
-  /** Records that were not done, and of which the leader has not confirmed it. */
+  /** Number of failed, parked or returned records that the leader has not confirmed yet. */
   failures: number
 }
 
 const NO_LOCK = 0
 const SENT: Notice = { isSent: true }
-/** Others get the records of a member 5 s after its connection closed, which it may not know. */
+/**
+ * How long a leader's response proves the membership. The leader reassigns a member's records 5 s after its connection
+ * closes, which the member may not notice.
+ */
 const TRUST_MS = 4_500
-/** Hand-outs that are remembered, so that one that comes twice counts once. */
+/** Number of fences remembered to detect duplicate hand-outs. */
 const FENCES_MAX = 10_000
-/** Nothing starts while results of this size wait for their answer: handlers may be faster than the leader. */
+/** Backpressure: no handler starts while this many bytes of results are unconfirmed. */
 const RESULT_BYTES_MAX = 8 * 1_048_576
 
 export class HeldRecords<R extends HeldRecord> {
-  /** By offset, until they are over. */
+  /** The held records by offset, until they are confirmed or revoked. */
   readonly #records = new Map<number, R>()
   readonly #counts = { waiting: 0, running: 0, settled: 0, announced: 0 }
   readonly #lanes = new Map<number, Lane<R>>()
-  /** Records that could start when they were put here, and of which the leader does not know that they do. */
+  /** Unannounced records that were able to start when they were queued. */
   readonly #ready = new Fifo<R>()
-  /** The same, of those that the leader is told of. */
+  /** Announced records that were able to start when they were queued. */
   readonly #next = new Fifo<R>()
   readonly #fences = new Set<number>()
-  /** Hand-outs of which the leader has not spoken since this member joined it, with their records. */
+  /** Records, by fence, of the hand-outs that the leader has not confirmed since the last join. */
   #unconfirmed = new Map<number, R[]>()
-  /** When this member said what the leader has answered last. */
+  /** Send time of the latest heartbeat that the leader has answered. */
   #answeredMs = Number.NEGATIVE_INFINITY
   #term = 0
   #timeline = 0
   #resultBytes = 0
 
-  /** Records that were not settled. */
+  /** Number of unsettled records. */
   get size(): number {
     return this.#counts.waiting + this.#counts.running
   }
@@ -68,48 +71,50 @@ export class HeldRecords<R extends HeldRecord> {
     return this.#counts.running
   }
 
-  /** Records whose handlers run, or may run at any moment. */
+  /** Records that are running or have been announced to the leader. */
   get begun(): readonly R[] {
     return this.#where(({ state, notice }) => state === 'running' || notice !== undefined)
   }
 
-  /** Records that start as soon as a handler is free. */
+  /** Number of announced records, which start as soon as a handler is free. */
   get announced(): number {
     return this.#counts.announced
   }
 
-  /** Another leader has to know of the records that begin. */
+  /** Makes announced records wait for a new announcement, after the member has rejoined. */
   announceAgain(notice: Notice): void {
     for (const record of this.#records.values()) if (record.notice !== undefined) record.notice = notice
   }
 
-  /** Whether the leader has answered everything that was settled. */
+  /** Whether the leader has confirmed all settlements. */
   get isAnswered(): boolean {
     return this.#counts.settled === 0
   }
 
-  /** To be said again on a new stream. */
+  /** Unconfirmed settlements, which must be resent on a new stream. */
   get unanswered(): readonly SettledRecord[] {
     return this.isAnswered ? [] : [...this.#records.values()].filter(isSettled)
   }
 
-  /** Everything that is not over. */
   get all(): Iterable<R> {
     return this.#records.values()
   }
 
-  /** A stream to the leader begins. @returns the hand-outs that it has to know of */
+  /**
+   * Marks all hand-outs as unconfirmed when a new stream to the leader opens.
+   * @returns their fences
+   */
   join(): readonly number[] {
     this.#unconfirmed = Map.groupBy(this.#records.values(), ({ fence }) => fence)
     return [...this.#unconfirmed.keys()]
   }
 
-  /** Records of a hand-out that this member named when it joined, until the leader has spoken of it. */
+  /** Returns the records of a hand-out that the leader has not confirmed since the last join. */
   unconfirmed(fence: number): readonly R[] {
     return this.#unconfirmed.get(fence) ?? []
   }
 
-  /** The leader has answered what this member said at `sentMs`. */
+  /** Records that the leader has answered the heartbeat sent at `sentMs`. */
   answered(sentMs: number): void {
     this.#answeredMs = Math.max(this.#answeredMs, sentMs)
   }
@@ -119,14 +124,15 @@ export class HeldRecords<R extends HeldRecord> {
     return nowMs - this.#answeredMs < TRUST_MS
   }
 
-  /** Whether it is certain that the records are still this member's, and there is room for their results. */
+  /** Whether the member certainly still holds its records and has buffer space for more results. */
   mayStart(nowMs: number): boolean {
     return this.#unconfirmed.size === 0 && this.isTrusted(nowMs) && this.#resultBytes < RESULT_BYTES_MAX
   }
 
   /**
-   * @param timeline terms of different timelines cannot be compared, since a restore goes back to a lower one
-   * @returns false for a leader that was replaced by one that this member knows already: nothing that it says counts
+   * Tracks the leader's term.
+   * @param timeline terms are comparable only within a timeline, since a restore lowers the term
+   * @returns false for a stale leader, whose events must be ignored
    */
   follow(term: number, timeline: number): boolean {
     if (timeline === this.#timeline && term < this.#term) return false
@@ -136,10 +142,10 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * Takes in a hand-out; one that is known already changes nothing. A record that comes again is over as it was held
-   * before, also where the answer to what was said about it is still on its way.
+   * Adds a hand-out, ignoring duplicates. A redelivered record replaces its earlier delivery, even if that delivery's
+   * settlement is still unconfirmed.
    *
-   * @returns those that were held before: handlers that run for them are to stop
+   * @returns the replaced records, whose handlers must be aborted
    */
   add(fence: number, records: readonly R[]): readonly R[] {
     if (this.#fences.has(fence)) return []
@@ -165,10 +171,10 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * The next records that can start, up to `count`. The caller has to tell the leader, and they start when that has left.
+   * Selects up to `count` records to start next. The caller must announce them to the leader before they start.
    *
-   * @param withNext also those that can start when another one of them is done, for handlers that are over soon
-   * @param notice absent: it leaves before `start` is called
+   * @param withNext also select records queued behind others of the same lock, for fast handlers
+   * @param notice the announcing message; omit it if the message is sent before `start` is called
    */
   begin(nowMs: number, count: number, withNext = false, notice: Notice = SENT): readonly R[] {
     const begun: R[] = []
@@ -196,9 +202,9 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * Starts the next record that may be handled now.
+   * Starts the next eligible record.
    *
-   * @param ifAnnounced only if the leader was told: false while there is none
+   * @param ifAnnounced start a record only if its announcement has been sent; pass false while there is no leader
    */
   start(nowMs: number, ifAnnounced = false): R | undefined {
     if (!this.mayStart(nowMs)) return undefined
@@ -223,7 +229,10 @@ export class HeldRecords<R extends HeldRecord> {
     return undefined
   }
 
-  /** @returns undefined where the record was taken away meanwhile */
+  /**
+   * Settles a running record.
+   * @returns undefined if the record has been revoked
+   */
   settle(record: R, outcome: HandledAs, details?: SettleDetails): SettledRecord | undefined {
     if (record.state !== 'running') return undefined
     const settled = this.#settled(record, outcome, details)
@@ -242,9 +251,9 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * The results of a record cannot be sent, so it has failed. Its lock stays taken until the leader has answered.
+   * Fails a record whose results cannot be sent. Its lock stays blocked until the leader responds.
    *
-   * @returns undefined where the record was taken away meanwhile
+   * @returns undefined if the record has been revoked
    */
   failResults(record: R, error: string): SettledRecord | undefined {
     if (record.state !== 'settled') return undefined
@@ -253,11 +262,10 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * Gives back what was not started: everything, or the `count` records that come last. A record that came after a later
-   * one of its key was started stays until that is done, because the leader takes back what is behind a record that it gets
-   * back.
+   * Returns up to `count` unstarted records to the leader, highest offset first. Keeps a record if a later record of
+   * its lock is running, because the leader revokes everything behind a returned record.
    *
-   * @param test chooses among the records; default: all
+   * @param test selects the eligible records; default: all
    */
   giveBack(count: number = Number.POSITIVE_INFINITY, test?: (record: R) => boolean): readonly SettledRecord[] {
     const given: SettledRecord[] = []
@@ -276,10 +284,10 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * The leader knows a hand-out, and these are all of its records that this member still holds. What was settled is said
-   * again after a join, and answered by itself.
+   * Applies the leader's confirmation of a hand-out: the member still holds only the `kept` offsets. Settled records
+   * stay, because their settlements are resent after a join and confirmed separately.
    *
-   * @returns those that it lost
+   * @returns the revoked records
    */
   keepOnly(fence: number, kept: ReadonlySet<number>): readonly R[] {
     const lost = this.unconfirmed(fence).filter(record => !kept.has(record.offset) && !isSettled(record))
@@ -290,7 +298,10 @@ export class HeldRecords<R extends HeldRecord> {
     )
   }
 
-  /** Records of a hand-out are over. @returns those that were held; handlers of those without an outcome are to stop */
+  /**
+   * Removes confirmed or revoked records of a hand-out.
+   * @returns the removed records; the handlers of unsettled ones must be aborted
+   */
   end(fence: number, offsets: readonly number[]): readonly R[] {
     const ended: R[] = []
     for (const offset of offsets) {
@@ -344,7 +355,7 @@ export class HeldRecords<R extends HeldRecord> {
     return lane === undefined || (isFree(lane) && lane.waiting[0] === record)
   }
 
-  /** Puts the next record of a lock where `start` finds it, and forgets a lock that is not used any more. */
+  /** Queues the next record of a lock for `start`, or deletes the lock if it is unused. */
   #offer(lock: number): void {
     const lane = this.#lanes.get(lock)
     if (lane === undefined || !isFree(lane)) return

@@ -1,4 +1,4 @@
-/** One partition as a member of a consumer group sees it: what it holds, and which handlers run. */
+/** A consumer group member's state for one partition: the records it holds and their handlers. */
 import { type ConsumeEvent, decodeOffsets, EndedAs, type HandOutPart } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { refusalOf } from '../../../producer/append-call.ts'
@@ -14,22 +14,22 @@ import type { Report } from './report-queue.ts'
 
 export class MemberPartition {
   readonly partition: number
-  /** The stream to its leader; undefined while that is looked for. */
+  /** The stream to the partition's leader. Undefined while the leader is being looked up. */
   link: NodeLink | undefined
   joinedMs = 0
-  /** Attempts in a row to take part here that failed. */
+  /** Consecutive failed attempts to join this partition. */
   failures = 0
-  /** The last word of a node was that no replica can go on. */
+  /** Whether the latest response for this partition was PARTITION_HALTED. */
   isHalted = false
   readonly #where: string
   readonly #held = new HeldRecords<HandedOutRecord>()
-  /** Whether this member may have been given up before it joined the leader. */
+  /** Whether the leader may have expired this member before its latest join. */
   #mayBeGivenUp = false
-  /** Hand-outs of which more is to come. */
+  /** Partly received hand-outs, by fence. */
   readonly #parts = new Map<number, readonly HandedOutRecord[]>()
-  /** The last one of each handler, for the next leader. */
+  /** Each handler's latest progress report, resent after a leader change. */
   readonly #reports = new WeakMap<HandedOutRecord, Report>()
-  /** Records that have put off their keys, until the leader has answered. Hand-outs in flight may have more of those keys. */
+  /** Unconfirmed `release({ key: true })` records. Hand-outs in flight may still contain records with their keys. */
   readonly #puttingOff = new Set<HandedOutRecord>()
 
   constructor(topic: string, partition: number) {
@@ -37,22 +37,22 @@ export class MemberPartition {
     this.#where = `${topic}/${partition}`
   }
 
-  /** Records that are not settled. */
+  /** Number of unsettled records. */
   get size(): number {
     return this.#held.size
   }
 
-  /** Those of them that were not started. */
+  /** Number of unstarted records. */
   get waiting(): number {
     return this.#held.size - this.#held.running
   }
 
-  /** Records of which the leader knows that they begin now. */
+  /** Number of records announced to the leader and not yet started. */
   get announced(): number {
     return this.#held.announced
   }
 
-  /** Whether the leader has answered everything that was settled. */
+  /** Whether the leader has confirmed all settlements. */
   get isAnswered(): boolean {
     return this.#held.isAnswered
   }
@@ -62,17 +62,17 @@ export class MemberPartition {
     return this.#held.isTrusted(elapsedMs)
   }
 
-  /** Whether what waits here waits for another record of its key, or for a handler. */
+  /** Whether unstarted records are blocked only by key order or busy handlers, and not by the leader. */
   mayStart(elapsedMs: number): boolean {
     return this.waiting === 0 || ((this.link?.announcing ?? 0) === 0 && this.#held.mayStart(elapsedMs))
   }
 
-  /** The leader has answered what this member said at `sentMs`. */
+  /** Records that the leader has answered the heartbeat sent at `sentMs`. */
   answered(sentMs: number): void {
     this.#held.answered(sentMs)
   }
 
-  /** Takes part through `link`, with everything that its node has to know. */
+  /** Joins the partition through `link`, resending held fences, announcements, reports and unconfirmed settlements. */
   join(link: NodeLink, nowMs: number, elapsedMs: number): void {
     this.link = link
     this.joinedMs = nowMs
@@ -90,7 +90,7 @@ export class MemberPartition {
   }
 
   /**
-   * Takes note of what the leader says.
+   * Applies an event from the leader.
    *
    * @throws CORRUPT_BATCH
    */
@@ -105,8 +105,8 @@ export class MemberPartition {
       if (more) this.#parts.set(fence, records)
       else {
         this.#parts.delete(fence)
-        // A result of which this member has not heard does not count: otherwise the record would not come again.
-        // Appended results may count all the same, if a seek has brought the record back.
+        // A redelivery means that the earlier, unconfirmed acknowledgement did not commit. With results the outcome is
+        // unknown: they may have been appended before a seek brought the record back.
         for (const earlier of this.#held.add(fence, records))
           if (earlier.details?.results !== undefined) earlier.doubt()
           else if (earlier.outcome === undefined || earlier.outcome === 'done') earlier.lose()
@@ -121,7 +121,10 @@ export class MemberPartition {
     }
   }
 
-  /** Tells the leader which records begin now, up to `count`. @returns how many */
+  /**
+   * Announces up to `count` records to the leader as about to start.
+   * @returns the number announced
+   */
   begin(elapsedMs: number, count: number, withNext: boolean): number {
     if (this.link === undefined) return 0
     const begun = this.#held.begin(elapsedMs, count, withNext, this.link.notice)
@@ -137,14 +140,14 @@ export class MemberPartition {
   settle(record: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void {
     const settled = this.#held.settle(record, outcome, details)
     if (settled !== undefined) this.link?.settle(this.partition, settled)
-    // Taken away a moment ago: it is only for the handler to know.
+    // The record was just revoked, so record the outcome only locally.
     else record.outcome ??= outcome
     if (settled === undefined || details?.putOffKey === undefined || record.lock !== 0) return
     this.#puttingOff.add(record)
     this.giveBack(undefined, other => other.hasKey(details.putOffKey!))
   }
 
-  /** The record is done if its results are appended, and has failed if they cannot be. */
+  /** Acknowledges a record together with its results, or fails it if they cannot be appended. */
   settleWithResults(record: HandedOutRecord, results: JobResults): void {
     const settled: SettledResults = { bytes: results.bytes, sets: undefined }
     record.results = results
@@ -171,34 +174,40 @@ export class MemberPartition {
     }
   }
 
-  /** Does nothing where the record is no longer the handler's. */
+  /** Sends a progress report, unless the record has been settled or revoked. */
   report(record: HandedOutRecord, report: Report): void {
     if (record.state !== 'running') return
     this.#reports.set(record, report)
     this.link?.report(this.partition, record, report)
   }
 
-  /** Gives back the records that were not started, or the last `count` of them. @returns how many */
+  /**
+   * Returns all unstarted records, or the last `count`, to the leader.
+   * @returns the number returned
+   */
   giveBack(count?: number, test?: (record: HandedOutRecord) => boolean): number {
     const given = this.#held.giveBack(count, test)
     for (const settled of given) this.link?.settle(this.partition, settled)
     return given.length
   }
 
-  /** Tells the handlers that run to stop; what they hold is still this member's. */
+  /** Fires the signals of running handlers. The member keeps their records. */
   interrupt(why: string): void {
     for (const record of this.#held.all) if (record.state === 'running') record.interrupt(why)
   }
 
-  /** The member leaves: what its handlers have not settled goes to others. */
+  /** Abandons all records when the member leaves. Unsettled records go to other members. */
   abandon(): void {
     this.giveBack()
     for (const record of this.#held.all) record.abandon()
-    // A handler that was told so must not get its result into the last message.
+    // An aborted handler's settlement must not get into the member's final message.
     this.link = undefined
   }
 
-  /** Takes records from the handlers that run, and gives them back. What was settled still waits for its answer. */
+  /**
+   * Revokes the records of running handlers and returns them to the leader. Earlier settlements still await
+   * confirmation.
+   */
   takeFromHandlers(): void {
     for (const record of [...this.#held.all]) {
       if (record.state !== 'running') continue
@@ -207,9 +216,12 @@ export class MemberPartition {
     }
   }
 
-  /** Resolves when what was said about a record counts. @throws RECORD_TAKEN_BACK */
+  /**
+   * Resolves when the record's settlement is committed.
+   * @throws RECORD_TAKEN_BACK
+   */
   async confirmed(record: HandedOutRecord): Promise<void> {
-    // With results it is urgent anyway.
+    // A settlement with results is already sent as urgent.
     if (record.results === undefined) this.link?.commitNow()
     await record.confirmed()
   }
@@ -227,7 +239,8 @@ export class MemberPartition {
     const missing = this.#held.unconfirmed(fence).filter(({ offset }) => !kept.has(offset))
     for (const lost of this.#held.keepOnly(fence, kept)) lost.lose()
     if (!this.#mayBeGivenUp) return
-    // Settled before the connection was lost: by this member, or by the one that got the record after it.
+    // The missing records were settled either by this member or by one that received them later, so the outcome is
+    // unknown.
     for (const record of missing) record.abandon()
   }
 

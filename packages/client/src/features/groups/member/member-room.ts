@@ -1,7 +1,7 @@
 /**
- * The room of a member for records: how many each node may send, and what goes back because others may begin it earlier.
- * All nodes together never get more than is free; room that one of them does not use moves to another one that has records
- * waiting.
+ * Credit-based flow control of a member: how many records each node may send, and which records to return because other
+ * members could start them sooner. Total credit never exceeds the free capacity, and unused credit moves to nodes with
+ * a backlog.
  */
 import { countOffsets, type HandedOut } from '@millrace/proto'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
@@ -11,13 +11,13 @@ import type { NodeLink } from './node-link.ts'
 import { AHEAD_MS, type Pace } from './pace.ts'
 import { blockingExcess, freeRoom, type Room } from './room.ts'
 
-/** The member, as it is now. */
+/** The member state that flow control reads. */
 export interface RoomUser {
-  /** Handlers that run. */
+  /** Number of running handlers. */
   readonly running: number
-  /** How many may run. */
+  /** Number of handlers that may run. */
   readonly places: number
-  /** Whether it takes more records. */
+  /** Whether the member still accepts records. */
   readonly mayStart: boolean
 }
 
@@ -25,18 +25,18 @@ interface MemberParts {
   readonly links: ReadonlyMap<string, NodeLink>
   readonly partitions: readonly MemberPartition[]
   readonly pace: Pace
-  /** Whether records may be here before a handler is free for them. */
+  /** Whether to prefetch records before a handler is free. */
   readonly fetchesAhead: boolean
-  /** Whether other topics may take the places for which records have come. */
+  /** Whether other topics can occupy the handler slots for which records were fetched. */
   readonly isShared: boolean
-  /** Starts what can start. */
+  /** Starts all handlers that can start. */
   readonly work: () => void
 }
 
 const AHEAD_MAX = 8_000
-/** Of records that are here and not handled. */
+/** Maximum bytes of prefetched records. */
 const AHEAD_BYTES_MAX = 8 * 1_048_576
-/** Part of the room for records ahead that has to be free before it is given to a node. */
+/** Fraction of the prefetch capacity that must be free before more credit is granted. */
 const AHEAD_STEP = 0.25
 
 export class MemberRoom {
@@ -47,15 +47,18 @@ export class MemberRoom {
   readonly #fetchesAhead: boolean
   readonly #isShared: boolean
   readonly #work: () => void
-  /** Of the last records that came. */
+  /** Average record size in the latest hand-out. */
   #recordBytes = 0
-  /** Whether room was given in this turn of the program, and whether there may be more of it since. */
+  /**
+   * Whether credit was already granted in this event-loop iteration. `#hasMore` is set if more may have been freed
+   * since.
+   */
   #hasGiven = false
   #hasMore = false
-  /** When each node last got room, counted in grants. */
+  /** Sequence number of each node's latest credit grant, for round-robin. */
   readonly #turns = new WeakMap<NodeLink, number>()
   #grants = 0
-  /** Looks again whether the handlers have become slower. */
+  /** Timer that rechecks whether the handlers have slowed down. */
   #review: ReturnType<typeof setTimeout> | undefined
 
   constructor(user: RoomUser, { links, partitions, pace, fetchesAhead, isShared, work }: MemberParts) {
@@ -68,7 +71,7 @@ export class MemberRoom {
     this.#work = work
   }
 
-  /** Records have come. */
+  /** Updates the average record size from a hand-out. */
   came(handedOut: HandedOut): void {
     this.#recordBytes = averageBytes(handedOut)
   }
@@ -77,7 +80,7 @@ export class MemberRoom {
     clearTimeout(this.#review)
   }
 
-  /** At once, and again when the program has read its input: thousands of handlers may end until then. */
+  /** Grants free credit, at most once per event-loop iteration, since thousands of handlers may end within one. */
   give(): void {
     if (this.#hasGiven) {
       this.#hasMore = true
@@ -92,7 +95,7 @@ export class MemberRoom {
     })
   }
 
-  /** Gives free room to nodes that have records waiting, or evenly to all, and moves what is not used. */
+  /** Grants free credit to nodes with a backlog, or evenly to all nodes, and reclaims unused credit. */
   #giveNow(): void {
     const links = [...this.#links.values()]
     if (links.length === 0) return
@@ -103,9 +106,9 @@ export class MemberRoom {
     const isBlocked = this.#isBlocked(room)
     let free = freeRoom(room, isBlocked)
     const waiting = links.filter(({ isWaiting }) => isWaiting)
-    // Room in small pieces brings records in small pieces, which costs the nodes and this program more.
+    // Small grants cause small hand-outs, which cost the nodes and the client more per record.
     if (waiting.length === 0 && !isBlocked && free <= ahead * AHEAD_STEP) return
-    // In turns, or a node that always has records would get all of a small room.
+    // Grant round-robin, or a node with a permanent backlog would get all of the scarce credit.
     waiting.sort((a, b) => (this.#turns.get(a) ?? 0) - (this.#turns.get(b) ?? 0))
     const receivers = (waiting.length > 0 ? waiting : links).toSorted((a, b) => a.granted - b.granted)
     for (const [at, link] of receivers.entries()) {
@@ -116,14 +119,14 @@ export class MemberRoom {
       free -= share
     }
     if (free > 0 || !links.some(({ isWaiting }) => isWaiting)) return
-    // The records of a node that waits and has room may have gone to another member.
+    // A node that reported a backlog but still has credit may have given those records to another member.
     const isStarved = links.some(({ isWaiting, granted }) => isWaiting && granted <= 0)
     const unused = links.filter(link => link.granted > 0 && (!link.isWaiting || (isStarved && !link.isWaitingChecked)))
     const [richest] = unused.sort((a, b) => b.granted - a.granted)
     richest?.withdraw(Math.ceil(richest.granted / 2))
   }
 
-  /** How many records may be here before a handler is free. */
+  /** Number of records to prefetch. */
   #ahead(): number {
     if (!this.#fetchesAhead) return 0
     const bytesMax = Math.floor(AHEAD_BYTES_MAX / (this.#recordBytes + 1))
@@ -131,8 +134,8 @@ export class MemberRoom {
   }
 
   /**
-   * Looks later whether records have to go back. Not at once: quick handlers will be done with what is in the way, and after a
-   * pause of the program all of them seem slow until it has read what has arrived.
+   * Schedules a check for excess records. The delay lets fast handlers catch up, and avoids judging handlers right
+   * after an event-loop pause, when all of them appear slow.
    */
   #reviewSoon(): void {
     this.#review ??= setTimeout(() => {
@@ -144,7 +147,7 @@ export class MemberRoom {
     }, AHEAD_MS)
   }
 
-  /** Others may begin earlier what waits here for another record of its key, or for handlers that have become slower. */
+  /** Returns records that other members could start sooner because key order or slow handlers block them here. */
   #giveExcessBack(): void {
     const links = [...this.#links.values()]
     const room = this.#room(links)
@@ -172,7 +175,7 @@ export class MemberRoom {
     }
   }
 
-  /** Whether handlers are idle, and all records that are here wait for another one of their key. */
+  /** Whether handlers are idle because every held record waits for an earlier record of its key. */
   #isBlocked({ handlers, running, granted }: Room): boolean {
     const nowMs = elapsedMs()
     return running + granted < handlers && this.#partitions.every(partition => partition.mayStart(nowMs))

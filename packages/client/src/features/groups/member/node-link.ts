@@ -1,6 +1,6 @@
 /**
- * The stream of a member to one node. What is to be said gathers while the last message is on its way, and until the program
- * has read its input, and leaves with the next one.
+ * A member's stream to one node. Outgoing updates are batched while the previous message is being sent and until the
+ * end of the event-loop iteration.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -25,13 +25,13 @@ import type { HandledAs, HeldRecord, Notice, SettledRecord } from './held-record
 import { type Report, ReportQueue } from './report-queue.ts'
 import { UnsentResults } from './unsent-results.ts'
 
-/** What the member is told. */
+/** Callbacks from a node's stream to the member. */
 export interface NodeLinkEvents {
   opened(groupId: bigint, timelines: readonly TopicTimeline[]): void
   event(event: ConsumeEvent): void
-  /** The node has answered what the member said at `sentMs`, by `elapsedMs`. */
+  /** The node has answered the heartbeat sent at `sentMs`, on the `elapsedMs` clock. */
   answered(sentMs: number): void
-  /** Records may start: a message of the node was passed on as a whole, or one that names records has left. */
+  /** Records may now be able to start: a response has been fully processed, or an announcement has been sent. */
   changed(): void
   ended(reason: MillraceError): void
 }
@@ -43,25 +43,27 @@ const OUTCOMES: Readonly<Record<HandledAs, SettledAs>> = {
   returned: SettledAs.RETURNED,
 }
 
-/** A node that does not answer for so long is given up. */
+/** The stream is closed if the node is silent for this long. */
 const SILENT_MS = 15_000
-/** A sign of life that was given so lately is not repeated. */
+/** Minimum age of an unanswered heartbeat before an extra one is sent. */
 const HEARTBEAT_MIN_MS = 500
-/** So long records that are done wait for others, while quick handlers begin the next ones. */
+/** How long acknowledgements are batched while fast handlers keep starting records. */
 const GATHER_MS = 50
-/** The same while none begins: each message costs the node an entry in its log. */
+/** How long acknowledgements are batched while no record starts. Each message costs the node a log entry. */
 const DONE_MS = 5
-/** How long a node may take to hear that the member leaves. Otherwise it finds out by itself. */
+/** How long to wait for a node to confirm that the member leaves. After that, the node detects the closed stream. */
 const LEAVE_MS = 1_000
 
 export class NodeLink {
-  /** Records that the node may still send. */
+  /** Remaining credit: the number of records that the node may still send. */
   granted = 0
-  /** Whether the node has records and no room for them. */
+  /** Whether the node has reported a backlog and no credit. */
   isWaiting = false
-  /** Whether it was asked for room back since it has said so. It may have said it before the last grant arrived. */
+  /** Whether credit was withdrawn since the node reported its backlog. The report may predate the latest grant. */
   isWaitingChecked = false
-  /** When the node last used up its room, or got room for waiting records: more are probably on their way. */
+  /**
+   * When the node last exhausted its credit or got credit for a backlog, which suggests that more records are coming.
+   */
   backlogMs: number = Number.NEGATIVE_INFINITY
   /** Whether the transport has asked for the first request. */
   hasBegun = false
@@ -70,28 +72,28 @@ export class NodeLink {
   readonly #abort = new AbortController()
   #next: ConsumeRequest
   #hasRequest = true
-  /** Of the next message. */
+  /** Tracks whether the next message, which carries the pending announcements, has been sent. */
   notice: LinkNotice = newNotice()
-  /** Records that begin as soon as the node was told. */
+  /** Number of records that start as soon as their announcement has been sent. */
   announcing = 0
-  /** Whether a message has left in this turn of the program: the next one waits until it is over. */
+  /** Whether a message was sent in this event-loop iteration. The next message waits for the iteration to end. */
   #isGathering = false
   readonly #done = new OffsetsByFence()
   readonly #returned = new OffsetsByFence()
   readonly #begun = new OffsetsByFence()
   readonly #reports = new ReportQueue(() => this.#sendSoon())
   readonly #results = new UnsentResults()
-  /** When the node last heard what is done. */
+  /** When acknowledgements were last sent to the node. */
   #doneMs = 0
   #doneTimer: ReturnType<typeof setTimeout> | undefined
   #withdrawing = 0
   #ping = 0n
-  /** Signs of life without an answer, the oldest first. */
+  /** Unanswered heartbeats, oldest first. */
   #pings: { readonly id: bigint; readonly sentMs: number }[] = []
   #receivedMs = runningMs()
   readonly #change = new Condition()
   #isOver = false
-  /** Never rejects. */
+  /** Resolves when the stream has ended. Never rejects. */
   readonly #ended: Promise<void>
 
   constructor(lease: ReadLease, first: ConsumeRequest, events: NodeLinkEvents) {
@@ -114,7 +116,7 @@ export class NodeLink {
     this.#requestAnswer()
   }
 
-  /** Tells the node that these records begin, however this program ends. */
+  /** Announces to the node that these records are about to start. */
   begin(partition: number, records: readonly HeldRecord[]): void {
     if (records.length === 0) return
     for (const { fence, offset } of records) this.#begun.add(partition, fence, offset)
@@ -126,7 +128,7 @@ export class NodeLink {
   settle(partition: number, record: SettledRecord): void {
     const { fence, offset, outcome, details } = record
     if (details?.results !== undefined) {
-      // The partition settles it again when they are addressed.
+      // `MemberPartition` settles the record again once the results' partitions are known.
       if (details.results.sets === undefined) return
       this.#results.add(partition, record, details.results.sets)
       this.#sendSoon()
@@ -164,7 +166,7 @@ export class NodeLink {
     this.#sendSoon()
   }
 
-  /** Asks the node to give room back, unless that is under way. */
+  /** Asks the node to return credit, unless such a request is already in flight. */
   withdraw(records: number): void {
     if (this.#withdrawing > 0 || records <= 0) return
     this.#withdrawing = records
@@ -173,30 +175,30 @@ export class NodeLink {
     this.#sendSoon()
   }
 
-  /** The member ends soon, in order: that is not what its records have done to it. */
+  /** Announces a graceful stop, so that the node does not blame the member's records for its exit. */
   stopping(): void {
     this.#next.stopping = true
     this.#sendSoon()
   }
 
-  /** Says how many handlers of the member run on after their time limit. */
+  /** Reports how many of the member's handlers are running past their timeout. */
   overdue(handlers: number): void {
     this.#next.overdueHandlers = handlers
     this.#sendSoon()
   }
 
-  /** Has the node commit what was settled. */
+  /** Asks the node to commit the pending settlements immediately. */
   commitNow(): void {
     this.#next.urgent = true
     this.#sendSoon()
   }
 
-  /** Gives a sign of life, and finds out whether the node is there. */
+  /** Sends a heartbeat, and closes the stream if the node has been silent for too long. */
   sendHeartbeat(): void {
     this.#requestAnswer()
     if (!this.#isSilent) return
     afterInput(() => {
-      // After a pause of the program there are answers that it has not read before.
+      // Recheck after pending I/O: responses may have gone unread during an event-loop pause.
       if (this.#isOver || !this.#isSilent) return
       const silent = new MillraceError('CONNECTION_LOST', `${this.url} does not answer`)
       this.#lease.connection.reset(silent)
@@ -208,13 +210,13 @@ export class NodeLink {
     return runningMs() - this.#receivedMs > SILENT_MS
   }
 
-  /** Like `sendHeartbeat`, unless that was done a moment ago. */
+  /** Sends a heartbeat unless a recent one is still unanswered. */
   sendHeartbeatIfDue(): void {
     const last = this.#pings.at(-1)
     if (last === undefined || elapsedMs() - last.sentMs > HEARTBEAT_MIN_MS) this.sendHeartbeat()
   }
 
-  /** Says that the member does not come back. Resolves when the node has ended the stream, or does not answer. */
+  /** Notifies the node that the member is leaving. Resolves when the node ends the stream, or on timeout. */
   async leave(): Promise<void> {
     this.#next.leave = true
     this.#isOver = true
@@ -233,7 +235,7 @@ export class NodeLink {
   }
 
   #requestAnswer(): void {
-    // One that has not left yet stands for this one, too.
+    // Reuse a heartbeat that has not been sent yet.
     if (this.#next.ping === 0n) {
       this.#next.ping = ++this.#ping
       this.#pings.push({ id: this.#ping, sentMs: elapsedMs() })
@@ -246,7 +248,7 @@ export class NodeLink {
     this.#change.notify()
   }
 
-  /** Together with others that are done soon. Somebody who waits for the result calls `commitNow`. */
+  /** Schedules acknowledgements to be sent as a batch. A caller that awaits a confirmation uses `commitNow`. */
   #sendDoneSoon(): void {
     if (this.#hasRequest || this.#doneTimer !== undefined) return
     const waitMs = this.#doneMs + DONE_MS - runningMs()
@@ -297,7 +299,7 @@ export class NodeLink {
       for (const { partition, fence, offsets } of this.#done.take())
         request.settlements.push(settlement(partition, fence, offsets, 'done', { error: '' }))
     }
-    // Behind the records that were done before them.
+    // Acknowledgements with results must follow the plain acknowledgements of earlier records.
     request.settlements.push(...results)
     for (const { partition, fence, offsets } of this.#begun.take())
       request.begun.push(
@@ -307,16 +309,16 @@ export class NodeLink {
     const { notice } = this
     this.notice = newNotice()
     this.#isGathering = true
-    // By then the system has the message, and sends it even if a handler ends this process.
+    // After pending I/O the kernel has the message, and sends it even if a handler crashes the process.
     afterInput(() => this.#messageLeft(notice))
     this.#next = create(ConsumeRequestSchema)
     this.#hasRequest = !this.#results.isEmpty && !request.leave
     return request
   }
 
-  /** Whether records that are done can wait for others, while quick handlers begin the next ones. */
+  /** Whether acknowledgements can wait for a later message while fast handlers keep starting records. */
   #mayGather({ settlements, joins, urgent, leave }: ConsumeRequest): boolean {
-    // The failure of a record takes back those behind it that are not known to be done.
+    // Send acknowledgements along with any failure, which revokes later records not known to be done.
     const isNeeded = settlements.length + joins.length > 0 || urgent || leave
     return !isNeeded && !this.#begun.isEmpty && runningMs() - this.#doneMs < GATHER_MS
   }
@@ -343,7 +345,7 @@ export class NodeLink {
       if (answered !== undefined) this.#events.answered(answered.sentMs)
     }
     for (const event of events) {
-      // What an earlier stream did not deliver comes again, and takes up no room.
+      // Clamp at 0: hand-outs resent from an earlier stream use no credit.
       if (event.event.case === 'handedOut') {
         this.granted = Math.max(0, this.granted - countOffsets(event.event.value.offsets))
         if (this.granted === 0) this.backlogMs = runningMs()
@@ -360,7 +362,7 @@ export class NodeLink {
 }
 
 interface LinkNotice extends Notice {
-  /** How many records it names. */
+  /** Number of records that the message announces. */
   records: number
 }
 
@@ -368,7 +370,7 @@ function newNotice(): LinkNotice {
   return { isSent: false, records: 0 }
 }
 
-/** Offsets that are said together, by partition and fence. */
+/** Offsets batched for one message, by partition and fence. */
 class OffsetsByFence {
   readonly #partitions = new Map<number, Map<number, number[]>>()
 

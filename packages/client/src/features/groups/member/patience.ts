@@ -1,12 +1,13 @@
 /**
- * How long free places of a worker wait for records that a node seems to have, before less preferred topics take them: twice
- * as long as such records usually take to come. They may have gone to another worker. Without a clock of its own.
+ * Decides how long a worker reserves free handler slots for a high-priority topic that appears to have records: twice
+ * their usual delivery latency. The wait is bounded because the records may have gone to another worker. The caller
+ * supplies the time.
  */
 
-/** Until it was measured. */
+/** Assumed delivery latency before the first measurement. */
 const USUAL_MS = 100
 const USUAL_MAX_MS = 200
-/** Part that the last measurement has in what is usual. */
+/** Weight of the latest sample in the moving average of the latency. */
 const LAST_SHARE = 0.25
 
 export class Patience {
@@ -17,7 +18,7 @@ export class Patience {
     return 2 * this.#usualMs
   }
 
-  /** Whether places are kept free now. */
+  /** Whether handler slots are currently reserved. */
   isOn(nowMs: number): boolean {
     return this.#sinceMs !== undefined && nowMs - this.#sinceMs < this.limitMs
   }
@@ -27,14 +28,17 @@ export class Patience {
     return agoMs < this.#usualMs
   }
 
-  /** There are free places, and a node seems to have records. @returns false where that is known: time runs only once */
+  /**
+   * Starts reserving handler slots.
+   * @returns false if the wait has already started; it is not restarted
+   */
   begin(nowMs: number): boolean {
     if (this.#sinceMs !== undefined) return false
     this.#sinceMs = nowMs
     return true
   }
 
-  /** Records have come. */
+  /** Ends the wait because records have arrived, and samples their latency. */
   came(nowMs: number): void {
     if (this.#sinceMs !== undefined) {
       const tookMs = Math.min(nowMs - this.#sinceMs, USUAL_MAX_MS)
@@ -43,7 +47,7 @@ export class Patience {
     this.end()
   }
 
-  /** There is no free place any more. */
+  /** Ends the wait without sampling the latency. */
   end(): void {
     this.#sinceMs = undefined
   }

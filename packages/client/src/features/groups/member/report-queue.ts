@@ -1,32 +1,32 @@
-/**
- * Reports that wait to be sent to one node. Only the last one of each record counts, and they leave a few times a second,
- * however often handlers report.
- */
+/** Rate-limits the progress reports sent to one node. Only the latest report of each record is kept. */
 import { create } from '@bufbuild/protobuf'
 import { type MemberReport, MemberReportSchema } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { HeldRecord } from './held-record.ts'
 
-/** How far a handler is. */
+/** A handler's progress. */
 export interface Report {
-  /** From 0 to 100, with fractions. */
+  /** Progress from 0 to 100. Fractions are allowed. */
   readonly percent?: number | undefined
-  /** What it does now. Cut at 200 characters. Shown to those who may read the topic or consume it as this group. */
+  /**
+   * Describes the current step. Truncated to 200 characters, and visible to callers that may read the topic or consume
+   * it as this group.
+   */
   readonly note?: string | undefined
 }
 
 const PAUSE_MS = 100
-/** Of one message. The others leave with the next one. */
+/** Maximum progress reports per message. The rest go in a later message. */
 const REPORTS_MAX = 512
 
 export class ReportQueue {
   readonly #waiting = new Map<HeldRecord, { readonly partition: number; readonly report: Report }>()
   readonly #due: () => void
-  /** Runs after reports have left. */
+  /** Rate-limit timer, started when reports are sent. */
   #pause: ReturnType<typeof setTimeout> | undefined
 
-  /** @param due `take` is to be called soon */
+  /** @param due called when reports are ready for `take` */
   constructor(due: () => void) {
     this.#due = due
   }
@@ -37,7 +37,9 @@ export class ReportQueue {
     if (isFirst && this.#pause === undefined) this.#due()
   }
 
-  /** Moves those that may leave now to a message. Those of handlers that have ended are dropped. */
+  /**
+   * Moves pending reports into a message if the rate limit allows it. Drops the reports of handlers that have ended.
+   */
   take(taken: MemberReport[]): void {
     if (this.#waiting.size === 0 || this.#pause !== undefined) return
     for (const [record, { partition, report }] of this.#waiting) {

@@ -1,28 +1,28 @@
-/** For how many records a member has room, and what keeps others away. Decisions only. */
+/** Pure calculations of a member's free capacity for records. */
 
 export interface Room {
   readonly handlers: number
-  /** Records that may be here before a handler is free for them. */
+  /** Number of records that may be prefetched. */
   readonly ahead: number
-  /** Handlers that run. */
+  /** Number of running handlers. */
   readonly running: number
-  /** Records that are here and have not begun. */
+  /** Number of received records that have not started. */
   readonly held: number
-  /** Records that nodes may still send. */
+  /** Outstanding credit: the number of records that nodes may still send. */
   readonly granted: number
 }
 
 /**
- * How many records can be asked for.
+ * Number of records that the member can request.
  *
- * @param isBlocked whether all records that are held wait for another one of their key. That must not keep other keys away
+ * @param isBlocked whether every held record waits for an earlier record of its key, which must not starve other keys
  */
 export function freeRoom({ handlers, ahead, running, held, granted }: Room, isBlocked: boolean): number {
   const free = handlers + ahead - running - held - granted
   return isBlocked ? Math.max(free, Math.min(handlers - running - granted, handlers + ahead - held)) : free
 }
 
-/** How many of the records that wait for another one of their key go back, because idle handlers would get no others. */
+/** Number of records blocked by key order to return, so that idle handlers can get records of other keys. */
 export function blockingExcess({ handlers, ahead, running, held, granted }: Room): number {
   return handlers - running > granted && held >= handlers + ahead ? held - ahead : 0
 }

@@ -1,7 +1,6 @@
 /**
- * Finds out that something on the way passes calls on, but no streams that send and receive at a time: a proxy that speaks
- * HTTP/1.1, or one that waits for the end of a request. A node that is away or restarting answers no calls either, so it
- * is never taken for such a proxy.
+ * Detects a proxy that forwards unary calls but not bidirectional streams, because it uses HTTP/1.1 or buffers
+ * requests. A node that is down fails unary calls too, so it is never mistaken for such a proxy.
  */
 import { sleep } from '../../../base/cancellation.ts'
 import { runningMs } from '../../../base/running-clock.ts'
@@ -9,16 +8,16 @@ import type { Connection } from '../../../transport/connection.ts'
 import { isFromBroker, rpcError } from '../../../transport/rpc-error.ts'
 
 export interface StreamCheckOptions {
-  /** Makes a call for which the node does what it does first for a stream. */
+  /** Makes a unary call that does the same work on the node as opening a consume stream. */
   readonly ask: (connection: Connection, signal: AbortSignal) => Promise<unknown>
-  /** Whether a stream has not left this program yet, as while it waits for its token. */
+  /** Whether a stream has not been sent yet, for example because it is waiting for a token. */
   readonly isHeldBack: () => boolean
-  /** No stream gets through to this address. */
+  /** Called when streams to this URL are found to be blocked. */
   readonly refused: (url: string) => void
 }
 
 const ASK_MS = 1_000
-/** Calls were answered for so long, and no stream was. Streams are tried several times meanwhile. */
+/** Streams count as blocked once unary calls have succeeded for this long while every stream attempt has failed. */
 const REFUSED_MS = 5_000
 
 export class StreamCheck {
@@ -31,7 +30,7 @@ export class StreamCheck {
     this.#options = options
   }
 
-  /** A stream is being opened. */
+  /** Called when a stream is being opened. The first call starts the probing. */
   opening(connection: Connection): void {
     if (this.#connection?.url !== connection.url) this.#answeredSinceMs = undefined
     const isFirst = this.#connection === undefined
@@ -39,12 +38,12 @@ export class StreamCheck {
     if (isFirst) void this.#run()
   }
 
-  /** A stream has ended. An error of a node proves that it got there. */
+  /** Called when a stream ends. An error from a broker proves that streams get through. */
   ended(reason: Error): void {
     if (isFromBroker(reason.cause)) this.stop()
   }
 
-  /** A stream got through, or nobody wants one any more. */
+  /** Stops probing, because a stream got through or the member has closed. */
   stop(): void {
     this.#over.abort()
   }
@@ -73,7 +72,8 @@ export class StreamCheck {
       await this.#options.ask(connection, this.#over.signal)
       return true
     } catch (reason) {
-      // A node that refuses the call is there; one that starts or stops is not there yet, or not for long.
+      // A non-retryable broker error proves that the node is up. A retryable one may mean that it is starting or
+      // stopping.
       return isFromBroker(reason) && !rpcError(reason, 'not-sent').retryable
     }
   }

@@ -1,4 +1,4 @@
-/** Acknowledgements with results that wait for a message to their node. One message cannot take any number of them. */
+/** Queues acknowledgements with results for one node, and splits them into messages of limited size. */
 import { create } from '@bufbuild/protobuf'
 import { encodeOffsets, SettledAs, type SettledRecords, SettledRecordsSchema } from '@millrace/proto'
 import { Fifo, LIMITS } from '@millrace/record'
@@ -11,11 +11,11 @@ interface Unsent {
   readonly sets: readonly AddressedSet[]
 }
 
-/** A node takes half as much again, which leaves room for everything else in a message. */
+/** Maximum bytes of results per message. Nodes accept 50% more, which leaves space for the other fields. */
 const MESSAGE_BYTES_MAX = LIMITS.resultBytesMax
-/** A node takes a message with so many in one turn. */
+/** Maximum settlements per message, so that a node can process the message in one turn. */
 const SETTLEMENTS_MAX = 1_024
-/** What a record set takes of a message beside its bytes and the name of its topic, at most. */
+/** Upper bound on a record set's overhead in a message, excluding its bytes and topic name. */
 const SET_OVERHEAD_BYTES = 64
 
 export class UnsentResults {
@@ -29,7 +29,7 @@ export class UnsentResults {
     this.#queue.push({ partition, record, sets })
   }
 
-  /** The oldest ones, for one message. Those whose records were taken away meanwhile are left out. */
+  /** Dequeues the oldest acknowledgements that fit in one message, skipping revoked records. */
   take(): readonly SettledRecords[] {
     const taken: SettledRecords[] = []
     let bytes = 0

@@ -1,9 +1,10 @@
 /**
- * The places for handlers of a worker whose topics have weights. While all have records, they start handlers in the ratio of
- * their weights. Decisions only.
+ * Handler slots for a worker with weighted topics. While all topics have records, they start handlers in the ratio of
+ * their weights. No I/O.
  *
- * This is stride scheduling: each user has a turn, the lowest turn starts next, and a start moves it on by 1 / weight. A user
- * whose records are on their way keeps the places that it is owed. One without records keeps none, and saves up no turns.
+ * Uses stride scheduling: the member with the lowest pass value starts next, and each start adds 1 / weight to it. A
+ * member whose records are in flight keeps the slots that it is owed. A member without records keeps none and
+ * accumulates no claim.
  */
 import { HandlerPlaces, type PlaceUser } from './handler-places.ts'
 import { AHEAD_MS } from './pace.ts'
@@ -11,9 +12,9 @@ import { AHEAD_MS } from './pace.ts'
 interface Share {
   readonly user: PlaceUser
   readonly weight: number
-  /** Of its next start. Of equal turns, that of the earlier user comes first. */
+  /** Stride-scheduling pass value of the member's next start. The earlier member wins a tie. */
   turn: number
-  /** Whether it had a place and no record for it, since `work` was last called. */
+  /** Whether the member had a free slot but no record during the current `work` call. */
   isEmpty: boolean
   hasWorked: boolean
   startedMs: number
@@ -25,7 +26,7 @@ export class WeightedPlaces extends HandlerPlaces {
   readonly #shares: Share[] = []
   #starts = 0
 
-  /** @param weights of the users, in the order in which they are added */
+  /** @param weights the members' weights, in the order in which the members are added */
   constructor(count: number, weights: readonly number[]) {
     super(count)
     this.#weights = weights
@@ -39,12 +40,12 @@ export class WeightedPlaces extends HandlerPlaces {
     this.#shares.push({ user, weight, turn: 1 / weight, isEmpty: false, hasWorked: false, startedMs })
   }
 
-  /** Each has turns at which the others wait. */
+  /** With weights, every member sometimes has priority over the others. */
   override isPreferred(): boolean {
     return this.#shares.length > 1
   }
 
-  /** While turns change quickly, a user needs records for its next ones although it has no place at this moment. */
+  /** A recently active member prefetches for its weighted share of the slots, even if it has no slot right now. */
   override expectedBy(user: PlaceUser, nowMs: number): number {
     const { weight, startedMs } = this.#shareOf(user)
     const usual = nowMs - startedMs < AHEAD_MS ? Math.ceil((this.count * weight) / this.#weightsSum) : 0
@@ -89,11 +90,11 @@ export class WeightedPlaces extends HandlerPlaces {
       next.hasWorked = true
       next.isEmpty = this.#starts === starts || this.#hasPlace(next)
     }
-    // Also without a place they ask for records, or give them back.
+    // Members without a slot must still request or return records.
     for (const { user, hasWorked } of this.#shares) if (!hasWorked) user.work()
   }
 
-  /** The one with the lowest turn among those that may have records. */
+  /** The member with the lowest pass value among those that may have records. */
   #next(): Share | undefined {
     let next: Share | undefined
     for (const share of this.#shares) if (!share.isEmpty && (next === undefined || share.turn < next.turn)) next = share
