@@ -24,7 +24,7 @@ interface Manifest {
 }
 
 /** @returns a description of the package's problems, or undefined if there are none */
-export async function packageTrouble(): Promise<string | undefined> {
+export async function packageProblems(): Promise<string | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'millrace-package-'))
   try {
     const tarball = await packMillrace(folder)

@@ -23,8 +23,8 @@ import { AtomicAppends } from './features/results/atomic-appends.ts'
 import { Flows } from './features/results/flows.ts'
 import type { OutgoingRecord } from './features/results/outgoing-record.ts'
 import { RecordPlacement } from './features/results/record-placement.ts'
-import { RepeatedCalls } from './features/results/repeated-calls.ts'
 import type { ResultsContext } from './features/results/results-context.ts'
+import { RetriedCalls } from './features/results/retried-calls.ts'
 import { TargetTopics } from './features/results/target-topics.ts'
 import { StreamCalls } from './features/streams/stream-calls.ts'
 import { StreamLeases } from './features/streams/stream-leases.ts'
@@ -152,7 +152,7 @@ export class Client {
       connections: this.#connections,
       buffer: this.#buffer,
       producer: topic => this.#producer(topic),
-      calls: new RepeatedCalls(this.#status, options.appendTimeoutMs),
+      calls: new RetriedCalls(this.#status, options.appendTimeoutMs),
       targets: new TargetTopics(this.#directory, options.topicAgeMaxMs),
       placement: new RecordPlacement(options.compression),
       tracing: platform.tracing,

@@ -38,7 +38,7 @@ export function consumeTopics(
     throw new MillraceError('INVALID_ARGUMENT', `topics: must be a list of topics, the preferred one first: ${example}`)
   }
   checkOptions('consume()', options, [...Object.keys(CONSUME_OPTIONS), 'weights'])
-  const { weights, ...ofEach } = { ...options }
+  const { weights, ...topicOptions } = { ...options }
   const names = new Set<string>()
   const joins = topics.map((topic: unknown, at) => {
     const consumed = Topic.consumed(topic)
@@ -49,9 +49,13 @@ export function consumeTopics(
       throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: ${name} belongs to another client`)
     if (names.has(name)) throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: ${name} is in the list twice`)
     names.add(name)
-    return joinTopic(scope, consumed.topic, ofEach)
+    return joinTopic(scope, consumed.topic, topicOptions)
   })
-  return new Consumption(scope, joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)), ofEach)
+  return new Consumption(
+    scope,
+    joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)),
+    topicOptions,
+  )
 }
 
 /**

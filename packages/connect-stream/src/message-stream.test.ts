@@ -60,7 +60,7 @@ describe('messages on a stream', () => {
     expect(found[0]!.message.equals(Buffer.concat([Buffer.from('head '), large]))).toBe(true)
     expect(found[1]!.message.equals(Buffer.concat([large, Buffer.from('tail')]))).toBe(true)
     expect(found[2]!.message.toString()).toBe('{}')
-    expect(writer.over).toBe(true)
+    expect(writer.ended).toBe(true)
   })
 
   test('an assembled message has the requested room around it', async () => {
@@ -84,13 +84,13 @@ describe('messages on a stream', () => {
     const message = Buffer.alloc(10_000)
     let written = 0
     const writing = (async () => {
-      while (!writer.over) {
+      while (!writer.ended) {
         writer.write(0, [message])
         written++
-        await writer.room()
+        await writer.waitForCapacity()
       }
     })()
-    await until(() => !writer.roomy)
+    await until(() => !writer.hasCapacity)
     // Let everything that can be sent be sent.
     for (let turn = 0; turn < 200; turn++) await new Promise(resolve => setImmediate(resolve))
     const bound = (OPTIONS.aheadBytesMax + 2 * WINDOW_BYTES + 50_000) / message.length + 2
@@ -112,10 +112,10 @@ describe('messages on a stream', () => {
   test('a writer stops waiting when its stream is closed', async () => {
     const writer = new MessageWriter(client, 1)
     writer.write(0, [Buffer.alloc(200_000)])
-    const waiting = writer.room()
+    const waiting = writer.waitForCapacity()
     serverStream.close(constants.NGHTTP2_CANCEL)
     await waiting
-    expect(writer.over).toBe(true)
+    expect(writer.ended).toBe(true)
     writer.write(0, [Buffer.alloc(1)])
   })
 

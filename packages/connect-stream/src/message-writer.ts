@@ -37,7 +37,7 @@ export class MessageWriter {
   readonly #onUnsent: ((bytes: number) => void) | undefined
   #closed = false
   #unsentBytes = 0
-  #over = false
+  #ended = false
   #wake: (() => void) | null = null
 
   /**
@@ -62,19 +62,19 @@ export class MessageWriter {
   }
 
   /** Whether the stream is closed, or `finish` was called. */
-  get over(): boolean {
-    return this.#over
+  get ended(): boolean {
+    return this.#ended
   }
 
   /** Whether another message may be written now. */
-  get roomy(): boolean {
+  get hasCapacity(): boolean {
     const bytesMax = this.#connection.full ? Math.min(PIECE_BYTES, this.#unsentBytesMax) : this.#unsentBytesMax
     return this.#unsentBytes < bytesMax
   }
 
   /** Resolves when another message may be written or the stream has ended. Only one caller may wait at a time. */
-  async room(): Promise<void> {
-    while (!this.roomy && !this.#over) {
+  async waitForCapacity(): Promise<void> {
+    while (!this.hasCapacity && !this.#ended) {
       await new Promise<void>(resolve => {
         this.#wake = resolve
       })
@@ -87,17 +87,17 @@ export class MessageWriter {
    * @param passedOn called when the socket has accepted the message
    */
   write(flags: number, parts: readonly Uint8Array[], passedOn?: () => void): void {
-    if (!this.#over) this.#writeAll(enveloped(flags, parts), passedOn)
+    if (!this.#ended) this.#writeAll(enveloped(flags, parts), passedOn)
   }
 
   /** Writes a message with backpressure, and resolves when another may be written. Calls must not overlap. */
   async send(flags: number, parts: readonly Uint8Array[]): Promise<void> {
     let rest = enveloped(flags, parts)
-    while (rest.length > 0 && !this.#over) {
-      const [piece, left] = this.#connection.full ? split(rest, PIECE_BYTES) : [rest, []]
-      this.#writeAll(piece)
+    while (rest.length > 0 && !this.#ended) {
+      const [chunk, left] = this.#connection.full ? split(rest, PIECE_BYTES) : [rest, []]
+      this.#writeAll(chunk)
       rest = left
-      if (!this.roomy) await this.room()
+      if (!this.hasCapacity) await this.waitForCapacity()
     }
   }
 
@@ -112,7 +112,7 @@ export class MessageWriter {
       this.#unsentBytes -= bytes
       this.#connection.bytes -= bytes
       this.#onUnsent?.(this.#unsentBytes)
-      if (this.roomy) this.#wakeUp()
+      if (this.hasCapacity) this.#wakeUp()
       passedOn?.()
     }
     if (buffers.length === 1) {
@@ -128,14 +128,14 @@ export class MessageWriter {
 
   /** Writes the last message and ends this side of the stream. */
   finish(flags: number, parts: readonly Uint8Array[], finished?: () => void): void {
-    if (this.#over) return
+    if (this.#ended) return
     this.#stream.end(Buffer.concat(enveloped(flags, parts)), finished)
     this.end()
   }
 
-  /** Ends the writer, and resolves pending calls of `room` and `send`. */
+  /** Ends the writer, and resolves pending calls of `waitForCapacity` and `send`. */
   end(): void {
-    this.#over = true
+    this.#ended = true
     this.#wakeUp()
   }
 
@@ -159,15 +159,15 @@ function enveloped(flags: number, parts: readonly Uint8Array[]): readonly Uint8A
 
 /** Splits buffers after `bytes` bytes. */
 function split(buffers: readonly Uint8Array[], bytes: number): [readonly Uint8Array[], readonly Uint8Array[]] {
-  let room = bytes
+  let remaining = bytes
   for (const [at, buffer] of buffers.entries()) {
-    if (buffer.length < room) {
-      room -= buffer.length
+    if (buffer.length < remaining) {
+      remaining -= buffer.length
       continue
     }
-    const rest = buffer.length === room ? [] : [buffer.subarray(room)]
+    const rest = buffer.length === remaining ? [] : [buffer.subarray(remaining)]
     return [
-      [...buffers.slice(0, at), buffer.subarray(0, room)],
+      [...buffers.slice(0, at), buffer.subarray(0, remaining)],
       [...rest, ...buffers.slice(at + 1)],
     ]
   }

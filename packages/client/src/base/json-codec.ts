@@ -38,12 +38,12 @@ export function json<T>(schema?: StandardSchema<T>): Codec<T> {
     contentType: 'application/json',
     encode(value) {
       const text = stringify(value)
-      if (schema !== undefined) fitting(schema, JSON.parse(text))
+      if (schema !== undefined) validated(schema, JSON.parse(text))
       return text
     },
     decode(bytes) {
       const value: unknown = JSON.parse(strictUtf8.decode(bytes))
-      return schema === undefined ? (value as T) : fitting(schema, value)
+      return schema === undefined ? (value as T) : validated(schema, value)
     },
   }
 }
@@ -52,7 +52,7 @@ export function json<T>(schema?: StandardSchema<T>): Codec<T> {
  * Validates a value against the schema.
  * @throws INVALID_ARGUMENT naming the invalid property
  */
-function fitting<T>({ '~standard': standard }: StandardSchema<T>, value: unknown): T {
+function validated<T>({ '~standard': standard }: StandardSchema<T>, value: unknown): T {
   const result = standard.validate(value)
   if (result instanceof Promise) {
     result.catch(() => {})

@@ -5,13 +5,13 @@ interface Process {
 }
 
 const TEXTS_MAX = 1_000
-const told = new Set<string>()
+const warned = new Set<string>()
 
 /** Emits each distinct text once, as a process warning in Node or on the console in browsers. */
 export function warnOnce(text: string): void {
-  if (told.has(text)) return
-  if (told.size >= TEXTS_MAX) told.clear()
-  told.add(text)
+  if (warned.has(text)) return
+  if (warned.size >= TEXTS_MAX) warned.clear()
+  warned.add(text)
   const { process } = globalThis as { process?: Process }
   if (process?.emitWarning !== undefined) process.emitWarning(text, 'MillraceWarning')
   // biome-ignore lint/suspicious/noConsole: browsers have no other place for it.

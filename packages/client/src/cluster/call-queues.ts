@@ -12,7 +12,7 @@ export interface CallsMax {
   readonly node: number
 }
 
-export interface CallPlace {
+export interface CallTarget {
   readonly topic: string
   readonly partition: number
   /** The partition's leader, or 0 if unknown. */
@@ -32,12 +32,12 @@ export class CallQueues {
    * Runs `call` when its partition and node have a free slot.
    * @throws CANCELLED if the signal fires first
    */
-  run<T>({ topic, partition, node }: CallPlace, call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const atNode = (): Promise<T> => this.#inTurn(node, this.#callsMax.node, call, signal)
-    return this.#inTurn(`${topic}/${partition}`, this.#callsMax.partition, atNode, signal)
+  run<T>({ topic, partition, node }: CallTarget, call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const atNode = (): Promise<T> => this.#runQueued(node, this.#callsMax.node, call, signal)
+    return this.#runQueued(`${topic}/${partition}`, this.#callsMax.partition, atNode, signal)
   }
 
-  async #inTurn<T>(name: string | number, max: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  async #runQueued<T>(name: string | number, max: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const queue = this.#queues.get(name) ?? new Semaphore(max)
     this.#queues.set(name, queue)
     const turn = queue.take()

@@ -282,7 +282,7 @@ export class ClusterDirectory {
    */
   callOnce<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
     const makeOnce: AnyCall<T> = async (connection, options) => {
-      await checkAnswers(connection, options)
+      await probeNode(connection, options)
       return make(connection, options)
     }
     return this.#callAny(makeOnce, 'sent', signal).catch(toCaller)
@@ -292,13 +292,13 @@ export class ClusterDirectory {
    * Runs a per-record call within the concurrency limits of its partition and leader.
    * @throws CANCELLED
    */
-  inTurn<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  runQueued<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const node = this.#topics.get(topic)?.leaderNodes[partition] ?? 0
     return this.#queues.run({ topic, partition, node }, call, signal).catch(toCaller)
   }
 
   /** Runs a call that the node fans out to all partitions, within the topic's concurrency limit. */
-  inTopicTurn<T>(topic: string, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  runQueuedForTopic<T>(topic: string, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return this.#topicQueues.run({ topic, partition: 0, node: 0 }, call, signal).catch(toCaller)
   }
 
@@ -451,7 +451,7 @@ interface CallLimits {
  * Probes a node with a read-only request before a non-idempotent call. A silently broken connection or a stopping node
  * would otherwise leave that call's outcome unknown.
  */
-export async function checkAnswers({ cluster }: Connection, options: CallLimits): Promise<void> {
+export async function probeNode({ cluster }: Connection, options: CallLimits): Promise<void> {
   try {
     await cluster.describeCluster({}, options)
   } catch (reason) {

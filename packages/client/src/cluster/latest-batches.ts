@@ -12,9 +12,9 @@ const CALLS_MAX = 4
 const KEYS_BYTES = 65_536
 
 /** Errors that a single key or record can cause. They must not fail the other lookups of a batch. */
-const OF_ONE_KEY: readonly ErrorCode[] = ['INVALID_ARGUMENT', 'RANGE_DAMAGED', 'CORRUPT_BATCH']
+const PER_KEY_ERRORS: readonly ErrorCode[] = ['INVALID_ARGUMENT', 'RANGE_DAMAGED', 'CORRUPT_BATCH']
 
-export interface LatestQuestion {
+export interface LatestQuery {
   readonly topic: string
   /** The expected topic id, or 0 for any topic with this name. */
   readonly topicId: number
@@ -26,7 +26,7 @@ export interface LatestQuestion {
 }
 
 interface LookUp extends PromiseWithResolvers<LatestResponse> {
-  readonly question: LatestQuestion
+  readonly query: LatestQuery
   /** Whether the caller has stopped waiting for the lookup. */
   readonly isOver: () => boolean
   readonly signal: AbortSignal | undefined
@@ -37,7 +37,7 @@ interface Queue {
   calls: number
 }
 
-type Send = (first: LatestQuestion, moreKeys: Uint8Array[], signal: AbortSignal) => Promise<LatestResponse>
+type Send = (first: LatestQuery, moreKeys: Uint8Array[], signal: AbortSignal) => Promise<LatestResponse>
 
 export class LatestBatches {
   readonly #send: Send
@@ -51,17 +51,17 @@ export class LatestBatches {
    * Queues one lookup attempt. The promise never settles if the caller stops waiting before it is sent. A batched call
    * is aborted once the signals of all its lookups have fired.
    */
-  ask(question: LatestQuestion, isOver: () => boolean, signal?: AbortSignal): Promise<LatestResponse> {
-    const kind = `${question.topicId} ${question.partitions.join()} ${question.withControl === true} ${question.topic}`
+  ask(query: LatestQuery, isOver: () => boolean, signal?: AbortSignal): Promise<LatestResponse> {
+    const kind = `${query.topicId} ${query.partitions.join()} ${query.withControl === true} ${query.topic}`
     const queue = this.#queues.get(kind) ?? { waiting: new Fifo<LookUp>(), calls: 0 }
-    const lookUp = { question, isOver, signal, ...Promise.withResolvers<LatestResponse>() }
+    const lookUp = { query, isOver, signal, ...Promise.withResolvers<LatestResponse>() }
     this.#queues.set(kind, queue)
     queue.waiting.push(lookUp)
-    if (queue.calls < CALLS_MAX) void this.#workOff(kind, queue)
+    if (queue.calls < CALLS_MAX) void this.#drain(kind, queue)
     return lookUp.promise
   }
 
-  async #workOff(kind: string, queue: Queue): Promise<void> {
+  async #drain(kind: string, queue: Queue): Promise<void> {
     queue.calls++
     while (queue.waiting.length > 0) await this.#answer(nextCall(queue.waiting))
     if (--queue.calls === 0) this.#queues.delete(kind)
@@ -70,7 +70,7 @@ export class LatestBatches {
   /** Sends a batch of lookups and settles their promises. Never rejects. */
   async #answer(lookUps: readonly LookUp[]): Promise<void> {
     const open = lookUps.filter(({ isOver }) => !isOver())
-    const [first, ...others] = open.map(({ question }) => question)
+    const [first, ...others] = open.map(({ query }) => query)
     if (first === undefined) return
     try {
       const moreKeys = others.map(({ key }) => key)
@@ -80,7 +80,7 @@ export class LatestBatches {
       // Large records may not all fit in one response, so request the rest again.
       await this.#answer(open.slice(answers.length))
     } catch (reason) {
-      if (others.length > 0 && OF_ONE_KEY.includes(rpcError(reason, 'not-sent').code)) {
+      if (others.length > 0 && PER_KEY_ERRORS.includes(rpcError(reason, 'not-sent').code)) {
         for (const lookUp of open) await this.#answer([lookUp])
       } else {
         for (const { reject } of open) reject(reason)
@@ -109,7 +109,7 @@ function nextCall(waiting: Fifo<LookUp>): readonly LookUp[] {
   for (let bytes = 0; waiting.length > 0 && lookUps.length < LIMITS.keysPerLookUpMax && bytes < KEYS_BYTES; ) {
     const lookUp = waiting.shift()!
     lookUps.push(lookUp)
-    bytes += lookUp.question.key.length
+    bytes += lookUp.query.key.length
   }
   return lookUps
 }

@@ -12,7 +12,7 @@ export const SCHEDULE_RULES_LEVEL = 12
 /** Feature level required for `after.jobs` and `onParked: 'count'`. */
 export const FLOW_RULES_LEVEL = 16
 /** From this feature level on, nodes honour a schedule's partitioner and check key conditions across partitions. */
-export const KEY_PLACES_LEVEL = 17
+export const KEY_PLACEMENT_LEVEL = 17
 
 /**
  * @param features plural name of the feature, for the error message

@@ -67,12 +67,12 @@ describe('retryWrite', () => {
 
   test('attempts are in doubt from the first one that may have been stored', async () => {
     const send = failing(NO_LEADER, LOST, NO_LEADER)
-    const doubts: boolean[] = []
-    await retryWrite(WRITE, ({ write, doubtMs }) => {
-      doubts.push(doubtMs() > 0)
+    const implausibleAnswers: boolean[] = []
+    await retryWrite(WRITE, ({ write, uncertainMs }) => {
+      implausibleAnswers.push(uncertainMs() > 0)
       return write(send)
     })
-    expect(doubts).toEqual([false, false, true, true])
+    expect(implausibleAnswers).toEqual([false, false, true, true])
   })
 
   test('a call that is cancelled while its request is in flight has an unknown outcome', async () => {

@@ -47,7 +47,7 @@ type Link =
 /** Sequence numbers have 32 bits on the wire. A new epoch starts at this value, long before they overflow. */
 const SEQUENCE_MAX = 0x7fff_ffff
 /** Maximum attempts of a batch that gets implausible responses (an unexplained sequence gap, or corruption). */
-const DOUBTS_MAX = 3
+const IMPLAUSIBLE_ANSWERS_MAX = 3
 
 export class AppendLane {
   readonly #config: LaneConfig
@@ -105,7 +105,7 @@ export class AppendLane {
 
   /** The latest time at which `tick` must be called, or `Infinity` if no call is needed. */
   wakeAt(): number {
-    let at = this.#patientUntil()
+    let at = this.#attemptDeadline()
     if (this.#link.state === 'waiting' && this.#slots.length > 0) at = Math.min(at, this.#link.until)
     for (const slot of this.#slots) {
       if (!slot.abandoned && slot.refusal === null) at = Math.min(at, slot.batch.deadline)
@@ -203,7 +203,7 @@ export class AppendLane {
   tick(now: number): void {
     this.#expire(now)
     const link = this.#link
-    if (link.state === 'linked' && this.#patientUntil() <= now) {
+    if (link.state === 'linked' && this.#attemptDeadline() <= now) {
       this.#actions.push({ type: 'suspect', link: link.link })
       this.unlinked(link.link, now)
     }
@@ -228,7 +228,7 @@ export class AppendLane {
    * The attempt deadline of the oldest in-flight batch. Later batches have none yet, since on a slow link they queue
    * behind it.
    */
-  #patientUntil(): number {
+  #attemptDeadline(): number {
     const next = this.#nextInLine()
     if (next === undefined) return Number.POSITIVE_INFINITY
     return Math.max(next.sentAt, this.#answeredAt) + this.#config.attemptTimeoutMs
@@ -281,8 +281,9 @@ export class AppendLane {
       // A gap is expected behind a rejected batch. For the first batch, it means that the broker lost acknowledged
       // state.
       if (slot !== this.#slots[0]) return
-      if (++slot.doubts >= DOUBTS_MAX) this.#forgotten = { ...failure, code: 'PRODUCER_UNKNOWN' }
-    } else if (failure.code === 'CORRUPT_BATCH' && ++slot.doubts >= DOUBTS_MAX) {
+      if (++slot.implausibleAnswers >= IMPLAUSIBLE_ANSWERS_MAX)
+        this.#forgotten = { ...failure, code: 'PRODUCER_UNKNOWN' }
+    } else if (failure.code === 'CORRUPT_BATCH' && ++slot.implausibleAnswers >= IMPLAUSIBLE_ANSWERS_MAX) {
       slot.refusal = failure
       return
     }
@@ -418,7 +419,7 @@ export class AppendLane {
     this.#forgetAttempts(slot)
     slot.sequence = -1
     slot.uncertain = false
-    slot.doubts = 0
+    slot.implausibleAnswers = 0
   }
 
   #settleFailed(slot: Slot, failure: Failure, outcome: Failure['outcome']): void {

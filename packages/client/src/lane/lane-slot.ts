@@ -33,7 +33,7 @@ export interface Slot {
   /** A permanent failure, reported once the lane has drained. */
   refusal: Failure | null
   /** Number of implausible responses: a sequence gap at the head of the lane, or CORRUPT_BATCH. */
-  doubts: number
+  implausibleAnswers: number
 }
 
 export function newSlot(batch: LaneBatch): Slot {
@@ -46,7 +46,7 @@ export function newSlot(batch: LaneBatch): Slot {
     uncertain: false,
     abandoned: false,
     refusal: null,
-    doubts: 0,
+    implausibleAnswers: 0,
   }
 }
 

@@ -85,14 +85,14 @@ export class AppendStream implements AppendLink {
   }
 
   async #run(): Promise<void> {
-    const patience = timeLimit(this.#options.attemptTimeoutMs, () => {
+    const openTimeout = timeLimit(this.#options.attemptTimeoutMs, () => {
       this.#fail(new MillraceError('UNREACHABLE', `${this.url} does not open a stream`), true)
     })
     try {
       const responses = this.#connection.log.appendStream(this.#requests(), { signal: this.#abort.signal })
       for await (const response of responses) {
-        patience.cancel()
-        this.#take(response)
+        openTimeout.cancel()
+        this.#handleResponse(response)
       }
       this.#fail(new MillraceError('CONNECTION_LOST', `${this.url} has ended the stream`), false)
     } catch (reason) {
@@ -100,16 +100,16 @@ export class AppendStream implements AppendLink {
       if (error.code === 'UNAUTHENTICATED' && isFromBroker(error.cause)) this.#refusePending(error)
       this.#fail(error, false)
     } finally {
-      patience.cancel()
+      openTimeout.cancel()
     }
   }
 
   /** Yields the hello, then batches as the in-flight byte limit allows. */
   async *#requests(): AsyncGenerator<AppendStreamRequest> {
     yield create(AppendStreamRequestSchema, { hello: CLIENT_HELLO })
-    const mayGoOn = (): boolean => this.#ended !== null || this.#maySend
+    const canContinue = (): boolean => this.#ended !== null || this.#maySend
     for (;;) {
-      if (!mayGoOn()) await this.#change.until(mayGoOn)
+      if (!canContinue()) await this.#change.until(canContinue)
       if (this.#ended !== null) return
       const next = this.#waiting.shift()!
       this.#inflightBytes += next.recordSet.length
@@ -119,11 +119,11 @@ export class AppendStream implements AppendLink {
 
   get #maySend(): boolean {
     // Always allow one batch, since it may be larger than the node's in-flight limit.
-    const hasRoom = this.#inflightBytes === 0 || this.#inflightBytes < this.#inflightBytesMax
-    return this.#waiting.length > 0 && this.#inflightBytesMax > 0 && hasRoom
+    const hasCapacity = this.#inflightBytes === 0 || this.#inflightBytes < this.#inflightBytesMax
+    return this.#waiting.length > 0 && this.#inflightBytesMax > 0 && hasCapacity
   }
 
-  #take(response: AppendStreamResponse): void {
+  #handleResponse(response: AppendStreamResponse): void {
     this.#lastAnswerAt = this.#options.now()
     if (response.hello !== undefined) {
       const { clusterId, node } = response.hello

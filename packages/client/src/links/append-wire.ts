@@ -79,6 +79,6 @@ export function storedAnswer(appended: Appended): Answer {
 }
 
 function knownRecord({ record, partition, offset, timestamp }: KnownRecord) {
-  const place = { record, offset: Number(offset), timestamp: Number(timestamp) }
-  return partition === undefined ? place : { ...place, partition }
+  const position = { record, offset: Number(offset), timestamp: Number(timestamp) }
+  return partition === undefined ? position : { ...position, partition }
 }

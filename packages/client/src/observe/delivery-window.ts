@@ -64,7 +64,7 @@ export class DeliveryWindow {
   }
 
   /** Resolves when the window has capacity or is closed. Reports `stalled` after `stallMs`. */
-  async room(): Promise<void> {
+  async waitForCapacity(): Promise<void> {
     const isOpen = (): boolean => !this.full || this.#closed
     if (isOpen()) return
     const { status, stallMs } = this.#report

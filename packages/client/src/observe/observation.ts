@@ -133,7 +133,7 @@ async function deliverAll<T, K>(
     }
     if (isBacklog) backlog += batch.records.length
     for (const record of batch.records) {
-      while (window.full && !window.closed) await window.room()
+      while (window.full && !window.closed) await window.waitForCapacity()
       if (window.closed) return
       window.take(bytes)
       subscriber.next(new Delivery(record, signal, settle))

@@ -51,7 +51,7 @@ export function processEach<T, K>(
   return source =>
     new Observable(subscriber => {
       /** Unstarted deliveries, in arrival order. */
-      const waiting: { readonly delivery: Processable<T, K>; readonly lane: string | null }[] = []
+      const waiting: { readonly delivery: Processable<T, K>; readonly orderKey: string | null }[] = []
       const busy = new Set<string>()
       let running = 0
       let completed = false
@@ -69,19 +69,19 @@ export function processEach<T, K>(
 
       const begin = (): void => {
         for (let i = 0; i < waiting.length && running < concurrency && !subscriber.closed; ) {
-          const { delivery, lane } = waiting[i]!
-          if (lane !== null && busy.has(lane)) {
+          const { delivery, orderKey } = waiting[i]!
+          if (orderKey !== null && busy.has(orderKey)) {
             i++
             continue
           }
           waiting.splice(i, 1)
-          if (lane !== null) busy.add(lane)
+          if (orderKey !== null) busy.add(orderKey)
           running++
-          void run(delivery, lane)
+          void run(delivery, orderKey)
         }
         if (completed && running === 0 && waiting.length === 0) subscriber.complete()
       }
-      const run = async (delivery: Processable<T, K>, lane: string | null): Promise<void> => {
+      const run = async (delivery: Processable<T, K>, orderKey: string | null): Promise<void> => {
         try {
           const { record } = delivery
           const error = undecodable === undefined ? undefined : decodingError(record)
@@ -97,12 +97,12 @@ export function processEach<T, K>(
           } else delivery.fail(error)
         }
         running--
-        if (lane !== null) busy.delete(lane)
+        if (orderKey !== null) busy.delete(orderKey)
         begin()
       }
       const subscription = source.subscribe({
         next: delivery => {
-          waiting.push({ delivery, lane: laneOf(delivery.record, by) })
+          waiting.push({ delivery, orderKey: orderKeyOf(delivery.record, by) })
           begin()
         },
         error: error => subscriber.error(error),
@@ -121,7 +121,7 @@ export function processEach<T, K>(
 
 const latin1 = new TextDecoder('latin1')
 
-function laneOf<T, K>(record: ReceivedRecord<T, K>, by: 'key' | 'partition' | 'none'): string | null {
+function orderKeyOf<T, K>(record: ReceivedRecord<T, K>, by: 'key' | 'partition' | 'none'): string | null {
   if (by === 'none') return null
   if (by === 'partition') return String(record.partition)
   const key = record.keyBytes

@@ -5,20 +5,20 @@
 
 import { runningMs } from '../base/running-clock.ts'
 import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
-import { askLatest } from '../cluster/latest-call.ts'
-import { KEY_PLACES_LEVEL } from '../cluster/needed-level.ts'
+import { fetchLatest } from '../cluster/latest-call.ts'
+import { KEY_PLACEMENT_LEVEL } from '../cluster/needed-level.ts'
 import { expectationError } from './key-conditions.ts'
 import type { KeyCondition } from './route.ts'
 
 export function checksElsewhere(condition: KeyCondition | undefined, { partitions, featureLevel }: TopicView): boolean {
-  return condition?.isEverywhere === true && partitions > 1 && featureLevel < KEY_PLACES_LEVEL
+  return condition?.isEverywhere === true && partitions > 1 && featureLevel < KEY_PLACEMENT_LEVEL
 }
 
 /**
  * Rejects if the key exists only in other partitions. If it also exists in `partition`, that leader decides: it rejects
  * the records or deduplicates them by id.
  *
- * @throws MillraceError EXPECTATION_FAILED; the errors of `askLatest`
+ * @throws MillraceError EXPECTATION_FAILED; the errors of `fetchLatest`
  */
 export async function checkAbsentElsewhere(
   { directory, appendTimeoutMs }: { readonly directory: ClusterDirectory; readonly appendTimeoutMs: number },
@@ -30,9 +30,9 @@ export async function checkAbsentElsewhere(
   const limit = { name: 'half of appendTimeoutMs', ms: appendTimeoutMs / 2 }
   const startedAt = runningMs()
   const others = Array.from({ length: partitions }, (_, i) => i).filter(other => other !== partition)
-  const elsewhere = await askLatest(directory, { topic, topicId, key, partitions: others }, limit, startedAt)
+  const elsewhere = await fetchLatest(directory, { topic, topicId, key, partitions: others }, limit, startedAt)
   if (elsewhere.record === undefined) return
-  const own = await askLatest(directory, { topic, topicId, key, partitions: [partition] }, limit, startedAt)
+  const own = await fetchLatest(directory, { topic, topicId, key, partitions: [partition] }, limit, startedAt)
   if (own.record !== undefined) return
   throw expectationError(topic, -1, Number(elsewhere.record.offset), { partition: elsewhere.partition })
 }

@@ -100,7 +100,7 @@ export class BatchBuilder {
    */
   add(record: RecordInput, waiter: AppendWaiter, index: number, route: Route, now: number): number {
     const scheduleBytes = this.#choose(route.schedule)
-    if (scheduleBytes < 0 || (this.#cancelled > 0 && !this.#isOneStep(record.createTime))) return -1
+    if (scheduleBytes < 0 || (this.#cancelled > 0 && !this.#fitsTimeDelta(record.createTime))) return -1
     return this.#take(record, waiter, index, route, now, scheduleBytes)
   }
 
@@ -120,7 +120,7 @@ export class BatchBuilder {
       if (isOtherKind || isFull || (key !== undefined && this.#keys.has(key))) return -1
       // Any call may be rejected, and the remaining records' timestamps must still fit in one record set.
       const times = records.map(({ createTime }) => createTime)
-      if (!this.#isOneStep(Math.min(...times), Math.max(...times))) return -1
+      if (!this.#fitsTimeDelta(Math.min(...times), Math.max(...times))) return -1
     }
     this.#calls ??= new RecordSetBuilder({ codec: this.#compression })
     this.#builder = this.#calls
@@ -173,8 +173,8 @@ export class BatchBuilder {
   /**
    * Whether all timestamps, including the given range, lie within one maximum delta, so that any record can be removed.
    */
-  #isOneStep(oldest: number, newest: number = oldest): boolean {
-    return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_STEP_MS_MAX
+  #fitsTimeDelta(oldest: number, newest: number = oldest): boolean {
+    return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_DELTA_MS_MAX
   }
 
   /**
@@ -183,7 +183,7 @@ export class BatchBuilder {
    * @returns their indexes; empty if the remaining timestamps might not fit in one record set
    */
   drop(waiter: AppendWaiter): readonly number[] {
-    if (!this.#isOneStep(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []
+    if (!this.#fitsTimeDelta(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []
     const dropped: number[] = []
     for (const [at, known] of this.#waiters.entries()) {
       if (known !== waiter) continue
@@ -233,7 +233,7 @@ export class BatchBuilder {
 }
 
 /** Maximum timestamp delta between adjacent records of a record set. */
-const TIME_STEP_MS_MAX = 0x7fff_ffff
+const TIME_DELTA_MS_MAX = 0x7fff_ffff
 
 /** Batch size limit for topics with a key index. It is small because a key lookup reads the whole batch. */
 export const KEYS_BATCH_BYTES = 65_536
@@ -259,7 +259,7 @@ export function addAll(set: RecordSetBuilder, records: readonly RecordInput[], w
   for (const [i, record] of records.entries()) {
     if (set.add(record)) continue
     const what = `${which} are stored as one batch, and record ${i} of ${records.length}`
-    if (Math.abs(record.createTime - records[i - 1]!.createTime) > TIME_STEP_MS_MAX) {
+    if (Math.abs(record.createTime - records[i - 1]!.createTime) > TIME_DELTA_MS_MAX) {
       throw new MillraceError('INVALID_ARGUMENT', `${what} has a createTime over 24 days from the last`)
     }
     throw new MillraceError('RECORD_TOO_LARGE', `${what} does not fit into it`, {

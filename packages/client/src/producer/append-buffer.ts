@@ -51,11 +51,11 @@ export class AppendBuffer {
    * @throws CANCELLED
    */
   async writable(signal?: AbortSignal): Promise<void> {
-    const hasRoom = (): boolean => this.#bytes <= this.#bytesMax / 2
+    const hasCapacity = (): boolean => this.#bytes <= this.#bytesMax / 2
     // Other waiters may have refilled the buffer meanwhile.
-    while (!hasRoom()) {
+    while (!hasCapacity()) {
       if (signal?.aborted) throw cancelled(signal)
-      await this.#given.until(hasRoom, { signal })
+      await this.#given.until(hasCapacity, { signal })
     }
   }
 }

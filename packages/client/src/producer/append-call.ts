@@ -7,7 +7,7 @@ import type { Appended } from './append-input.ts'
 /** The pending result of a single-record append. */
 export class AppendOne implements AppendWaiter {
   readonly promise: Promise<StoredRecord>
-  #resolve!: (place: StoredRecord | Promise<never>) => void
+  #resolve!: (position: StoredRecord | Promise<never>) => void
   #hasFailed = false
   #forget: (() => void) | null = null
   readonly #ended: (() => void) | undefined
@@ -20,10 +20,10 @@ export class AppendOne implements AppendWaiter {
     })
   }
 
-  stored(_index: number, place: StoredRecord): void {
+  stored(_index: number, position: StoredRecord): void {
     this.#ended?.()
     this.#forget?.()
-    this.#resolve(place)
+    this.#resolve(position)
   }
 
   failed(_index: number, error: MillraceError): void {
@@ -46,15 +46,15 @@ export class AppendOne implements AppendWaiter {
    */
   watch(signal: AbortSignal, drop: (waiter: AppendWaiter) => readonly number[]): void {
     const abort = (): void => {
-      if (drop(this).length > 0) this.failed(0, gaveUp(signal, true))
-      else this.#fail(gaveUp(signal, false))
+      if (drop(this).length > 0) this.failed(0, cancellationError(signal, true))
+      else this.#fail(cancellationError(signal, false))
     }
     signal.addEventListener('abort', abort, { once: true })
     this.#forget = () => signal.removeEventListener('abort', abort)
   }
 }
 
-function gaveUp(signal: AbortSignal, isDropped: boolean): MillraceError {
+function cancellationError(signal: AbortSignal, isDropped: boolean): MillraceError {
   const outcome: Outcome = isDropped ? 'not_stored' : 'unknown'
   const when = isDropped ? 'before it was sent' : 'after it was sent'
   return new MillraceError('CANCELLED', `the caller gave up ${when}`, { outcome, cause: signal.reason })
@@ -121,10 +121,10 @@ export class AppendMany implements AppendWaiter {
     if (count === 0) this.#resolve([])
   }
 
-  stored(index: number, place: StoredRecord): void {
+  stored(index: number, position: StoredRecord): void {
     // The record has already been reported as cancelled.
     if (this.#errors.has(index)) return
-    this.#stored[index] = place
+    this.#stored[index] = position
     this.#settleOne()
   }
 
@@ -146,11 +146,11 @@ export class AppendMany implements AppendWaiter {
     const abort = (): void => {
       const dropped = drop(this)
       if (dropped.length > 0) {
-        const error = gaveUp(signal, true)
+        const error = cancellationError(signal, true)
         for (const index of dropped) this.failed(index, error)
       }
       if (this.#open === 0) return
-      const error = gaveUp(signal, false)
+      const error = cancellationError(signal, false)
       for (let index = 0; index < this.#count; index++) this.failed(index, error)
     }
     signal.addEventListener('abort', abort, { once: true })
@@ -165,7 +165,7 @@ export class AppendMany implements AppendWaiter {
       this.#resolve(this.#stored)
       return
     }
-    const results = Array.from(this.#stored, (place, index) => this.#errors.get(index) ?? place)
+    const results = Array.from(this.#stored, (position, index) => this.#errors.get(index) ?? position)
     this.#resolve(toCaller(new AppendManyError(first, results)))
   }
 }

@@ -75,11 +75,11 @@ const MEMBERS = [
   'expect',
   'signal',
 ] as const
-const OF_READ_RECORDS = ['topic', 'partition', 'offset', 'timestamp', 'createTime', 'scheduledFor']
+const RECEIVED_RECORD_PROPERTIES = ['topic', 'partition', 'offset', 'timestamp', 'createTime', 'scheduledFor']
 
 /** Properties to ignore when a received record, or a copy of one, is passed as input. */
 export function passedMembers(input: unknown): readonly string[] | undefined {
-  return typeof input === 'object' && input !== null && 'offset' in input ? OF_READ_RECORDS : undefined
+  return typeof input === 'object' && input !== null && 'offset' in input ? RECEIVED_RECORD_PROPERTIES : undefined
 }
 
 /** @throws INVALID_ARGUMENT if the input is not an object or has an unknown property */
@@ -121,7 +121,7 @@ export function encodeKey<K>(codec: Codec<K>, key: K): Uint8Array {
  *
  * @throws INVALID_ARGUMENT
  */
-export function askedKey<K>(codec: Codec<K>, key: K): Uint8Array {
+export function lookupKey<K>(codec: Codec<K>, key: K): Uint8Array {
   if (key == null) throw new MillraceError('INVALID_ARGUMENT', `key: ${key} is no key`)
   return new Uint8Array(encodeKey(codec, key))
 }

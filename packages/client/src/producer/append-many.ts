@@ -56,7 +56,7 @@ export function appendEach<T, K>(
   }
   let index = 0
   try {
-    const producer = producerWithRoom(target, records)
+    const producer = producerWithCapacity(target, records)
     const nowMs = producer.nowMs()
     let route = routeOf(target, {})
     for (; index < records.length; index++) {
@@ -96,7 +96,7 @@ export function appendTogether<T, K>(
       const message = 'expect: appendMany() takes { after } or { keyOffset }, for records of one partition'
       throw new MillraceError('INVALID_ARGUMENT', message)
     }
-    const producer = producerWithRoom(target, records)
+    const producer = producerWithCapacity(target, records)
     if (records.length > 0) producer.appendCall(records, call, route)
     if (signal !== undefined) call.watch(signal, waiter => producer.drop(waiter))
   } catch (error) {
@@ -121,7 +121,7 @@ export function encodeOne<T, K>(
  * Returns the producer after checking that the records fit in the append buffer.
  * @throws BUFFER_FULL, SHUTTING_DOWN
  */
-function producerWithRoom<T, K>(target: AppendTarget<T, K>, records: readonly RecordInput[]): TopicProducer {
+function producerWithCapacity<T, K>(target: AppendTarget<T, K>, records: readonly RecordInput[]): TopicProducer {
   const producer = target.producer()
   producer.checkBuffer(records.reduce((sum, record) => sum + estimateBytes(record), 0))
   return producer

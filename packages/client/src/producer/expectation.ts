@@ -29,7 +29,7 @@ export type Expectation =
   | { readonly partitionOffset: number }
 
 /** The additional properties that a received record has when it is passed as `expect.after`. */
-interface ReadPlace extends RecordPlace {
+interface ReceivedPosition extends RecordPlace {
   readonly topic?: unknown
   readonly keyBytes?: Uint8Array | null
   readonly position?: unknown
@@ -78,7 +78,9 @@ function expectedRoute(topic: string, records: readonly RecordInput[], route: Ro
     isEverywhere: name === 'after' && value === undefined,
     topicId: 0,
   }
-  return name === 'keyOffset' || value === undefined ? { ...route, condition } : behind(topic, value, route, condition)
+  return name === 'keyOffset' || value === undefined
+    ? { ...route, condition }
+    : routeAfter(topic, value, route, condition)
 }
 
 function commonKey(records: readonly RecordInput[]): string {
@@ -88,8 +90,8 @@ function commonKey(records: readonly RecordInput[]): string {
   return [...keys][0] ?? ''
 }
 
-function behind(topic: string, given: unknown, route: Route, condition: KeyCondition): Route {
-  const last: ReadPlace = Object(Object(given).record ?? given)
+function routeAfter(topic: string, given: unknown, route: Route, condition: KeyCondition): Route {
+  const last: ReceivedPosition = Object(Object(given).record ?? given)
   const { partition, offset, keyBytes, position } = last
   if (!isInRange('partition', partition) || !isInRange('offset', offset)) {
     throw invalid('after takes a record, a delivery, the result of an append, or undefined; an offset is keyOffset')

@@ -296,7 +296,7 @@ export class PartitionAppender {
     if (this.#isActing) return
     this.#isActing = true
     for (let actions = this.#lane.takeActions(); actions.length > 0; actions = this.#lane.takeActions()) {
-      for (const action of actions) this.#carryOut(action)
+      for (const action of actions) this.#perform(action)
       if (this.#isLargeEnough()) this.#seal(undefined)
       else if (this.#lane.idle && this.#nextBatch.count > 0) this.#scheduleSeal()
     }
@@ -305,7 +305,7 @@ export class PartitionAppender {
     else this.#wakeAt(this.#lane.wakeAt())
   }
 
-  #carryOut(action: LaneAction): void {
+  #perform(action: LaneAction): void {
     switch (action.type) {
       case 'send':
         this.#send(action)
@@ -425,11 +425,14 @@ export class PartitionAppender {
     if (answer.ok) {
       const { partition } = this
       const { baseOffset, timestamp, known, dueTimes } = answer
-      const places = known && storedPlaces(answer, waiters.length)
+      const positions = known && storedPlaces(answer, waiters.length)
       for (let i = 0; i < waiters.length; i++) {
-        const place = places?.[i] ?? { offset: baseOffset + i, timestamp }
+        const position = positions?.[i] ?? { offset: baseOffset + i, timestamp }
         const due = dueTimes?.[i]
-        waiters[i]!.stored(indexes[i]!, due === undefined ? { partition, ...place } : { partition, ...place, due })
+        waiters[i]!.stored(
+          indexes[i]!,
+          due === undefined ? { partition, ...position } : { partition, ...position, due },
+        )
       }
     } else if (answer.refuses !== undefined) {
       this.#refuse(batch, answer)

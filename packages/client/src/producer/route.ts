@@ -4,7 +4,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
 import { keyHash, MillraceError, partitionOf, type RecordInput } from '@millrace/record'
 import type { TopicView } from '../cluster/cluster-directory.ts'
-import { KEY_PLACES_LEVEL } from '../cluster/needed-level.ts'
+import { KEY_PLACEMENT_LEVEL } from '../cluster/needed-level.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
 
 /** Chooses the partition of a record with a key: 0 to `partitions` − 1. */
@@ -19,13 +19,13 @@ export interface Route {
   /** The key condition, shared by all records of the call. */
   readonly condition?: KeyCondition | undefined
   /** Set for an atomic call without a condition, and shared by all its records. */
-  readonly together?: WholeCall | undefined
+  readonly together?: AtomicCall | undefined
   readonly partitioner: Partitioner
   /** Set for a scheduled record. */
   readonly schedule?: RecordSchedule | undefined
 }
 
-export interface WholeCall {
+export interface AtomicCall {
   /** Number of records in the call. */
   readonly count: number
   /**
@@ -83,8 +83,8 @@ export function chosenPartition(chosenBy: Uint8Array | undefined, route: Route, 
  *
  * @returns undefined to let the node choose at release time
  */
-export function laterPartition({ key }: RecordInput, route: Route, view: TopicView): number | undefined {
-  if (route.partitioner === defaultPartitioner || view.featureLevel < KEY_PLACES_LEVEL) return undefined
+export function releasePartition({ key }: RecordInput, route: Route, view: TopicView): number | undefined {
+  if (route.partitioner === defaultPartitioner || view.featureLevel < KEY_PLACEMENT_LEVEL) return undefined
   return chosenPartition(key ?? undefined, route, view)
 }
 

@@ -13,7 +13,7 @@ export interface PartitionOffsets extends DataRange {
 }
 
 /** The optional parts of a `ListOffsets` request. */
-type Question = Partial<Pick<ListOffsetsRequest, 'time' | 'controlFrom' | 'controlEnd'>>
+type OffsetsQuery = Partial<Pick<ListOffsetsRequest, 'time' | 'controlFrom' | 'controlEnd'>>
 
 type ReadTarget = Pick<StreamOptions, 'topic' | 'signal' | 'identity'>
 
@@ -30,11 +30,11 @@ export async function partitionOffsets(
   options: ReadTarget,
   startedAt: number,
   partitions: readonly number[],
-  question: Question = {},
+  query: OffsetsQuery = {},
 ): Promise<readonly PartitionOffsets[]> {
   const answers = await untilAnswered(context, options, startedAt, async () => {
     try {
-      return await askLeaders(context, options, partitions, question)
+      return await askLeaders(context, options, partitions, query)
     } catch (reason) {
       const error = rpcError(reason, 'not-sent')
       throw error.code === 'TOPIC_REPLACED' ? options.identity.replaced(error) : error
@@ -48,7 +48,7 @@ async function askLeaders(
   context: ReaderContext,
   options: ReadTarget,
   partitions: readonly number[],
-  question: Question,
+  query: OffsetsQuery,
 ): Promise<readonly PartitionOffsets[]> {
   const { directory } = context
   const { topic, signal } = options
@@ -59,7 +59,7 @@ async function askLeaders(
   }
   const answers = [...byUrl].map(async ([url, mine]) => {
     try {
-      return await ask(context, options, url, mine, question)
+      return await ask(context, options, url, mine, query)
     } catch (reason) {
       const why = rpcError(reason, 'not-sent')
       for (const partition of mine) directory.forgetLeader(topic, partition, url, why)
@@ -74,9 +74,9 @@ async function ask(
   { topic, signal, identity }: ReadTarget,
   url: string,
   partitions: readonly number[],
-  question: Question,
+  query: OffsetsQuery,
 ): Promise<readonly PartitionOffsets[]> {
-  const request = { topic, topicId: BigInt(identity.id), partitions: [...partitions], ...question }
+  const request = { topic, topicId: BigInt(identity.id), partitions: [...partitions], ...query }
   const answer = await connections.get(url).log.listOffsets(request, { signal, timeoutMs: CALL_MS })
   return answer.partitions.map(offsets => ({
     partition: offsets.partition,
@@ -84,6 +84,6 @@ async function ask(
     end: Number(offsets.highWatermark),
     atTime: Number(offsets.timeOffset ?? offsets.highWatermark),
     mayHaveControl: offsets.mayHaveControl,
-    control: controlPage(offsets, Number(question.controlEnd ?? 0)),
+    control: controlPage(offsets, Number(query.controlEnd ?? 0)),
   }))
 }

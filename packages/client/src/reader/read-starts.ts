@@ -88,8 +88,8 @@ async function newest(
       ({ atTime }) => atTime,
     )
   const controlIn = async (partition: number, from: number, end: number): Promise<ControlPage> => {
-    const question = { controlFrom: BigInt(from), controlEnd: BigInt(end) }
-    const { control } = (await partitionOffsets(context, options, startedAt, [partition], question))[0]!
+    const query = { controlFrom: BigInt(from), controlEnd: BigInt(end) }
+    const { control } = (await partitionOffsets(context, options, startedAt, [partition], query))[0]!
     return options.withControl ? { ...control, offsets: [] } : control
   }
   const offsets = await newestData(ranges, count, { offsetsAt, controlIn }, wallMs())

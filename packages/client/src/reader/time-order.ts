@@ -70,13 +70,13 @@ function takeOldest(waiting: ReadonlyMap<PartitionCursor, PartitionBatch[]>): Pa
   const queues = [...waiting.values()].filter(queue => queue.length > 0).toSorted(byFirst)
   const [queue, next] = queues
   if (queue === undefined) return undefined
-  const pieces: PartitionBatch[] = []
-  while (queue.length > 0 && (next === undefined || byFirst(queue, next) < 0)) pieces.push(queue.shift()!)
+  const slices: PartitionBatch[] = []
+  while (queue.length > 0 && (next === undefined || byFirst(queue, next) < 0)) slices.push(queue.shift()!)
   return {
-    ...pieces[0]!,
-    runs: pieces.flatMap(({ runs }) => runs),
-    nextOffset: pieces.at(-1)!.nextOffset,
-    byteLength: pieces.reduce((sum, piece) => sum + piece.byteLength, 0),
+    ...slices[0]!,
+    runs: slices.flatMap(({ runs }) => runs),
+    nextOffset: slices.at(-1)!.nextOffset,
+    byteLength: slices.reduce((sum, slice) => sum + slice.byteLength, 0),
   }
 }
 

@@ -18,7 +18,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
       try {
         return await send(sent)
       } catch (reason) {
-        if (tokens.isFixed || isOfIdentity(sent) || !isTokenRefused(reason)) throw reason
+        if (tokens.isFixed || isIdentityToken(sent) || !isTokenRefused(reason)) throw reason
         const newer = await tokens.get(input, signal, sent)
         if (newer === sent) throw reason
         return await send(newer)
@@ -65,7 +65,7 @@ function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token
  * Whether this is an identity token. Calls with one are not retried, because older nodes may reject it after the call
  * has taken effect.
  */
-function isOfIdentity(token: Token): boolean {
+function isIdentityToken(token: Token): boolean {
   return token?.startsWith(TOKEN_PREFIX) === true
 }
 

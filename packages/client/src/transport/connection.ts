@@ -94,12 +94,12 @@ export class ConnectionPool {
   read(url: string): ReadLease {
     const connections = this.#reads.get(url) ?? []
     this.#reads.set(url, connections)
-    let place = connections.find(({ streams }) => streams < READ_STREAMS_MAX)
-    if (place === undefined) {
-      place = { connection: this.#open(url), streams: 0 }
-      connections.push(place)
+    let available = connections.find(({ streams }) => streams < READ_STREAMS_MAX)
+    if (available === undefined) {
+      available = { connection: this.#open(url), streams: 0 }
+      connections.push(available)
     }
-    const taken = place
+    const taken = available
     taken.streams++
     return {
       connection: taken.connection,

@@ -130,9 +130,9 @@ export class Http2Session {
   #opening(): Promise<void> {
     const http2 = this.#http2
     return new Promise((resolve, reject) => {
-      const patience = timeLimit(OPENING_MS, () => this.end(new Error('no answer')), UNREFERENCED)
+      const openTimeout = timeLimit(OPENING_MS, () => this.end(new Error('no answer')), UNREFERENCED)
       http2.once('connect', () => {
-        patience.cancel()
+        openTimeout.cancel()
         this.#dialling = undefined
         // The session may have been destroyed before Node emitted `connect`. The `close` handler then rejects.
         if (http2.destroyed) return
@@ -157,7 +157,7 @@ export class Http2Session {
         reject(notConnected(this.#authority, error))
       })
       http2.once('close', () => {
-        patience.cancel()
+        openTimeout.cancel()
         this.#timer?.cancel()
         reject(notConnected(this.#authority, undefined))
       })

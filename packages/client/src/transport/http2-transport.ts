@@ -47,9 +47,9 @@ export function http2Transport(options: Http2TransportOptions): Transport {
       }
       const path = `${prefix}/${method.parent.typeName}/${method.name}`
       // An idle append stream must not keep the process alive. In-flight appends do that through their timeouts.
-      const rests = method.methodKind === 'bidi_streaming'
+      const mayIdle = method.methodKind === 'bidi_streaming'
       const headers = { ...REQUEST_HEADERS, ...Object.fromEntries(new Headers(header)), ':path': path }
-      const stream = await connection.open(headers, !rests)
+      const stream = await connection.open(headers, !mayIdle)
       const call = new Http2Call(stream, messageBytesMax, signal)
       void call.send(method.input, input)
       return {
@@ -88,8 +88,8 @@ class Http2Call {
     try {
       for await (const message of input) {
         writer.write(0, encode(schema, message))
-        if (!writer.roomy) await writer.room()
-        if (writer.over) return
+        if (!writer.hasCapacity) await writer.waitForCapacity()
+        if (writer.ended) return
       }
       this.#stream.end()
     } catch (error) {

@@ -28,7 +28,7 @@ export class SharedAppendCall {
   readonly #authorization: string | null
   readonly #unsent = new SendQueue<number>()
   readonly #unanswered = new Map<number, OpenCall>()
-  readonly #over = new AbortController()
+  readonly #stopped = new AbortController()
   #state: 'opening' | 'open' | 'finishing' = 'opening'
   #lastNumber = 0
   /** The highest call number passed to the transport. */
@@ -54,12 +54,12 @@ export class SharedAppendCall {
     return authorization === this.#authorization && this.#state !== 'finishing' && elapsedMs() - this.#heardMs < IDLE_MS
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#state === 'open' && this.#lastNumber - this.#endedCalls < LIMITS.sharedCallsMax
   }
 
   /**
-   * Sends an append. Requires {@link hasRoom}.
+   * Sends an append. Requires {@link hasCapacity}.
    * @returns undefined if the stream ended and the append certainly did not run
    */
   async call(request: Uint8Array, signal: AbortSignal | undefined): Promise<AppendToStreamResponse | undefined> {
@@ -84,7 +84,7 @@ export class SharedAppendCall {
     this.#state = 'finishing'
     this.#idleCheck?.cancel()
     this.#unsent.end()
-    if (this.#unanswered.size === 0) this.#over.abort()
+    if (this.#unanswered.size === 0) this.#stopped.abort()
   }
 
   #checkIdle(): void {
@@ -96,7 +96,7 @@ export class SharedAppendCall {
     const method = StreamService.method.appendToStreams
     const header = this.#authorization === null ? undefined : { authorization: this.#authorization }
     try {
-      const { message } = await transport.stream(method, this.#over.signal, undefined, header, this.#requests())
+      const { message } = await transport.stream(method, this.#stopped.signal, undefined, header, this.#requests())
       for await (const { answers } of message) this.#take(answers)
     } catch (error) {
       // A node that ends the stream itself has answered every call that it has run.

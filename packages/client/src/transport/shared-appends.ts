@@ -34,7 +34,7 @@ export function withSharedAppends(transport: Transport): Transport {
     signal: AbortSignal | undefined,
   ): Promise<AppendToStreamResponse | undefined> | undefined => {
     const max = LIMITS.sharedCallBytesMax
-    if (!link?.isFor(authorization) || !link.hasRoom || signal?.aborted || (request.body?.length ?? 0) > max)
+    if (!link?.isFor(authorization) || !link.hasCapacity || signal?.aborted || (request.body?.length ?? 0) > max)
       return undefined
     const bytes = toBinary(appendToStream.input, create(appendToStream.input, request))
     return bytes.length > max ? undefined : link.call(bytes, signal)

@@ -2,7 +2,7 @@
 
 import { ERASE_LIMIT_MS, type ErasureStatus, erasureStatus } from '@millrace/proto'
 import { checkOptions, MillraceError } from '@millrace/record'
-import { type ClusterDirectory, checkAnswers } from '../../cluster/cluster-directory.ts'
+import { type ClusterDirectory, probeNode } from '../../cluster/cluster-directory.ts'
 import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
 
 export interface EraseOptions {
@@ -30,10 +30,10 @@ export async function eraseKey(
   const erase = (): Promise<void> =>
     directory.change(async (connection, call) => {
       // Probe first, so that a stalled node does not use up the long erase timeout.
-      await checkAnswers(connection, call)
-      await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(ofOlderNode)
+      await probeNode(connection, call)
+      await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(explainOlderNode)
     }, signal)
-  await directory.inTopicTurn(target.topic, erase, signal)
+  await directory.runQueuedForTopic(target.topic, erase, signal)
 }
 
 export async function describeErasure(
@@ -42,11 +42,11 @@ export async function describeErasure(
   signal: AbortSignal | undefined,
 ): Promise<ErasureStatus> {
   const describe = (): Promise<ErasureStatus> =>
-    directory.call(({ log }, call) => log.describeErasure(target, call).then(erasureStatus, ofOlderNode), signal)
-  return await directory.inTopicTurn(target.topic, describe, signal)
+    directory.call(({ log }, call) => log.describeErasure(target, call).then(erasureStatus, explainOlderNode), signal)
+  return await directory.runQueuedForTopic(target.topic, describe, signal)
 }
 
-function ofOlderNode(cause: unknown): never {
+function explainOlderNode(cause: unknown): never {
   if (isFromBroker(cause) || rpcError(cause, 'sent').code !== 'UNSUPPORTED') throw cause
   throw new MillraceError('UNSUPPORTED', 'a node does not know erasures: upgrade all nodes of the cluster', { cause })
 }

@@ -1,6 +1,6 @@
 /** Implements `topic.latest()`. */
 import { toCaller } from '../../base/caller-error.ts'
-import { askLatest } from '../../cluster/latest-call.ts'
+import { fetchLatest } from '../../cluster/latest-call.ts'
 import { DecodedColumns } from '../../reader/read-message.ts'
 import { positionToken } from '../../reader/read-position.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
@@ -8,7 +8,7 @@ import { ReceivedRecord, type RecordOrigin } from '../../reader/received-record.
 
 /**
  * Returns the newest record of a key, or undefined if there is none.
- * @throws the errors of `askLatest`
+ * @throws the errors of `fetchLatest`
  */
 export async function latestRecord<T, K>(
   { directory, connectTimeoutMs }: ReaderContext,
@@ -16,9 +16,9 @@ export async function latestRecord<T, K>(
   key: Uint8Array,
   { signal, withControl }: { readonly signal: AbortSignal | undefined; readonly withControl: boolean },
 ): Promise<ReceivedRecord<T, K> | undefined> {
-  const question = { topic: source.topic, topicId: 0, key, partitions: [], withControl }
+  const query = { topic: source.topic, topicId: 0, key, partitions: [], withControl }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
-  const { record, partition, topicId, timeline } = await askLatest(directory, question, limit).catch(toCaller)
+  const { record, partition, topicId, timeline } = await fetchLatest(directory, query, limit).catch(toCaller)
   // If the topic was recreated, drop its stale metadata: a conditional append often follows and must reach the new
   // topic.
   const known = directory.known(source.topic)

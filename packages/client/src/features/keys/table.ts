@@ -9,7 +9,7 @@ import { callSite } from '../../base/caller-error.ts'
 import type { Codec } from '../../base/codec.ts'
 import { keyText } from '../../base/key-text.ts'
 import { isUndecodable, type UndecodableHandler } from '../../observe/undecodable.ts'
-import { askedKey } from '../../producer/append-input.ts'
+import { lookupKey } from '../../producer/append-input.ts'
 import type { ReceivedRecord } from '../../reader/received-record.ts'
 import { type AppendTime, compareAppends } from '../../reader/time-order.ts'
 import type { TopicRead } from '../../reader/topic-read.ts'
@@ -178,7 +178,7 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
 
   #rowOf(key: K): { readonly key: K } | undefined {
     this.#check()
-    return key == null ? undefined : this.#rows.get(keyText(askedKey(this.#source.codecs.key, key)))
+    return key == null ? undefined : this.#rows.get(keyText(lookupKey(this.#source.codecs.key, key)))
   }
 
   override get(key: K): V | undefined {
@@ -235,12 +235,12 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
 /**
  * Decodes a copy of the bytes, because a codec may return a view that would keep the whole batch in memory.
  *
- * @param ofRecord repeats a failed decode through the record, whose error names the partition and offset
+ * @param decodeInRecord repeats a failed decode through the record, whose error names the partition and offset
  */
-function decodeCopy<V>(codec: Codec<V>, bytes: Uint8Array, ofRecord: () => V): V {
+function decodeCopy<V>(codec: Codec<V>, bytes: Uint8Array, decodeInRecord: () => V): V {
   try {
     return codec.decode(new Uint8Array(bytes))
   } catch {
-    return ofRecord()
+    return decodeInRecord()
   }
 }

@@ -65,17 +65,17 @@ function conditionsOf(records: readonly RoutedRecord[], { view, indexes }: Parti
  * Returns each record's stored position, in input order.
  * @throws INTERNAL if the response lacks a partition
  */
-export function placesOf(shares: readonly PartitionShare[], { appended }: AppendAllResponse): AppendedTo[] {
+export function positionsOf(shares: readonly PartitionShare[], { appended }: AppendAllResponse): AppendedTo[] {
   if (appended.length !== shares.length)
     throw new MillraceError('INTERNAL', `a broker answers for ${appended.length} of ${shares.length} partitions`)
-  const places = new Array<AppendedTo>(shares.reduce((sum, { indexes }) => sum + indexes.length, 0))
+  const positions = new Array<AppendedTo>(shares.reduce((sum, { indexes }) => sum + indexes.length, 0))
   for (const [at, { view, partition, indexes }] of shares.entries()) {
     const baseOffset = Number(appended[at]!.baseOffset)
     const timestamp = Number(appended[at]!.timestamp)
     for (const [i, index] of indexes.entries())
-      places[index] = { topic: view.name, partition, offset: baseOffset + i, timestamp }
+      positions[index] = { topic: view.name, partition, offset: baseOffset + i, timestamp }
   }
-  return places
+  return positions
 }
 
 function invalid(message: string): MillraceError {

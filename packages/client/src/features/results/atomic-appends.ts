@@ -16,7 +16,7 @@ import { type AppendManyOptions, type AppendTarget, encodeOne, misplacedConditio
 import { namedPartition, routeOf } from '../../producer/expectation.ts'
 import { owned } from '../../producer/unrouted-records.ts'
 import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
-import { type AppendAllInit, type AppendedTo, appendAllRequest, placesOf } from './append-all-request.ts'
+import { type AppendAllInit, type AppendedTo, appendAllRequest, positionsOf } from './append-all-request.ts'
 import { bytesOf, hasCondition, OutgoingRecord, type RoutedRecord, traced } from './outgoing-record.ts'
 import type { PartitionShare, TopicViews } from './record-placement.ts'
 import type { ResultsContext } from './results-context.ts'
@@ -156,7 +156,8 @@ export class AtomicAppends {
         const error = rpcError(reason, 'not-sent')
         // Do not retry on a recreated topic if the old topic may have stored the records, or if conditions refer to its
         // offsets.
-        if (!targets.noteRefusal(error, call.views) || attempt.doubtMs() > 0 || records.some(hasCondition)) throw error
+        if (!targets.noteRefusal(error, call.views) || attempt.uncertainMs() > 0 || records.some(hasCondition))
+          throw error
         call.open.end(call.number)
         planned = undefined
         refused = { views: call.views, error }
@@ -165,7 +166,7 @@ export class AtomicAppends {
     }
     try {
       const { shares, response } = await calls.make({ what: `append to ${topics.join(', ')}`, signal }, tryOnce)
-      return placesOf(shares, response)
+      return positionsOf(shares, response)
     } finally {
       planned?.open.end(planned.number)
     }
@@ -201,7 +202,7 @@ export class AtomicAppends {
         caller: open.caller,
         number: BigInt(number),
         openFrom: BigInt(open.openFrom),
-        retryAfterMs: Math.min(attempt.doubtMs(), UINT32_MAX),
+        retryAfterMs: Math.min(attempt.uncertainMs(), UINT32_MAX),
       }
       try {
         return await attempt.write(() => connections.get(url).results.appendAll(named, { signal, timeoutMs }))

@@ -15,13 +15,13 @@ import {
 import { toCaller } from '../../base/caller-error.ts'
 import { withHeaders } from '../../base/tracing.ts'
 import type { AnyCall } from '../../cluster/cluster-directory.ts'
-import { FLOW_RULES_LEVEL, KEY_PLACES_LEVEL } from '../../cluster/needed-level.ts'
+import { FLOW_RULES_LEVEL, KEY_PLACEMENT_LEVEL } from '../../cluster/needed-level.ts'
 import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
-import { defaultPartitioner, laterPartition } from '../../producer/route.ts'
+import { defaultPartitioner, releasePartition } from '../../producer/route.ts'
 import { type FlowInput, flowOf, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
@@ -123,13 +123,13 @@ export class Flows {
   ): Promise<EndedFlow | undefined> {
     const end = (attempt: Attempt) => write(this.#context, attempt, ({ flows }, call) => flows.endFlow(request, call))
     const { flow, ended } = await this.#context.calls.track([request.topic], () =>
-      repeat(this.#context, request, signal, end),
+      withRetries(this.#context, request, signal, end),
     )
     return flow && { ...flowOf(flow), hasEndedNow: ended }
   }
 
   #read<R>(topic: string, { signal }: CallOptions, call: AnyCall<R>): Promise<R> {
-    return repeat(this.#context, { topic }, signal, attempt => this.#context.directory.call(call, attempt.signal))
+    return withRetries(this.#context, { topic }, signal, attempt => this.#context.directory.call(call, attempt.signal))
   }
 }
 
@@ -156,23 +156,23 @@ export async function startFlow<T, K>(
         await context.targets.atLevel(topic, FLOW_RULES_LEVEL, 'after.jobs and onParked', attempt.signal)
       let view = await context.directory.topic(topic, attempt.signal)
       // The feature level may have risen since the topic's metadata was cached.
-      if (view.featureLevel < KEY_PLACES_LEVEL && target.partitioner !== defaultPartitioner)
+      if (view.featureLevel < KEY_PLACEMENT_LEVEL && target.partitioner !== defaultPartitioner)
         view = await context.directory.refresh(topic, attempt.signal)
-      const lastPartition = laterPartition(record, routeOf(target, {}), view)
+      const lastPartition = releasePartition(record, routeOf(target, {}), view)
       const home = schedulePartitionOf(id, null, Math.max(1, view.schedulePartitions))
       // Pin the topic id only if the partitioner chose a partition. Otherwise any topic with this name will do.
       const topicId = BigInt(lastPartition === undefined ? 0 : view.id)
       const call: AnyCall<StartFlowResponse> = ({ flows }, limits) =>
         flows.startFlow({ ...request, topicId, lastPartition }, limits)
       try {
-        return await context.directory.inTurn(topic, home, () => write(context, attempt, call), attempt.signal)
+        return await context.directory.runQueued(topic, home, () => write(context, attempt, call), attempt.signal)
       } catch (error) {
         if (!(error instanceof MillraceError && error.code === 'TOPIC_REPLACED')) throw error
         context.targets.noteRefusal(error, new Map([[topic, view]]))
         throw new MillraceError(error.code, error.message, { cause: error, retryable: true })
       }
     }
-    return context.calls.track([topic], () => repeat(context, { topic, id }, signal, start))
+    return context.calls.track([topic], () => withRetries(context, { topic, id }, signal, start))
   }
   const { flow } = await (context.tracing === undefined ? send([]) : context.tracing.send({ topic, count: 1 }, send))
   if (flow !== undefined) return flowOf(flow)
@@ -180,7 +180,7 @@ export async function startFlow<T, K>(
 }
 
 /** Runs a flow call with retries. Calls for the same flow id keep their order. */
-function repeat<R>(
+function withRetries<R>(
   { calls, targets }: ResultsContext,
   { topic, id }: { readonly topic: string; readonly id?: string },
   signal: AbortSignal | undefined,

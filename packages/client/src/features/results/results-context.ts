@@ -5,7 +5,7 @@ import type { AppendBuffer } from '../../producer/append-buffer.ts'
 import type { TopicProducer } from '../../producer/topic-producer.ts'
 import type { ConnectionPool } from '../../transport/connection.ts'
 import type { RecordPlacement } from './record-placement.ts'
-import type { RepeatedCalls } from './repeated-calls.ts'
+import type { RetriedCalls } from './retried-calls.ts'
 import type { TargetTopics } from './target-topics.ts'
 
 export interface ResultsContext {
@@ -17,7 +17,7 @@ export interface ResultsContext {
    * @throws SHUTTING_DOWN
    */
   readonly producer: (topic: string) => TopicProducer
-  readonly calls: RepeatedCalls
+  readonly calls: RetriedCalls
   readonly targets: TargetTopics
   readonly placement: RecordPlacement
   readonly tracing: Tracing | undefined

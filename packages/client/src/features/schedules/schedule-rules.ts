@@ -30,14 +30,14 @@ type RulesInput = ScheduleRules & Readonly<Partial<Record<'id' | 'cron' | 'every
  */
 export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
   const { id, cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
-  const isForRepeated = until !== undefined || times !== undefined || overlap !== undefined
-  if (isForRepeated && (cron ?? everyMs) === undefined)
+  const hasRecurringRules = until !== undefined || times !== undefined || overlap !== undefined
+  if (hasRecurringRules && (cron ?? everyMs) === undefined)
     throw invalid('until, times and overlap: they belong to cron or everyMs')
   if (atLatest !== undefined) {
     if ((delayMs ?? at) === undefined) throw invalid('atLatest: it belongs to delayMs or at')
     return { atLatestMs: BigInt(Math.round(checkNumber('scheduleDelayMs', atLatest, 'atLatest'))) }
   }
-  if (!isForRepeated) return undefined
+  if (!hasRecurringRules) return undefined
   return {
     isUnnamed: id === undefined,
     ...(until !== undefined && {

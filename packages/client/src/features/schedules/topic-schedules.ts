@@ -49,7 +49,7 @@ export interface CancelAllInput {
 }
 
 /** Properties that `cancel` ignores, so that it accepts the objects returned by `schedule` and `list`. */
-const OF_RESULTS = [
+const RESULT_PROPERTIES = [
   'due',
   'cron',
   'timeZone',
@@ -84,7 +84,7 @@ export class TopicSchedules<K = string> {
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT
    */
   async cancel(input: CancelInput<K>): Promise<boolean> {
-    checkOptions('schedules.cancel()', input, ['id', 'key', 'signal'], OF_RESULTS)
+    checkOptions('schedules.cancel()', input, ['id', 'key', 'signal'], RESULT_PROPERTIES)
     const { id, key, signal } = input
     checkRecordId(id)
     // Copy the key, because the caller may reuse its array while this call waits.
@@ -99,7 +99,7 @@ export class TopicSchedules<K = string> {
       const { schedulePartitions } = await directory.topic(topic, signal)
       // If the cluster does not support schedules, ask partition 0 anyway to get its error.
       const partition = schedulePartitionOf(id, keyBytes, Math.max(1, schedulePartitions))
-      return (await directory.inTurn(topic, partition, cancel, signal)).cancelled
+      return (await directory.runQueued(topic, partition, cancel, signal)).cancelled
     } catch (reason) {
       return await toCaller(reason)
     } finally {

@@ -80,11 +80,11 @@ export class StreamCalls {
       timeoutError: last => call.late(last),
       signals: call.signals,
     }
-    const send = async ({ signal, doubtMs }: Attempt): Promise<R> => {
+    const send = async ({ signal, uncertainMs }: Attempt): Promise<R> => {
       const route = this.route(name)
       try {
         const limits = { signal, timeoutMs: this.attemptTimeoutMs }
-        const answer = await call.send(connections.get(route.url).streams, limits, doubtMs() > 0)
+        const answer = await call.send(connections.get(route.url).streams, limits, uncertainMs() > 0)
         this.answered(route, (answer as { readonly isLeader?: boolean }).isLeader)
         return answer
       } catch (reason) {
@@ -93,7 +93,9 @@ export class StreamCalls {
         throw error
       }
     }
-    return retryWrite(options, attempt => this.#inTurn(name, () => attempt.write(() => send(attempt)), attempt.signal))
+    return retryWrite(options, attempt =>
+      this.#runQueued(name, () => attempt.write(() => send(attempt)), attempt.signal),
+    )
   }
 
   route(name: StreamName): StreamRoute {
@@ -129,7 +131,7 @@ export class StreamCalls {
     if (ERRORS[error.code].otherNodeMayHelp) directory.forgetLeader(route.topic, route.partition, route.url)
   }
 
-  #inTurn<R>(name: StreamName, attempt: () => Promise<R>, signal: AbortSignal): Promise<R> {
+  #runQueued<R>(name: StreamName, attempt: () => Promise<R>, signal: AbortSignal): Promise<R> {
     const { topic } = name
     const partition = this.#partition(name)
     const node = this.#context.directory.known(topic)?.leaderNodes[partition] ?? 0

@@ -2,11 +2,11 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bytes, type Codec, text } from '../../base/codec.ts'
 import { json } from '../../base/json-codec.ts'
-import { placeOf, StreamItems } from './stream-items.ts'
+import { positionOf, StreamItems } from './stream-items.ts'
 
 const utf8 = new TextEncoder()
 const itemsFrom = <T>(codec: Codec<T>, from = '-1') =>
-  new StreamItems({ topic: 't', stream: 's' }, codec, placeOf(from))
+  new StreamItems({ topic: 't', stream: 's' }, codec, positionOf(from))
 const chunk = (data: string | Uint8Array, offset: string, isPacked = false) => ({
   data: typeof data === 'string' ? utf8.encode(data) : data,
   offset,

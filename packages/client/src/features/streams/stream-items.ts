@@ -20,7 +20,7 @@ export interface StreamItem<T> {
 }
 
 /** A position in a stream. */
-export interface StreamPlace {
+export interface StreamPosition {
   /** A stream offset in the form that nodes accept. */
   readonly offset: string
   /** Number of messages to skip after `offset`. */
@@ -31,7 +31,7 @@ const COUNT_DIGITS = 7
 /** Maximum bytes of text buffered while waiting for a chunk that ends on a character boundary. */
 const HELD_BYTES_MAX = 16 * 1_048_576
 
-export function placeOf(offset: string): StreamPlace {
+export function positionOf(offset: string): StreamPosition {
   const [, before, count] = /^(.+)~(\d{7})$/.exec(offset) ?? []
   return before === undefined ? { offset, subOffset: 0 } : { offset: before, subOffset: Number(count) }
 }
@@ -58,7 +58,7 @@ export class StreamItems<T> {
   #held: Uint8Array[] = []
   #heldBytes = 0
 
-  constructor(name: StreamName, codec: Codec<T>, from: StreamPlace) {
+  constructor(name: StreamName, codec: Codec<T>, from: StreamPosition) {
     this.#name = name
     this.#codec = codec
     this.offset = from.offset

@@ -4,7 +4,7 @@ import { type CreateStreamRequest, type StreamDescription, type StreamInfo, stre
 import { checkNumber, MillraceError } from '@millrace/record'
 import { warnOnce } from '../../base/warning.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
-import { placeOf, type StreamPlace } from './stream-items.ts'
+import { positionOf, type StreamPosition } from './stream-items.ts'
 
 export interface CreateStreamOptions extends CallOptions {
   /** The stream expires after this long without a read or write. Rounded up to whole seconds. */
@@ -69,7 +69,7 @@ export interface StreamEnd {
 
 /** The options of a read, checked and with their defaults. */
 export interface ReadPlan {
-  readonly from: StreamPlace
+  readonly from: StreamPosition
   /** If positive, the read starts this many items before the end instead of at `from`. */
   readonly last: number
   readonly live: boolean
@@ -84,10 +84,10 @@ export const END = 'now'
 export function readPlan({ from = 'earliest', live = false, waitMs, signal }: StreamReadOptions): ReadPlan {
   if (typeof live !== 'boolean') throw new MillraceError('INVALID_ARGUMENT', `live: ${live} is neither true nor false`)
   const isLast = typeof from === 'object' && from !== null
-  const place = checkedPlace('from', isLast ? 'earliest' : from)
-  const waits = live && (place.offset === BEGINNING || place.offset === END) && place.subOffset === 0
+  const position = checkedPosition('from', isLast ? 'earliest' : from)
+  const waits = live && (position.offset === BEGINNING || position.offset === END) && position.subOffset === 0
   return {
-    from: place,
+    from: position,
     last: isLast ? checkNumber('streamLast', from.last, 'from.last') : 0,
     live,
     waitMs: checkNumber('timeoutMs', waitMs ?? (waits ? Number.POSITIVE_INFINITY : 0), 'waitMs'),
@@ -95,9 +95,9 @@ export function readPlan({ from = 'earliest', live = false, waitMs, signal }: St
   }
 }
 
-export function checkedPlace(option: string, from: StreamFrom): StreamPlace {
+export function checkedPosition(option: string, from: StreamFrom): StreamPosition {
   if (typeof from === 'string' && from !== '')
-    return placeOf(from === 'earliest' ? BEGINNING : from === 'latest' ? END : from)
+    return positionOf(from === 'earliest' ? BEGINNING : from === 'latest' ? END : from)
   throw new MillraceError(
     'INVALID_ARGUMENT',
     `${option}: takes 'earliest', 'latest' or an offset of the stream, which is a text`,

@@ -171,7 +171,7 @@ export class StreamWriter {
 
   #failBehind(failed: StreamChange, error: MillraceError): void {
     let isBehindDeletion = false
-    this.#failWaiting(behind(error), ({ change }) => {
+    this.#failWaiting(earlierFailure(error), ({ change }) => {
       isBehindDeletion ||= change.type === 'delete'
       if (change.type !== 'append' || stops(change, failed.handle)) return false
       if (failed.type === 'create') return change.handle === failed.handle || change.handle.streamId === undefined
@@ -198,7 +198,7 @@ export class StreamWriter {
 }
 
 /** Creates the error for appends queued behind a failed change. */
-function behind(cause: MillraceError): MillraceError {
+function earlierFailure(cause: MillraceError): MillraceError {
   const { code, message, details, retryable } = cause
   const options = { outcome: 'not_stored', details, retryable, cause } as const
   return new MillraceError(code, `not sent, since an earlier call for this stream has failed: ${message}`, options)

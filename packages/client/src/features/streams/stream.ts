@@ -22,7 +22,7 @@ import type { StreamLeases } from './stream-leases.ts'
 import {
   type CreatedStream,
   type CreateStreamOptions,
-  checkedPlace,
+  checkedPosition,
   descriptionOf,
   END,
   type ForkStreamOptions,
@@ -249,7 +249,7 @@ export class Stream<T> {
   async fork(name: string, options: ForkStreamOptions = {}): Promise<Stream<T>> {
     checkOptions('fork()', options, ['at', 'ttlMs', 'expireTime', 'signal'])
     const fork = new Stream(this.#context, { topic: this.topic, stream: name }, this.#codec)
-    const { offset, subOffset } = checkedPlace('at', options.at ?? 'latest')
+    const { offset, subOffset } = checkedPosition('at', options.at ?? 'latest')
     const point = { source: this.name, offset: offset === END ? '' : offset, subOffset }
     const request = { ...fork.#name, ...wireExpiry(options) }
     const send: OtherChange['send'] = async (streams, limits) => {

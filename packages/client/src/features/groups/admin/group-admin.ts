@@ -346,7 +346,7 @@ export class GroupAdmin {
     const request = { topic, group, ...wireName(record) }
     const { signal } = options
     const cancel = () => this.#directory.callOnce(({ groups }, call) => groups.cancelRecord(request, call), signal)
-    return (await this.#directory.inTurn(topic, request.partition, cancel, signal)).cancelled
+    return (await this.#directory.runQueued(topic, request.partition, cancel, signal)).cancelled
   }
 
   /**
@@ -358,7 +358,7 @@ export class GroupAdmin {
     const request = { topic, group, ...wireName(record) }
     const { signal } = options
     const find = () => this.#directory.call(({ groups }, call) => groups.findRecord(request, call), signal)
-    return foundRecord(await this.#directory.inTurn(topic, request.partition, find, signal))
+    return foundRecord(await this.#directory.runQueued(topic, request.partition, find, signal))
   }
 
   /**

@@ -60,7 +60,7 @@ export interface ConsumedTopic<T, K> {
 }
 
 export interface MemberLimits<T, K>
-  extends Pick<GroupMemberOptions, 'concurrency' | 'places' | 'timeoutMs' | 'fetchesAhead'> {
+  extends Pick<GroupMemberOptions, 'concurrency' | 'slots' | 'timeoutMs' | 'fetchesAhead'> {
   /** @param ended must be called when a timed-out handler finally ends */
   readonly deliver: (delivery: GroupDelivery<T, K>, held: HandedOutRecord, ended: () => void) => void
   readonly joined?: () => void

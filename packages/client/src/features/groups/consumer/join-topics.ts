@@ -1,7 +1,7 @@
 /** Joins the consumer groups of several topics for one worker. The topics share the worker's handler slots. */
 import type { Membership } from '../member/group-member.ts'
-import { HandlerPlaces } from '../member/handler-places.ts'
-import { WeightedPlaces } from '../member/weighted-places.ts'
+import { HandlerSlots } from '../member/handler-slots.ts'
+import { WeightedSlots } from '../member/weighted-slots.ts'
 import type { Join } from './join-topic.ts'
 
 /**
@@ -15,8 +15,8 @@ export function joinTopics<T, K>(
   weights?: readonly number[],
 ): Join<T, K> {
   return ({ joined, failed, ...limits }) => {
-    const places =
-      weights === undefined ? new HandlerPlaces(limits.concurrency) : new WeightedPlaces(limits.concurrency, weights)
+    const slots =
+      weights === undefined ? new HandlerSlots(limits.concurrency) : new WeightedSlots(limits.concurrency, weights)
     const missing = new Set(joins)
     let hasFailed = false
     const leave = async (limitMs: number): Promise<void> => {
@@ -25,7 +25,7 @@ export function joinTopics<T, K>(
     const members: readonly Membership[] = joins.map(join =>
       join({
         ...limits,
-        places,
+        slots,
         joined: () => {
           if (missing.delete(join) && missing.size === 0) joined?.()
         },

@@ -4,7 +4,7 @@ import { StatusBoard } from '../../../cluster/client-status.ts'
 import type { ReaderContext } from '../../../reader/reader-context.ts'
 import { GroupNode } from '../../../testing/group-node.ts'
 import type { GroupMemberOptions } from './group-member.ts'
-import { HandlerPlaces } from './handler-places.ts'
+import { HandlerSlots } from './handler-slots.ts'
 
 /** What the member does every two seconds. */
 let beat: () => void = () => {}
@@ -30,9 +30,9 @@ const AWAY = new MillraceError('UNREACHABLE', 'no broker answers')
 function startMember({
   start = () => {},
   topic = async () => {},
-  places,
+  slots,
 }: {
-  readonly places?: HandlerPlaces
+  readonly slots?: HandlerSlots
   readonly start?: GroupMemberOptions['start']
   /** Asks for the topic. */
   readonly topic?: () => Promise<void>
@@ -67,7 +67,7 @@ function startMember({
     concurrency: 1,
     fetchesAhead: false,
     start,
-    ...(places && { places }),
+    ...(slots && { slots }),
     joined: () => {},
     failed: error => expect.unreachable(error.message),
   })
@@ -162,10 +162,10 @@ test('a preferred member keeps its free places while a node with a backlog has s
   onTestFinished(() => {
     frozenMs = undefined
   })
-  const places = new HandlerPlaces(2)
+  const slots = new HandlerSlots(2)
   const handlers: (() => void)[] = []
   const { member, node } = startMember({
-    places,
+    slots,
     start: (running, partition) => {
       handlers.push(() => {
         partition.settle(running, 'done', {})
@@ -173,7 +173,7 @@ test('a preferred member keeps its free places while a node with a backlog has s
       })
     },
   })
-  places.add({ running: 0, overdue: 0, coming: 0, work: () => {} })
+  slots.add({ running: 0, overdue: 0, reserved: 0, work: () => {} })
   const room = () => node.requests.reduce((sum, { grant }) => sum + grant, 0)
   await expect.poll(room).toBe(2)
   node.handOut(0)
@@ -183,9 +183,9 @@ test('a preferred member keeps its free places while a node with a backlog has s
   await expect.poll(room).toBe(4)
   node.handOut(2)
   await expect.poll(() => handlers.length).toBe(1)
-  expect(member.coming).toBe(2)
+  expect(member.reserved).toBe(2)
   frozenMs += 1_000
-  expect(member.coming).toBe(0)
+  expect(member.reserved).toBe(0)
 })
 
 test('a node is not given up before its answers were read', async () => {

@@ -14,13 +14,13 @@ import { isRenewal } from '../../../transport/authorized-transport.ts'
 import { CLIENT_HELLO } from '../../../transport/connection.ts'
 import { detailError, isTransient, rpcError } from '../../../transport/rpc-error.ts'
 import type { HandedOutRecord } from './handed-out-record.ts'
-import { HandlerLimit } from './handler-limit.ts'
-import { HandlerPlaces, type PlaceUser } from './handler-places.ts'
+import { HandlerSlots, type SlotUser } from './handler-slots.ts'
+import { HandlerTimeouts } from './handler-timeouts.ts'
+import { type CreditUser, MemberCredit } from './member-credit.ts'
 import { MemberPartition } from './member-partition.ts'
-import { MemberRoom, type RoomUser } from './member-room.ts'
 import { NodeLink } from './node-link.ts'
 import { Pace } from './pace.ts'
-import { Patience } from './patience.ts'
+import { PriorityWait } from './priority-wait.ts'
 import { StreamCheck } from './stream-check.ts'
 
 export interface GroupMemberOptions {
@@ -31,7 +31,7 @@ export interface GroupMemberOptions {
   /** Maximum number of records handled concurrently. */
   readonly concurrency: number
   /** Handler slots shared with the members of other topics. By default the member has its own. */
-  readonly places?: HandlerPlaces
+  readonly slots?: HandlerSlots
   /** Timeout of each handler. Default: no limit. */
   readonly timeoutMs?: number
   /** Whether to prefetch records before a handler is free. */
@@ -60,7 +60,7 @@ const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 2_000 }
 /** The rejoin backoff resets after the member has stayed joined for this long. */
 const STEADY_MS = 2_000
 
-export class GroupMember implements PlaceUser, RoomUser {
+export class GroupMember implements SlotUser, CreditUser {
   /** The topic's timelines, as reported by the node that the member joined last. */
   timelines: readonly TopicTimeline[] = []
   readonly #context: ReaderContext
@@ -68,13 +68,13 @@ export class GroupMember implements PlaceUser, RoomUser {
   readonly #id = 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
   readonly #partitions: MemberPartition[] = []
   readonly #links = new Map<string, NodeLink>()
-  readonly #over = new AbortController()
+  readonly #stopped = new AbortController()
   readonly #timer: ReturnType<typeof setInterval>
-  readonly #shared: HandlerPlaces
+  readonly #shared: HandlerSlots
   readonly #pace: Pace
   readonly #check: StreamCheck
-  readonly #limit: HandlerLimit<HandedOutRecord>
-  readonly #room: MemberRoom
+  readonly #timeouts: HandlerTimeouts<HandedOutRecord>
+  readonly #credit: MemberCredit
   #groupId = 0n
   /** Number of running handlers that have not timed out. */
   #running = 0
@@ -85,7 +85,7 @@ export class GroupMember implements PlaceUser, RoomUser {
   /** The record whose handler is currently on the call stack. */
   #starting: HandedOutRecord | undefined
   /** Round-robin position: the partition at which the next search for a record starts. */
-  #turn = 0
+  #nextPartition = 0
   #searchedMs: number
   #topicId = 0
   /** Whether a lookup of the topic's partitions is in progress. */
@@ -94,22 +94,22 @@ export class GroupMember implements PlaceUser, RoomUser {
   #leaving: Promise<void> | undefined
   readonly #progress = new Condition()
   /** Decides how long lower-priority topics wait for this topic's records. */
-  readonly #patience = new Patience()
+  readonly #priorityWait = new PriorityWait()
   /** Releases reserved handler slots to other topics when the wait expires. */
-  #patienceTimer: ReturnType<typeof setTimeout> | undefined
+  #priorityWaitTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(context: ReaderContext, options: GroupMemberOptions) {
-    this.#shared = options.places ?? new HandlerPlaces(options.concurrency)
+    this.#shared = options.slots ?? new HandlerSlots(options.concurrency)
     this.#shared.add(this)
     this.#pace = new Pace(this.#shared.count)
     this.#context = context
     this.#options = options
-    this.#room = new MemberRoom(this, {
+    this.#credit = new MemberCredit(this, {
       links: this.#links,
       partitions: this.#partitions,
       pace: this.#pace,
       fetchesAhead: options.fetchesAhead,
-      isShared: options.places !== undefined,
+      isShared: options.slots !== undefined,
       work: () => this.#shared.work(),
     })
     this.#searchedMs = context.now()
@@ -121,10 +121,10 @@ export class GroupMember implements PlaceUser, RoomUser {
       refused: url => this.#fail(noStreams(url, topic, group)),
     })
     const { timeoutMs = Number.POSITIVE_INFINITY } = options
-    this.#limit = new HandlerLimit(timeoutMs, record =>
+    this.#timeouts = new HandlerTimeouts(timeoutMs, record =>
       record.expire(new DOMException(`the handler took longer than its time limit of ${timeoutMs} ms`, 'TimeoutError')),
     )
-    if (options.places !== undefined) this.#awaitRecords()
+    if (options.slots !== undefined) this.#awaitRecords()
     this.#timer = setInterval(() => this.#sendHeartbeats(), HEARTBEAT_MS)
     void this.#findPartitions()
   }
@@ -137,23 +137,23 @@ export class GroupMember implements PlaceUser, RoomUser {
     return this.#overdue
   }
 
-  get coming(): number {
+  get reserved(): number {
     if (!this.mayStart) return 0
-    if (this.#patience.isOn(runningMs())) return this.#shared.count
+    if (this.#priorityWait.isActive(runningMs())) return this.#shared.count
     let announcing = 0
     for (const link of this.#links.values()) announcing += link.announcing
     return announcing
   }
 
   /** Number of handlers that this member may run now. */
-  get places(): number {
+  get slots(): number {
     return this.#shared.of(this)
   }
 
   /** Called when a handler has settled its record or timed out. */
   settled(record: HandedOutRecord): void {
     this.#running--
-    this.#limit.end(record)
+    this.#timeouts.end(record)
     // The handler settled synchronously, so the loop in `work` continues without a wake-up.
     if (record === this.#starting) return
     this.#pace.end(record, runningMs())
@@ -233,20 +233,20 @@ export class GroupMember implements PlaceUser, RoomUser {
     })
     await this.#until(() => isLate || this.#partitions.every(partition => partition.isAnswered))
     limit.cancel()
-    const isUnconfirmed = isLate && !this.#over.signal.aborted
+    const isUnconfirmed = isLate && !this.#stopped.signal.aborted
     await this.close()
     return !isUnconfirmed
   }
 
   /** Leaves immediately; unsettled records go to other members. Resolves when the nodes have been notified. */
   async close(): Promise<void> {
-    if (this.#over.signal.aborted) return
-    this.#over.abort()
+    if (this.#stopped.signal.aborted) return
+    this.#stopped.abort()
     this.#check.stop()
-    this.#limit.close()
-    this.#room.close()
+    this.#timeouts.close()
+    this.#credit.close()
     clearInterval(this.#timer)
-    clearTimeout(this.#patienceTimer)
+    clearTimeout(this.#priorityWaitTimer)
     const links = [...this.#links.values()]
     this.#links.clear()
     this.#context.status.remove(this)
@@ -257,7 +257,7 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   /** Resolves when the predicate holds or the member is closed. */
   async #until(holds: () => boolean): Promise<void> {
-    const isOver = (): boolean => this.#over.signal.aborted || holds()
+    const isOver = (): boolean => this.#stopped.signal.aborted || holds()
     if (!isOver()) await this.#progress.until(isOver)
   }
 
@@ -273,8 +273,8 @@ export class GroupMember implements PlaceUser, RoomUser {
     this.#isSearching = true
     try {
       const { id, partitions } = await (known === 0
-        ? directory.topic(topic, this.#over.signal)
-        : directory.refresh(topic, this.#over.signal))
+        ? directory.topic(topic, this.#stopped.signal)
+        : directory.refresh(topic, this.#stopped.signal))
       if (partitions > known) this.#topicId = id
       for (let partition = known; partition < partitions; partition++) {
         const added = new MemberPartition(topic, partition)
@@ -289,14 +289,19 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   /** Finds a partition's leader and joins the partition there. */
   async #attach(partition: MemberPartition): Promise<void> {
-    if (this.#over.signal.aborted) return
+    if (this.#stopped.signal.aborted) return
     const { directory, now } = this.#context
     try {
-      const { leaderNodes } = await directory.topic(this.#options.topic, this.#over.signal)
-      const { url } = await directory.route(this.#options.topic, partition.partition, this.#over.signal, this.#topicId)
+      const { leaderNodes } = await directory.topic(this.#options.topic, this.#stopped.signal)
+      const { url } = await directory.route(
+        this.#options.topic,
+        partition.partition,
+        this.#stopped.signal,
+        this.#topicId,
+      )
       // Name the leader's node id, so that any node can forward the stream to it.
       const node = leaderNodes[partition.partition] ?? 0
-      if (this.#over.signal.aborted) return
+      if (this.#stopped.signal.aborted) return
       const link = this.#linkTo(url, node)
       partition.join(link, now(), elapsedMs())
       if (this.#isStopping) link.commitNow()
@@ -321,7 +326,7 @@ export class GroupMember implements PlaceUser, RoomUser {
    * chain.
    */
   async #retry(reason: MillraceError, failures: number, tryAgain: () => Promise<void>): Promise<void> {
-    const { signal } = this.#over
+    const { signal } = this.#stopped
     const { closed } = this.#context
     if (signal.aborted) return
     // A halted partition must not stop work on the other partitions.
@@ -376,14 +381,14 @@ export class GroupMember implements PlaceUser, RoomUser {
         this.#groupId = groupId
         this.timelines = timelines
         if (this.#shared.isPreferred(this)) {
-          this.#patience.end()
+          this.#priorityWait.end()
           this.#awaitRecords()
         }
         directory.noteAnswer(url)
         this.#context.status.clear(this)
         this.#options.joined()
       },
-      event: event => this.#take(link, event),
+      event: event => this.#handleEvent(link, event),
       answered: sentMs => {
         for (const partition of this.#partitions) if (partition.link === link) partition.answered(sentMs)
         const isComplete = !this.#isSearching && this.#partitions.every(partition => partition.link !== undefined)
@@ -403,7 +408,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     return link
   }
 
-  #take(link: NodeLink, event: ConsumeEvent): void {
+  #handleEvent(link: NodeLink, event: ConsumeEvent): void {
     const partition = this.#partitions[event.partition]
     // Ignore events that were in flight when the member switched to another leader.
     if (partition?.link !== link) return
@@ -413,8 +418,8 @@ export class GroupMember implements PlaceUser, RoomUser {
     }
     partition.isHalted = false
     if (event.event.case === 'handedOut') {
-      this.#room.came(event.event.value)
-      if (!event.event.value.more) this.#patience.came(runningMs())
+      this.#credit.recordsArrived(event.event.value)
+      if (!event.event.value.more) this.#priorityWait.recordsArrived(runningMs())
     }
     try {
       partition.take(event, this.timelines.at(-1)?.id ?? FIRST_TIMELINE)
@@ -428,30 +433,31 @@ export class GroupMember implements PlaceUser, RoomUser {
     let nowMs: number | undefined = runningMs()
     this.#pace.handlers = this.#shared.expectedBy(this, nowMs)
     // A synchronous handler may stop this member, so check `mayStart` in each iteration.
-    while (nowMs !== undefined && this.mayStart && this.#running < this.places) nowMs = this.#startNext(nowMs)
+    while (nowMs !== undefined && this.mayStart && this.#running < this.slots) nowMs = this.#startNext(nowMs)
     this.#progress.notify()
     if (this.mayStart) {
-      if (this.#shared.isPreferred(this)) this.#keepPlaces()
-      this.#begin()
-      this.#room.give()
-    } else if (!this.#over.signal.aborted) this.#giveAllBack()
+      if (this.#shared.isPreferred(this)) this.#reserveSlots()
+      this.#announce()
+      this.#credit.give()
+    } else if (!this.#stopped.signal.aborted) this.#giveAllBack()
   }
 
   /** Reserves free handler slots while a node appears to have records for this topic. */
-  #keepPlaces(): void {
-    const hasMore = (link: NodeLink): boolean => link.isWaiting || this.#patience.isEarly(runningMs() - link.backlogMs)
-    if (this.#running >= this.places) this.#patience.end()
+  #reserveSlots(): void {
+    const hasMore = (link: NodeLink): boolean =>
+      link.isWaiting || this.#priorityWait.isEarly(runningMs() - link.backlogMs)
+    if (this.#running >= this.slots) this.#priorityWait.end()
     else if ([...this.#links.values()].some(hasMore)) this.#awaitRecords()
   }
 
   #awaitRecords(): void {
-    if (!this.#patience.begin(runningMs())) return
-    clearTimeout(this.#patienceTimer)
-    this.#patienceTimer = setTimeout(() => this.#shared.work(), this.#patience.limitMs + 1)
+    if (!this.#priorityWait.begin(runningMs())) return
+    clearTimeout(this.#priorityWaitTimer)
+    this.#priorityWaitTimer = setTimeout(() => this.#shared.work(), this.#priorityWait.limitMs + 1)
   }
 
   get mayStart(): boolean {
-    return !this.#isStopping && !this.#over.signal.aborted
+    return !this.#isStopping && !this.#stopped.signal.aborted
   }
 
   /**
@@ -464,17 +470,17 @@ export class GroupMember implements PlaceUser, RoomUser {
   }
 
   /** Announces to the leaders which records start next, so that they know which records may have caused a crash. */
-  #begin(): void {
+  #announce(): void {
     const burst = Math.min(this.#pace.burst, BEGIN_RECORDS)
     let announced = 0
     for (const partition of this.#partitions) announced += partition.announced
-    let left = this.places - this.#running
+    let left = this.slots - this.#running
     for (const { announcing } of this.#links.values()) left -= announcing
     if (announced <= burst / 2) left += burst
     const count = this.#partitions.length
     const nowMs = elapsedMs()
     for (let i = 0; i < count && left > 0; i++)
-      left -= this.#partitions[(this.#turn + i) % count]!.begin(nowMs, left, burst > 0)
+      left -= this.#partitions[(this.#nextPartition + i) % count]!.begin(nowMs, left, burst > 0)
   }
 
   /**
@@ -485,7 +491,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     const count = this.#partitions.length
     const elapsed = this.#elapsedAt(nowMs)
     for (let i = 0; i < count; i++) {
-      const partition = this.#partitions[(this.#turn + i) % count]!
+      const partition = this.#partitions[(this.#nextPartition + i) % count]!
       if (partition.size === 0) continue
       if (!partition.isTrusted(elapsed)) {
         partition.link?.sendHeartbeatIfDue()
@@ -493,10 +499,10 @@ export class GroupMember implements PlaceUser, RoomUser {
       }
       const next = partition.start(elapsed)
       if (next === undefined) continue
-      this.#turn = (this.#turn + i + 1) % count
+      this.#nextPartition = (this.#nextPartition + i + 1) % count
       this.#running++
       this.#shared.started(this, nowMs)
-      this.#limit.begin(next)
+      this.#timeouts.begin(next)
       this.#starting = next
       this.#options.start(next, partition)
       this.#starting = undefined

@@ -97,7 +97,7 @@ export class HandedOutRecord extends HeldRecord {
   }
 
   /** Ends the record with an unknown outcome: its results may or may not have been appended. */
-  doubt(): void {
+  endUnknown(): void {
     const message = `it is not known whether record ${this.offset} counts with these results or those of another attempt`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }

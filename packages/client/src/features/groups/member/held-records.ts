@@ -23,7 +23,7 @@ import {
 } from './held-record.ts'
 
 /** The records that share one ordering lock and must run sequentially. */
-interface Lane<R> {
+interface LockQueue<R> {
   /** Unstarted records in offset order. */
   readonly waiting: R[]
   /** The record that is being handled, or whose results await the leader's response. */
@@ -48,7 +48,7 @@ export class HeldRecords<R extends HeldRecord> {
   /** The held records by offset, until they are confirmed or revoked. */
   readonly #records = new Map<number, R>()
   readonly #counts = { waiting: 0, running: 0, settled: 0, announced: 0 }
-  readonly #lanes = new Map<number, Lane<R>>()
+  readonly #lockQueues = new Map<number, LockQueue<R>>()
   /** Unannounced records that were able to start when they were queued. */
   readonly #ready = new Fifo<R>()
   /** Announced records that were able to start when they were queued. */
@@ -162,7 +162,7 @@ export class HeldRecords<R extends HeldRecord> {
         this.#ready.push(record)
         continue
       }
-      const { waiting } = this.#laneOf(lock)
+      const { waiting } = this.#lockQueueOf(lock)
       const last = waiting.findLastIndex(other => other.offset < offset)
       waiting.splice(last + 1, 0, record)
       if (last === -1) this.#offer(lock)
@@ -188,8 +188,8 @@ export class HeldRecords<R extends HeldRecord> {
       begun.push(record)
     }
     if (!withNext || begun.length >= count) return begun
-    const share = Math.ceil(count / this.#lanes.size)
-    for (const { waiting, failures } of this.#lanes.values()) {
+    const share = Math.ceil(count / this.#lockQueues.size)
+    for (const { waiting, failures } of this.#lockQueues.values()) {
       if (begun.length >= count) break
       if (failures > 0) continue
       for (const record of waiting.slice(0, share)) {
@@ -219,10 +219,10 @@ export class HeldRecords<R extends HeldRecord> {
       queue.shift()
       if (!canStart) continue
       this.#move(record, 'running')
-      const lane = record.lock === NO_LOCK ? undefined : this.#lanes.get(record.lock)
-      if (lane !== undefined) {
-        lane.waiting.shift()
-        lane.running = record
+      const lockQueue = record.lock === NO_LOCK ? undefined : this.#lockQueues.get(record.lock)
+      if (lockQueue !== undefined) {
+        lockQueue.waiting.shift()
+        lockQueue.running = record
       }
       return record
     }
@@ -241,10 +241,10 @@ export class HeldRecords<R extends HeldRecord> {
       return settled
     }
     const { lock } = record
-    const lane = lock === NO_LOCK ? undefined : this.#lanes.get(lock)
-    if (lane !== undefined) {
-      lane.running = undefined
-      if (outcome !== 'done') lane.failures++
+    const lockQueue = lock === NO_LOCK ? undefined : this.#lockQueues.get(lock)
+    if (lockQueue !== undefined) {
+      lockQueue.running = undefined
+      if (outcome !== 'done') lockQueue.failures++
       this.#offer(lock)
     }
     return settled
@@ -273,12 +273,12 @@ export class HeldRecords<R extends HeldRecord> {
     const waiting = this.#where(record => record.state === 'waiting' && test?.(record) !== false)
     for (const record of waiting.sort((a, b) => b.offset - a.offset)) {
       if (given.length >= count) break
-      const lane = this.#lanes.get(record.lock)
-      if (lane?.running !== undefined && lane.running.offset > record.offset) continue
+      const lockQueue = this.#lockQueues.get(record.lock)
+      if (lockQueue?.running !== undefined && lockQueue.running.offset > record.offset) continue
       given.push(this.#settled(record, 'returned'))
-      if (lane === undefined) continue
-      lane.waiting.splice(lane.waiting.lastIndexOf(record), 1)
-      lane.failures++
+      if (lockQueue === undefined) continue
+      lockQueue.waiting.splice(lockQueue.waiting.lastIndexOf(record), 1)
+      lockQueue.failures++
     }
     return given
   }
@@ -312,12 +312,12 @@ export class HeldRecords<R extends HeldRecord> {
       this.#move(record, 'over')
       ended.push(record)
       this.#resultBytes -= record.details?.results?.bytes ?? 0
-      const lane = lock === NO_LOCK ? undefined : this.#lanes.get(lock)
-      if (lane === undefined) continue
-      if (state === 'waiting') lane.waiting.splice(lane.waiting.indexOf(record), 1)
-      else if (lane.running === record) lane.running = undefined
+      const lockQueue = lock === NO_LOCK ? undefined : this.#lockQueues.get(lock)
+      if (lockQueue === undefined) continue
+      if (state === 'waiting') lockQueue.waiting.splice(lockQueue.waiting.indexOf(record), 1)
+      else if (lockQueue.running === record) lockQueue.running = undefined
       else if (outcome === 'done') continue
-      else lane.failures--
+      else lockQueue.failures--
       this.#offer(lock)
     }
     return ended
@@ -351,30 +351,30 @@ export class HeldRecords<R extends HeldRecord> {
 
   #canStart(record: R): boolean {
     if (record.state !== 'waiting') return false
-    const lane = record.lock === NO_LOCK ? undefined : this.#lanes.get(record.lock)
-    return lane === undefined || (isFree(lane) && lane.waiting[0] === record)
+    const lockQueue = record.lock === NO_LOCK ? undefined : this.#lockQueues.get(record.lock)
+    return lockQueue === undefined || (isFree(lockQueue) && lockQueue.waiting[0] === record)
   }
 
   /** Queues the next record of a lock for `start`, or deletes the lock if it is unused. */
   #offer(lock: number): void {
-    const lane = this.#lanes.get(lock)
-    if (lane === undefined || !isFree(lane)) return
-    const [next] = lane.waiting
-    if (next === undefined) this.#lanes.delete(lock)
+    const lockQueue = this.#lockQueues.get(lock)
+    if (lockQueue === undefined || !isFree(lockQueue)) return
+    const [next] = lockQueue.waiting
+    if (next === undefined) this.#lockQueues.delete(lock)
     else if (next.notice !== undefined) this.#next.push(next)
     else this.#ready.push(next)
   }
 
-  #laneOf(lock: number): Lane<R> {
-    let lane = this.#lanes.get(lock)
-    if (lane === undefined) {
-      lane = { waiting: [], running: undefined, failures: 0 }
-      this.#lanes.set(lock, lane)
+  #lockQueueOf(lock: number): LockQueue<R> {
+    let lockQueue = this.#lockQueues.get(lock)
+    if (lockQueue === undefined) {
+      lockQueue = { waiting: [], running: undefined, failures: 0 }
+      this.#lockQueues.set(lock, lockQueue)
     }
-    return lane
+    return lockQueue
   }
 }
 
-function isFree({ running, failures }: Lane<unknown>): boolean {
+function isFree({ running, failures }: LockQueue<unknown>): boolean {
   return running === undefined && failures === 0
 }

@@ -24,13 +24,13 @@ export class MemberPartition {
   readonly #where: string
   readonly #held = new HeldRecords<HandedOutRecord>()
   /** Whether the leader may have expired this member before its latest join. */
-  #mayBeGivenUp = false
+  #mayHaveExpired = false
   /** Partly received hand-outs, by fence. */
   readonly #parts = new Map<number, readonly HandedOutRecord[]>()
   /** Each handler's latest progress report, resent after a leader change. */
   readonly #reports = new WeakMap<HandedOutRecord, Report>()
   /** Unconfirmed `release({ key: true })` records. Hand-outs in flight may still contain records with their keys. */
-  readonly #puttingOff = new Set<HandedOutRecord>()
+  readonly #keyDelays = new Set<HandedOutRecord>()
 
   constructor(topic: string, partition: number) {
     this.partition = partition
@@ -76,7 +76,7 @@ export class MemberPartition {
   join(link: NodeLink, nowMs: number, elapsedMs: number): void {
     this.link = link
     this.joinedMs = nowMs
-    this.#mayBeGivenUp = !this.#held.isTrusted(elapsedMs)
+    this.#mayHaveExpired = !this.#held.isTrusted(elapsedMs)
     this.#parts.clear()
     link.join(this.partition, this.#held.join())
     this.#held.announceAgain(link.notice)
@@ -108,10 +108,10 @@ export class MemberPartition {
         // A redelivery means that the earlier, unconfirmed acknowledgement did not commit. With results the outcome is
         // unknown: they may have been appended before a seek brought the record back.
         for (const earlier of this.#held.add(fence, records))
-          if (earlier.details?.results !== undefined) earlier.doubt()
+          if (earlier.details?.results !== undefined) earlier.endUnknown()
           else if (earlier.outcome === undefined || earlier.outcome === 'done') earlier.lose()
           else earlier.confirm()
-        this.#giveBackPutOff()
+        this.#giveBackDelayedKeys()
       }
     } else if (event.case === 'holds') this.#keepOnly(event.value)
     else if (event.case === 'ended') this.#end(event.value)
@@ -143,7 +143,7 @@ export class MemberPartition {
     // The record was just revoked, so record the outcome only locally.
     else record.outcome ??= outcome
     if (settled === undefined || details?.putOffKey === undefined || record.lock !== 0) return
-    this.#puttingOff.add(record)
+    this.#keyDelays.add(record)
     this.giveBack(undefined, other => other.hasKey(details.putOffKey!))
   }
 
@@ -226,9 +226,9 @@ export class MemberPartition {
     await record.confirmed()
   }
 
-  #giveBackPutOff(): void {
-    for (const record of this.#puttingOff) {
-      if (record.state === 'over') this.#puttingOff.delete(record)
+  #giveBackDelayedKeys(): void {
+    for (const record of this.#keyDelays) {
+      if (record.state === 'over') this.#keyDelays.delete(record)
       else this.giveBack(undefined, other => other.hasKey(record.details!.putOffKey!))
     }
   }
@@ -238,7 +238,7 @@ export class MemberPartition {
     const kept = new Set(decodeOffsets(offsets))
     const missing = this.#held.unconfirmed(fence).filter(({ offset }) => !kept.has(offset))
     for (const lost of this.#held.keepOnly(fence, kept)) lost.lose()
-    if (!this.#mayBeGivenUp) return
+    if (!this.#mayHaveExpired) return
     // The missing records were settled either by this member or by one that received them later, so the outcome is
     // unknown.
     for (const record of missing) record.abandon()
@@ -248,7 +248,7 @@ export class MemberPartition {
     for (const record of this.#held.end(Number(fence), decodeOffsets(offsets))) {
       record.isParked = endedAs === EndedAs.PARKED
       if (record.outcome === undefined || endedAs === EndedAs.TAKEN) record.lose()
-      else if (endedAs === EndedAs.IN_DOUBT) record.doubt()
+      else if (endedAs === EndedAs.IN_DOUBT) record.endUnknown()
       else {
         if (endedAs === EndedAs.REFUSED) refuse(record, refusal)
         record.confirm()

@@ -266,7 +266,7 @@ export class NodeLink {
     const { connection } = this.#lease
     try {
       for await (const response of connection.groups.consume(this.#requests(), { signal: this.#abort.signal }))
-        this.#take(response)
+        this.#handleResponse(response)
       this.close(new MillraceError('CONNECTION_LOST', `${this.url} has ended the stream`))
     } catch (reason) {
       this.close(rpcError(reason, 'not-sent'))
@@ -278,9 +278,9 @@ export class NodeLink {
 
   async *#requests(): AsyncGenerator<ConsumeRequest> {
     this.hasBegun = true
-    const mayGoOn = (): boolean => (this.#hasRequest ? !this.#isGathering : this.#isOver)
+    const canContinue = (): boolean => (this.#hasRequest ? !this.#isGathering : this.#isOver)
     for (;;) {
-      if (!mayGoOn()) await this.#change.until(mayGoOn)
+      if (!canContinue()) await this.#change.until(canContinue)
       if (!this.#hasRequest) return
       const request = this.#takeRequest()
       yield request
@@ -310,7 +310,7 @@ export class NodeLink {
     this.notice = newNotice()
     this.#isGathering = true
     // After pending I/O the kernel has the message, and sends it even if a handler crashes the process.
-    afterInput(() => this.#messageLeft(notice))
+    afterInput(() => this.#messageSent(notice))
     this.#next = create(ConsumeRequestSchema)
     this.#hasRequest = !this.#results.isEmpty && !request.leave
     return request
@@ -323,7 +323,7 @@ export class NodeLink {
     return !isNeeded && !this.#begun.isEmpty && runningMs() - this.#doneMs < GATHER_MS
   }
 
-  #messageLeft(notice: LinkNotice): void {
+  #messageSent(notice: LinkNotice): void {
     this.#isGathering = false
     notice.isSent = true
     this.announcing -= notice.records
@@ -332,7 +332,7 @@ export class NodeLink {
     else if (!this.#done.isEmpty) this.#sendDoneSoon()
   }
 
-  #take(response: ConsumeResponse): void {
+  #handleResponse(response: ConsumeResponse): void {
     this.#receivedMs = runningMs()
     const { hello, groupId, events, withdrawn, waiting, pong } = response
     if (hello !== undefined) {

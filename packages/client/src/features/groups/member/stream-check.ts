@@ -22,7 +22,7 @@ const REFUSED_MS = 5_000
 
 export class StreamCheck {
   readonly #options: StreamCheckOptions
-  readonly #over = new AbortController()
+  readonly #stopped = new AbortController()
   #connection: Connection | undefined
   #answeredSinceMs: number | undefined
 
@@ -45,11 +45,11 @@ export class StreamCheck {
 
   /** Stops probing, because a stream got through or the member has closed. */
   stop(): void {
-    this.#over.abort()
+    this.#stopped.abort()
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#over
+    const { signal } = this.#stopped
     for (;;) {
       try {
         await sleep(ASK_MS, signal)
@@ -69,7 +69,7 @@ export class StreamCheck {
 
   async #isAnswered(connection: Connection): Promise<boolean> {
     try {
-      await this.#options.ask(connection, this.#over.signal)
+      await this.#options.ask(connection, this.#stopped.signal)
       return true
     } catch (reason) {
       // A non-retryable broker error proves that the node is up. A retryable one may mean that it is starting or

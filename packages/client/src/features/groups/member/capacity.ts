@@ -1,6 +1,6 @@
 /** Pure calculations of a member's free capacity for records. */
 
-export interface Room {
+export interface Capacity {
   readonly handlers: number
   /** Number of records that may be prefetched. */
   readonly ahead: number
@@ -17,12 +17,12 @@ export interface Room {
  *
  * @param isBlocked whether every held record waits for an earlier record of its key, which must not starve other keys
  */
-export function freeRoom({ handlers, ahead, running, held, granted }: Room, isBlocked: boolean): number {
+export function freeCapacity({ handlers, ahead, running, held, granted }: Capacity, isBlocked: boolean): number {
   const free = handlers + ahead - running - held - granted
   return isBlocked ? Math.max(free, Math.min(handlers - running - granted, handlers + ahead - held)) : free
 }
 
 /** Number of records blocked by key order to return, so that idle handlers can get records of other keys. */
-export function blockingExcess({ handlers, ahead, running, held, granted }: Room): number {
+export function blockingExcess({ handlers, ahead, running, held, granted }: Capacity): number {
   return handlers - running > granted && held >= handlers + ahead ? held - ahead : 0
 }

@@ -6,21 +6,21 @@
  * member whose records are in flight keeps the slots that it is owed. A member without records keeps none and
  * accumulates no claim.
  */
-import { HandlerPlaces, type PlaceUser } from './handler-places.ts'
+import { HandlerSlots, type SlotUser } from './handler-slots.ts'
 import { AHEAD_MS } from './pace.ts'
 
 interface Share {
-  readonly user: PlaceUser
+  readonly user: SlotUser
   readonly weight: number
   /** Stride-scheduling pass value of the member's next start. The earlier member wins a tie. */
-  turn: number
+  pass: number
   /** Whether the member had a free slot but no record during the current `work` call. */
   isEmpty: boolean
   hasWorked: boolean
   startedMs: number
 }
 
-export class WeightedPlaces extends HandlerPlaces {
+export class WeightedSlots extends HandlerSlots {
   readonly #weights: readonly number[]
   readonly #weightsSum: number
   readonly #shares: Share[] = []
@@ -33,11 +33,11 @@ export class WeightedPlaces extends HandlerPlaces {
     this.#weightsSum = weights.reduce((sum, weight) => sum + weight, 0)
   }
 
-  override add(user: PlaceUser): void {
+  override add(user: SlotUser): void {
     super.add(user)
     const weight = this.#weights[this.#shares.length]!
     const startedMs = Number.NEGATIVE_INFINITY
-    this.#shares.push({ user, weight, turn: 1 / weight, isEmpty: false, hasWorked: false, startedMs })
+    this.#shares.push({ user, weight, pass: 1 / weight, isEmpty: false, hasWorked: false, startedMs })
   }
 
   /** With weights, every member sometimes has priority over the others. */
@@ -46,34 +46,34 @@ export class WeightedPlaces extends HandlerPlaces {
   }
 
   /** A recently active member prefetches for its weighted share of the slots, even if it has no slot right now. */
-  override expectedBy(user: PlaceUser, nowMs: number): number {
+  override expectedBy(user: SlotUser, nowMs: number): number {
     const { weight, startedMs } = this.#shareOf(user)
     const usual = nowMs - startedMs < AHEAD_MS ? Math.ceil((this.count * weight) / this.#weightsSum) : 0
     return Math.max(this.of(user), usual)
   }
 
-  override started(user: PlaceUser, nowMs: number): void {
+  override started(user: SlotUser, nowMs: number): void {
     const own = this.#shareOf(user)
     for (const other of this.#shares) {
       if (other === own) continue
-      const owedMax = other.isEmpty && other.user.coming === 0 ? 0 : this.count
-      other.turn = Math.max(other.turn, own.turn - owedMax / other.weight)
+      const owedMax = other.isEmpty && other.user.reserved === 0 ? 0 : this.count
+      other.pass = Math.max(other.pass, own.pass - owedMax / other.weight)
     }
-    own.turn += 1 / own.weight
+    own.pass += 1 / own.weight
     own.startedMs = nowMs
     this.#starts++
   }
 
-  protected override keptFrom(user: PlaceUser): number {
+  protected override keptFrom(user: SlotUser): number {
     const own = this.#shareOf(user)
     let kept = 0
     let isBefore = true
     for (const other of this.#shares) {
       if (other === own) isBefore = false
       else {
-        const behind = (own.turn - other.turn) * other.weight
+        const behind = (own.pass - other.pass) * other.weight
         const owed = Math.max(0, isBefore ? Math.floor(behind) + 1 : Math.ceil(behind))
-        kept += other.isEmpty ? Math.min(owed, other.user.coming) : owed
+        kept += other.isEmpty ? Math.min(owed, other.user.reserved) : owed
       }
     }
     return kept
@@ -84,11 +84,11 @@ export class WeightedPlaces extends HandlerPlaces {
       share.isEmpty = false
       share.hasWorked = false
     }
-    for (let next = this.#next(); next !== undefined && this.#hasPlace(next); next = this.#next()) {
+    for (let next = this.#next(); next !== undefined && this.#hasSlot(next); next = this.#next()) {
       const starts = this.#starts
       next.user.work()
       next.hasWorked = true
-      next.isEmpty = this.#starts === starts || this.#hasPlace(next)
+      next.isEmpty = this.#starts === starts || this.#hasSlot(next)
     }
     // Members without a slot must still request or return records.
     for (const { user, hasWorked } of this.#shares) if (!hasWorked) user.work()
@@ -97,15 +97,15 @@ export class WeightedPlaces extends HandlerPlaces {
   /** The member with the lowest pass value among those that may have records. */
   #next(): Share | undefined {
     let next: Share | undefined
-    for (const share of this.#shares) if (!share.isEmpty && (next === undefined || share.turn < next.turn)) next = share
+    for (const share of this.#shares) if (!share.isEmpty && (next === undefined || share.pass < next.pass)) next = share
     return next
   }
 
-  #hasPlace({ user }: Share): boolean {
+  #hasSlot({ user }: Share): boolean {
     return user.running < this.of(user)
   }
 
-  #shareOf(user: PlaceUser): Share {
+  #shareOf(user: SlotUser): Share {
     return this.#shares.find(share => share.user === user)!
   }
 }

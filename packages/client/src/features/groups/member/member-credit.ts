@@ -6,17 +6,17 @@
 import { countOffsets, type HandedOut } from '@millrace/proto'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import { afterInput, elapsedMs, runningMs } from '../../../base/running-clock.ts'
+import { blockingExcess, type Capacity, freeCapacity } from './capacity.ts'
 import type { MemberPartition } from './member-partition.ts'
 import type { NodeLink } from './node-link.ts'
 import { AHEAD_MS, type Pace } from './pace.ts'
-import { blockingExcess, freeRoom, type Room } from './room.ts'
 
 /** The member state that flow control reads. */
-export interface RoomUser {
+export interface CreditUser {
   /** Number of running handlers. */
   readonly running: number
   /** Number of handlers that may run. */
-  readonly places: number
+  readonly slots: number
   /** Whether the member still accepts records. */
   readonly mayStart: boolean
 }
@@ -39,8 +39,8 @@ const AHEAD_BYTES_MAX = 8 * 1_048_576
 /** Fraction of the prefetch capacity that must be free before more credit is granted. */
 const AHEAD_STEP = 0.25
 
-export class MemberRoom {
-  readonly #user: RoomUser
+export class MemberCredit {
+  readonly #user: CreditUser
   readonly #links: ReadonlyMap<string, NodeLink>
   readonly #partitions: readonly MemberPartition[]
   readonly #pace: Pace
@@ -56,12 +56,12 @@ export class MemberRoom {
   #hasGiven = false
   #hasMore = false
   /** Sequence number of each node's latest credit grant, for round-robin. */
-  readonly #turns = new WeakMap<NodeLink, number>()
+  readonly #lastGrants = new WeakMap<NodeLink, number>()
   #grants = 0
   /** Timer that rechecks whether the handlers have slowed down. */
   #review: ReturnType<typeof setTimeout> | undefined
 
-  constructor(user: RoomUser, { links, partitions, pace, fetchesAhead, isShared, work }: MemberParts) {
+  constructor(user: CreditUser, { links, partitions, pace, fetchesAhead, isShared, work }: MemberParts) {
     this.#user = user
     this.#links = links
     this.#partitions = partitions
@@ -72,7 +72,7 @@ export class MemberRoom {
   }
 
   /** Updates the average record size from a hand-out. */
-  came(handedOut: HandedOut): void {
+  recordsArrived(handedOut: HandedOut): void {
     this.#recordBytes = averageBytes(handedOut)
   }
 
@@ -99,23 +99,23 @@ export class MemberRoom {
   #giveNow(): void {
     const links = [...this.#links.values()]
     if (links.length === 0) return
-    const room = this.#room(links)
-    const { ahead, held, granted } = room
-    const idle = this.#user.places - this.#user.running
+    const capacity = this.#capacity(links)
+    const { ahead, held, granted } = capacity
+    const idle = this.#user.slots - this.#user.running
     if ((this.#user.running > 0 || idle === 0) && (held > 0 || granted > idle)) this.#reviewSoon()
-    const isBlocked = this.#isBlocked(room)
-    let free = freeRoom(room, isBlocked)
+    const isBlocked = this.#isBlocked(capacity)
+    let free = freeCapacity(capacity, isBlocked)
     const waiting = links.filter(({ isWaiting }) => isWaiting)
     // Small grants cause small hand-outs, which cost the nodes and the client more per record.
     if (waiting.length === 0 && !isBlocked && free <= ahead * AHEAD_STEP) return
     // Grant round-robin, or a node with a permanent backlog would get all of the scarce credit.
-    waiting.sort((a, b) => (this.#turns.get(a) ?? 0) - (this.#turns.get(b) ?? 0))
+    waiting.sort((a, b) => (this.#lastGrants.get(a) ?? 0) - (this.#lastGrants.get(b) ?? 0))
     const receivers = (waiting.length > 0 ? waiting : links).toSorted((a, b) => a.granted - b.granted)
     for (const [at, link] of receivers.entries()) {
       const share = Math.ceil(free / (receivers.length - at))
       if (share <= 0) break
       link.grant(share)
-      this.#turns.set(link, ++this.#grants)
+      this.#lastGrants.set(link, ++this.#grants)
       free -= share
     }
     if (free > 0 || !links.some(({ isWaiting }) => isWaiting)) return
@@ -150,13 +150,13 @@ export class MemberRoom {
   /** Returns records that other members could start sooner because key order or slow handlers block them here. */
   #giveExcessBack(): void {
     const links = [...this.#links.values()]
-    const room = this.#room(links)
-    if (this.#user.running < this.#user.places) {
-      if (this.#isBlocked(room) && !this.#pace.isQuick(runningMs())) this.#giveBack(blockingExcess(room))
+    const capacity = this.#capacity(links)
+    if (this.#user.running < this.#user.slots) {
+      if (this.#isBlocked(capacity) && !this.#pace.isQuick(runningMs())) this.#giveBack(blockingExcess(capacity))
       return
     }
     if (!this.#fetchesAhead && !this.#isShared) return
-    let left = this.#pace.excess(room.held + room.granted, runningMs())
+    let left = this.#pace.excess(capacity.held + capacity.granted, runningMs())
     for (const link of links) {
       const unused = Math.min(left, link.granted)
       link.withdraw(unused)
@@ -165,9 +165,9 @@ export class MemberRoom {
     this.#giveBack(left)
   }
 
-  #room(links: readonly NodeLink[]): Room {
+  #capacity(links: readonly NodeLink[]): Capacity {
     return {
-      handlers: this.#user.places,
+      handlers: this.#user.slots,
       ahead: this.#ahead(),
       running: this.#user.running,
       held: this.#partitions.reduce((sum, partition) => sum + partition.waiting, 0),
@@ -176,7 +176,7 @@ export class MemberRoom {
   }
 
   /** Whether handlers are idle because every held record waits for an earlier record of its key. */
-  #isBlocked({ handlers, running, granted }: Room): boolean {
+  #isBlocked({ handlers, running, granted }: Capacity): boolean {
     const nowMs = elapsedMs()
     return running + granted < handlers && this.#partitions.every(partition => partition.mayStart(nowMs))
   }

@@ -15,7 +15,7 @@ vi.mock('../../../base/running-clock.ts', () => ({
     }
   },
 }))
-const { HandlerLimit } = await import('./handler-limit.ts')
+const { HandlerTimeouts } = await import('./handler-timeouts.ts')
 
 /** Ends the only open limit at its time. */
 function pass(): void {
@@ -29,7 +29,7 @@ function pass(): void {
 test('one timer serves all handlers, and each is told at its own time, unless it has ended', () => {
   open = []
   const late: string[] = []
-  const limit = new HandlerLimit<string>(100, handler => {
+  const limit = new HandlerTimeouts<string>(100, handler => {
     late.push(handler)
     if (handler === 'a') limit.end('b')
     limit.begin(`after ${handler}`)
@@ -52,6 +52,6 @@ test('one timer serves all handlers, and each is told at its own time, unless it
 
 test('without a limit there is no timer', () => {
   open = []
-  new HandlerLimit(Number.POSITIVE_INFINITY, () => expect.unreachable()).begin('a')
+  new HandlerTimeouts(Number.POSITIVE_INFINITY, () => expect.unreachable()).begin('a')
   expect(open).toEqual([])
 })

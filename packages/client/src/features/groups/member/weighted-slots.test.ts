@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import type { PlaceUser } from './handler-places.ts'
-import { WeightedPlaces } from './weighted-places.ts'
+import type { SlotUser } from './handler-slots.ts'
+import { WeightedSlots } from './weighted-slots.ts'
 
-interface Use extends PlaceUser {
+interface Use extends SlotUser {
   running: number
-  coming: number
+  reserved: number
   /** That could start. */
   records: number
   worked: number
@@ -12,42 +12,42 @@ interface Use extends PlaceUser {
 
 /** Users named a, b, c…, each with more records than a test takes. */
 function worker(count: number, weights: readonly number[]) {
-  const places = new WeightedPlaces(count, weights)
+  const slots = new WeightedSlots(count, weights)
   const running: Use[] = []
   let started = ''
   const users = weights.map((_, at) => {
     const user: Use = {
       running: 0,
       overdue: 0,
-      coming: 0,
+      reserved: 0,
       records: 10_000,
       worked: 0,
       work() {
         user.worked++
-        while (user.records > 0 && user.running < places.of(user)) {
+        while (user.records > 0 && user.running < slots.of(user)) {
           user.records--
           user.running++
           running.push(user)
           started += 'abc'[at]
-          places.started(user, 0)
+          slots.started(user, 0)
         }
       },
     }
-    places.add(user)
+    slots.add(user)
     return user
   })
   /** Ends so many handlers, the oldest first. @returns who has started meanwhile */
   const run = (ends: number): string => {
-    places.work()
+    slots.work()
     for (let ended = 0; ended < ends && running.length > 0; ended++) {
       running.shift()!.running--
-      places.work()
+      slots.work()
     }
     const result = started
     started = ''
     return result
   }
-  return { places, users: users as [Use, Use, Use], run }
+  return { slots, users: users as [Use, Use, Use], run }
 }
 
 const countIn = (started: string, name: string): number => started.split(name).length - 1
@@ -78,7 +78,7 @@ test('a user whose records are on their way keeps the places that it is owed, an
   const { users, run } = worker(10, [4, 1])
   const [, b] = users
   b.records = 0
-  b.coming = 10
+  b.reserved = 10
   expect(run(0)).toBe('a'.repeat(8))
   b.records = 10
   expect(run(0)).toBe('b'.repeat(2))
@@ -88,18 +88,18 @@ test('one that gets few records at a time is never owed more than all places', (
   const { users, run } = worker(4, [1, 1])
   const [, b] = users
   b.records = 0
-  b.coming = 1
+  b.reserved = 1
   run(1_000)
   b.records = 1_000
   expect(run(20).indexOf('a')).toBeLessThanOrEqual(6)
 })
 
 test('a user without a place works too, and expects handlers only shortly after it had one', () => {
-  const { places, users, run } = worker(1, [1, 1])
+  const { slots, users, run } = worker(1, [1, 1])
   const [a, b] = users
   expect(run(1)).toBe('ab')
   const { worked } = a
-  places.work()
+  slots.work()
   expect([a.worked - worked, b.running]).toEqual([1, 1])
-  expect([places.of(a), places.expectedBy(a, 1), places.expectedBy(a, 1_000)]).toEqual([0, 1, 0])
+  expect([slots.of(a), slots.expectedBy(a, 1), slots.expectedBy(a, 1_000)]).toEqual([0, 1, 0])
 })

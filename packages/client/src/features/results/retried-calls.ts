@@ -6,7 +6,7 @@ import { within } from '../../base/running-clock.ts'
 import type { StatusBoard } from '../../cluster/client-status.ts'
 import { type Attempt, retryWrite, type WriteOptions } from '../../cluster/retry.ts'
 
-export interface RepeatedCall {
+export interface RetriedCall {
   /** Describes the call in errors and in the client status, e.g. `append to orders`. */
   readonly what: string
   readonly signal?: AbortSignal | undefined
@@ -14,7 +14,7 @@ export interface RepeatedCall {
   readonly orderKey?: string | undefined
 }
 
-export class RepeatedCalls {
+export class RetriedCalls {
   readonly #status: StatusBoard
   readonly #timeoutMs: number
   readonly #running = new Set<AbortController>()
@@ -35,7 +35,7 @@ export class RepeatedCalls {
    * Runs a call with retries.
    * @throws MillraceError with the combined outcome of all attempts; APPEND_TIMEOUT after `appendTimeoutMs`
    */
-  make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
+  make<R>(call: RetriedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
     const { orderKey } = call
     if (orderKey === undefined) return this.#retry(call, attempt)
     const earlier = this.#tails.get(orderKey)
@@ -50,7 +50,7 @@ export class RepeatedCalls {
     return result
   }
 
-  async #retry<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
+  async #retry<R>(call: RetriedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
     const controller = new AbortController()
     this.#running.add(controller)
     const options: WriteOptions = {
@@ -107,7 +107,7 @@ export class RepeatedCalls {
     for (const call of this.#running) call.abort(error)
   }
 
-  #late({ what }: RepeatedCall, last: MillraceError | undefined): MillraceError {
+  #late({ what }: RetriedCall, last: MillraceError | undefined): MillraceError {
     const why = last === undefined ? '' : `: ${last.message}`
     const message = `${what}: no answer within appendTimeoutMs (${this.#timeoutMs})${why}`
     return new MillraceError('APPEND_TIMEOUT', message, last && { cause: last })

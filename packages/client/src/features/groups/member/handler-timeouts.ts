@@ -4,7 +4,7 @@
  */
 import { runningMs, type TimeLimit, timeLimit } from '../../../base/running-clock.ts'
 
-export class HandlerLimit<H> {
+export class HandlerTimeouts<H> {
   readonly #limitMs: number
   readonly #reached: (handler: H) => void
   /** Start times of the running handlers, oldest first. */

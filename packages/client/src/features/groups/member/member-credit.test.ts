@@ -7,7 +7,7 @@ import {
   encodeOffsets,
 } from '@millrace/proto'
 import { expect, onTestFinished, test } from 'vitest'
-import { MemberRoom } from './member-room.ts'
+import { MemberCredit } from './member-credit.ts'
 import { NodeLink } from './node-link.ts'
 import type { Pace } from './pace.ts'
 
@@ -19,7 +19,7 @@ async function settled(): Promise<void> {
 
 /** A link to a node that counts room as a real one does, and uses it at once for its `records`. */
 function node(changed: () => void) {
-  const state = { records: 0, room: 0, handedOut: 0 }
+  const state = { records: 0, credit: 0, handedOut: 0 }
   let answers: ReadableStreamDefaultController<ConsumeResponse>
   const stream = new ReadableStream<ConsumeResponse>({
     start(controller) {
@@ -29,9 +29,9 @@ function node(changed: () => void) {
   const say = (answer: Answer): void => answers.enqueue(create(ConsumeResponseSchema, answer))
   async function listen(requests: AsyncIterable<ConsumeRequest>): Promise<void> {
     for await (const { grant, withdraw } of requests) {
-      const withdrawn = Math.min(withdraw, state.room)
-      const count = Math.min(state.room + grant - withdrawn, state.records)
-      state.room += grant - withdrawn - count
+      const withdrawn = Math.min(withdraw, state.credit)
+      const count = Math.min(state.credit + grant - withdrawn, state.records)
+      state.credit += grant - withdrawn - count
       state.records -= count
       state.handedOut += count
       say({ waiting: grant > 0 && state.records > 0, ...(withdraw > 0 && { withdrawn }) })
@@ -47,8 +47,8 @@ function node(changed: () => void) {
 
 /** A member with one handler, and two nodes. */
 function member() {
-  const user = { running: 0, places: 1, mayStart: true }
-  const nodes = [node(() => room.give()), node(() => room.give())] as const
+  const user = { running: 0, slots: 1, mayStart: true }
+  const nodes = [node(() => credit.give()), node(() => credit.give())] as const
   const links = new Map(
     nodes.map(({ lease, changed }, at) => {
       const events = { changed, event: () => user.running++ }
@@ -56,13 +56,13 @@ function member() {
     }),
   )
   const parts = { links, partitions: [], pace: {} as Pace, fetchesAhead: false, isShared: false, work: () => {} }
-  const room: MemberRoom = new MemberRoom(user, parts)
-  onTestFinished(() => room.close())
-  return { user, nodes, room }
+  const credit: MemberCredit = new MemberCredit(user, parts)
+  onTestFinished(() => credit.close())
+  return { user, nodes, credit }
 }
 
 test('nodes with records take turns at the room of one handler', async () => {
-  const { user, nodes, room } = member()
+  const { user, nodes, credit } = member()
   user.running = 1
   for (const { state, say } of nodes) {
     state.records = 100
@@ -71,7 +71,7 @@ test('nodes with records take turns at the room of one handler', async () => {
   for (let i = 0; i < 6; i++) {
     await settled()
     user.running = 0
-    room.give()
+    credit.give()
   }
   await settled()
   expect(nodes.map(({ state }) => state.handedOut)).toEqual([3, 3])
@@ -80,7 +80,7 @@ test('nodes with records take turns at the room of one handler', async () => {
 test('room comes back from a node whose waiting records another member has got', async () => {
   const [first, second] = member().nodes
   await settled()
-  expect(first.state.room).toBe(1)
+  expect(first.state.credit).toBe(1)
   // It has said so before the room arrived.
   first.say({ waiting: true })
   second.state.records = 1

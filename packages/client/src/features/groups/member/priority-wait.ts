@@ -10,7 +10,7 @@ const USUAL_MAX_MS = 200
 /** Weight of the latest sample in the moving average of the latency. */
 const LAST_SHARE = 0.25
 
-export class Patience {
+export class PriorityWait {
   #usualMs = USUAL_MS
   #sinceMs: number | undefined
 
@@ -19,7 +19,7 @@ export class Patience {
   }
 
   /** Whether handler slots are currently reserved. */
-  isOn(nowMs: number): boolean {
+  isActive(nowMs: number): boolean {
     return this.#sinceMs !== undefined && nowMs - this.#sinceMs < this.limitMs
   }
 
@@ -39,7 +39,7 @@ export class Patience {
   }
 
   /** Ends the wait because records have arrived, and samples their latency. */
-  came(nowMs: number): void {
+  recordsArrived(nowMs: number): void {
     if (this.#sinceMs !== undefined) {
       const tookMs = Math.min(nowMs - this.#sinceMs, USUAL_MAX_MS)
       this.#usualMs += (tookMs - this.#usualMs) * LAST_SHARE

@@ -6,41 +6,41 @@
  * slot.
  */
 
-export interface PlaceUser {
+export interface SlotUser {
   /** Number of running handlers that have not timed out. */
   readonly running: number
   /** Number of handlers still running past their timeout. */
   readonly overdue: number
   /** Slots that this member is about to use. Lower-priority members leave them free. */
-  readonly coming: number
+  readonly reserved: number
   /** Starts handlers while slots are free. */
   work(): void
 }
 
 /** Upper bound on a worker's concurrency, never reached in practice. */
-const PLACES_MAX = 1_000_000
+const SLOTS_MAX = 1_000_000
 
-export class HandlerPlaces {
+export class HandlerSlots {
   readonly count: number
-  readonly #users: PlaceUser[] = []
+  readonly #users: SlotUser[] = []
   #isWorking = false
 
   constructor(count: number) {
-    this.count = Math.min(count, PLACES_MAX)
+    this.count = Math.min(count, SLOTS_MAX)
   }
 
   /** Adds a member with lower priority than all earlier ones. */
-  add(user: PlaceUser): void {
+  add(user: SlotUser): void {
     this.#users.push(user)
   }
 
   /** Whether any other member has lower priority than this one. */
-  isPreferred(user: PlaceUser): boolean {
+  isPreferred(user: SlotUser): boolean {
     return this.#users.at(-1) !== user
   }
 
   /** Number of handlers that a member may run, including those already running. */
-  of(user: PlaceUser): number {
+  of(user: SlotUser): number {
     let left = this.count - this.keptFrom(user)
     let overdue = 0
     for (const other of this.#users) {
@@ -51,12 +51,12 @@ export class HandlerPlaces {
   }
 
   /** Number of handlers for which a member should prefetch records. */
-  expectedBy(user: PlaceUser, _nowMs: number): number {
+  expectedBy(user: SlotUser, _nowMs: number): number {
     return this.of(user)
   }
 
   /** Called when a member starts a handler. Only weighted scheduling uses it. */
-  started(_user: PlaceUser, _nowMs: number): void {}
+  started(_user: SlotUser, _nowMs: number): void {}
 
   /** Lets each member start handlers, in priority order. Reentrant calls from synchronous handlers are ignored. */
   work(): void {
@@ -70,11 +70,11 @@ export class HandlerPlaces {
   }
 
   /** Number of free slots that a member must leave to other members. */
-  protected keptFrom(user: PlaceUser): number {
+  protected keptFrom(user: SlotUser): number {
     let kept = 0
     for (const other of this.#users) {
       if (other === user) break
-      kept += other.coming
+      kept += other.reserved
     }
     return kept
   }
