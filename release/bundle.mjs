@@ -121,7 +121,7 @@ export async function writeLicences(file, files) {
     const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
     const found = readdirSync(folder).find(entry => /^licen[cs]e/i.test(entry))
     const text = found && readFileSync(join(folder, found), 'utf8').trim()
-    return `${name} ${version} (${license ?? 'no licence named'})\n\n${text ?? 'The package holds no text of it.'}\n`
+    return `${name} ${version} (${license ?? 'no licence named'})\n\n${text ?? 'The package includes no licence text.'}\n`
   })
   writeFileSync(file, [...new Set(texts)].sort().join(`\n${'-'.repeat(80)}\n\n`))
 }

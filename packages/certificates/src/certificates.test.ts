@@ -34,5 +34,5 @@ test('a certificate of a client names its identity, and is not valid for longer 
 test('another certificate is no authority', async () => {
   const authority = await openAuthority(await createAuthority('orders', 2))
   const client = await createClientCertificate(authority, 'billing', 1)
-  await expect(openAuthority(client)).rejects.toThrow('none of a CA that millrace certs create-ca made')
+  await expect(openAuthority(client)).rejects.toThrow('not a CA created by millrace certs create-ca')
 })

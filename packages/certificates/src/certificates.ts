@@ -57,7 +57,7 @@ export async function openAuthority({ cert, key }: Issued): Promise<Authority> {
   const alternative = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.toJSON() ?? []
   const subjectAltName = alternative.map(({ value }) => `URI:${value}`).join(', ')
   const clusterId = certifiedCluster({ subjectAltName })
-  if (clusterId === undefined) throw new Error('the certificate is none of a CA that millrace certs create-ca made')
+  if (clusterId === undefined) throw new Error('the certificate is not a CA created by millrace certs create-ca')
   const bytes = x509.PemConverter.decodeFirst(key)
   const signingKey = await webcrypto.subtle.importKey('pkcs8', bytes, ALGORITHM, false, ['sign'])
   return { clusterId, certificate, key: signingKey }

@@ -176,5 +176,5 @@ function checkedUrl(url: string): string {
   const plain = String(url).replace(/^([^/?#]*\/\/)[^/?#]*@/, '$1')
   if (parsed?.protocol === 'http:' || parsed?.protocol === 'https:') return plain.replace(/\/+$/, '')
   const shown = mayBeSecret(plain) ? 'the address, which is not shown,' : JSON.stringify(plain)
-  throw new MillraceError('INVALID_ARGUMENT', `${shown} is no URL like http://127.0.0.1:7070`)
+  throw new MillraceError('INVALID_ARGUMENT', `${shown} is not a URL like http://127.0.0.1:7070`)
 }

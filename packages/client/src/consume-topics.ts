@@ -43,7 +43,7 @@ export function consumeTopics(
   const joins = topics.map((topic: unknown, at) => {
     const consumed = Topic.consumed(topic)
     if (consumed === undefined)
-      throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: is no topic; client.topic(name, options) makes one`)
+      throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: is not a topic; use client.topic(name, options)`)
     const { name } = consumed.topic
     if (consumed.scope.reader !== scope.reader)
       throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: ${name} belongs to another client`)

@@ -26,7 +26,7 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
   const { urls, dial } = targetOf(target)
   const resolved = resolveOptions(options, target)
   if (resolved.compression !== 'none') {
-    throw new MillraceError('UNSUPPORTED', `compression ${resolved.compression}: there is none in browsers`)
+    throw new MillraceError('UNSUPPORTED', `compression ${resolved.compression}: not available in browsers`)
   }
   if (options.tls !== undefined) {
     throw new MillraceError('UNSUPPORTED', 'option tls: a browser has certificates of its own; leave tls out')

@@ -58,6 +58,6 @@ export function pemProblem(text: string, kind: string): string {
   if (begins) return `is not complete: its last line, -----END ${kind}-----, is missing`
   if (ends) return `is not complete: its first line, -----BEGIN ${kind}-----, is missing`
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
-  if (/[\x01-\x08\x0e-\x1f]/.test(text)) return `is binary, as DER and PKCS#12 are, and no PEM text; ${expected}`
-  return `is no PEM text; ${expected}`
+  if (/[\x01-\x08\x0e-\x1f]/.test(text)) return `is binary, as DER and PKCS#12 are, not PEM text; ${expected}`
+  return `is not PEM text; ${expected}`
 }

@@ -63,7 +63,7 @@ const ENCRYPTED = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes
 
 test.each<[Partial<Record<keyof StreamTokenOptions | 'ttl', unknown>>, RegExp]>([
   [{ key: undefined }, /^key: is missing/],
-  [{ key: './chat.key' }, /^key is no PEM text/],
+  [{ key: './chat.key' }, /^key is not PEM text/],
   [{ key: pem(publicKey) }, /^key has a PUBLIC KEY; expected -----BEGIN PRIVATE KEY/],
   [{ key: publicKey }, /^key is a public key/],
   [{ key: pem(rsa.privateKey) }, /^key is a key for RSA, and signers need Ed25519/],

@@ -69,7 +69,7 @@ function parsed(name: string, parse: () => KeyObject): KeyObject {
   try {
     key = parse()
   } catch (cause) {
-    throw invalid(`${name} is damaged: the text between its first and last line is no key`, cause)
+    throw invalid(`${name} is damaged: the text between its first and last line is not a key`, cause)
   }
   checkEd25519(name, key.asymmetricKeyType)
   return key

@@ -49,7 +49,7 @@ function readPem(name: string, source: string | Uint8Array, find: (name: string,
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error'
     const reason = code === 'ENOENT' ? 'there is no such file' : `the file cannot be read (${code})`
-    const more = isShown ? `: cannot read ${path}` : ', and this is no PEM text, which begins with -----BEGIN'
+    const more = isShown ? `: cannot read ${path}` : ', and this is not PEM text, which begins with -----BEGIN'
     // Omit Node's error as the cause, because it contains the path, which may be a key.
     throw new Error(`${name}: ${reason}${more}`)
   }
@@ -70,7 +70,7 @@ function keyIn(name: string, text: string): string {
   if (key === undefined) throw new Error(`${name} ${pemProblem(text, 'PRIVATE KEY')}`)
   if (!key.isEncrypted) return key.text
   const advice = 'make a copy without it, which only this user can read: openssl pkey -in KEY -out COPY'
-  throw new Error(`${name} is encrypted with a passphrase, and there is nobody to ask for it: ${advice}`)
+  throw new Error(`${name} is encrypted with a passphrase, which is not supported: ${advice}`)
 }
 
 /**

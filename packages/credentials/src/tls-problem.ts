@@ -61,7 +61,7 @@ export function acceptProblem(error: Error): string {
     return 'the caller does not accept the certificate of this node: it needs the certificate of the CA (tls.ca, --ca), and a host name that the certificate has'
   }
   if (/UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW|ALERT_PROTOCOL_VERSION/.test(code))
-    return 'the caller speaks no TLS 1.2 or later'
+    return 'the caller does not support TLS 1.2 or later'
   if (/NO_SHARED_CIPHER|NO_SUITABLE|NO_APPLICATION_PROTOCOL|HANDSHAKE_FAILURE/.test(code)) {
     return 'the caller and this node have no protocol or cipher in common'
   }

@@ -5,7 +5,7 @@ import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 /** Returns the abort reason if it is a `MillraceError`, otherwise a CANCELLED error. */
 export function cancelled(signal: AbortSignal, outcome: Outcome = 'not_stored'): MillraceError {
   if (signal.reason instanceof MillraceError) return signal.reason
-  return new MillraceError('CANCELLED', 'the caller gave up', { cause: signal.reason, outcome })
+  return new MillraceError('CANCELLED', 'the call was cancelled', { cause: signal.reason, outcome })
 }
 
 /** Waits for the promise, but rejects with CANCELLED as soon as the signal fires. */

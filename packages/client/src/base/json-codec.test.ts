@@ -78,7 +78,7 @@ describe('with a schema', () => {
         v.checkAsync(async () => Promise.reject(new Error('no'))),
       ),
     )
-    expect(() => later.encode('x')).toThrow('this schema of valibot checks asynchronously')
+    expect(() => later.encode('x')).toThrow('this schema of valibot is asynchronous')
   })
 
   test('a schema may be a function; anything else is none', () => {

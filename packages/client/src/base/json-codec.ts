@@ -56,7 +56,7 @@ function validated<T>({ '~standard': standard }: StandardSchema<T>, value: unkno
   const result = standard.validate(value)
   if (result instanceof Promise) {
     result.catch(() => {})
-    const message = `json(schema): this schema of ${standard.vendor} checks asynchronously, and values are read at once`
+    const message = `json(schema): this schema of ${standard.vendor} is asynchronous; use a synchronous schema`
     throw new MillraceError('UNSUPPORTED', message)
   }
   if (result.issues === undefined) return result.value

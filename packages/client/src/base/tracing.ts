@@ -30,7 +30,7 @@ export interface Tracing {
 export function checkTracing(tracing: unknown): void {
   const { send, handle } = (tracing ?? {}) as Partial<Tracing>
   if (tracing === undefined || (typeof send === 'function' && typeof handle === 'function')) return
-  throw new MillraceError('INVALID_ARGUMENT', 'option tracing: is none; `millrace/opentelemetry` has one')
+  throw new MillraceError('INVALID_ARGUMENT', 'option tracing: must be openTelemetry() from `millrace/opentelemetry`')
 }
 
 export function withHeaders(record: RecordInput, added: readonly RecordHeader[]): RecordInput {

@@ -381,7 +381,7 @@ export class ClusterDirectory {
       // The first lookup also needs the node list, so fetch it in parallel.
       !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
     ])
-    if (topic === undefined) throw new MillraceError('INTERNAL', `a broker describes ${name} with nothing`)
+    if (topic === undefined) throw new MillraceError('INTERNAL', `the broker returned no description of ${name}`)
     const id = Number(topic.id)
     // Reject only the deleted topic's id, not lower ids: a restore can bring an earlier topic back.
     if (id !== 0 && id === this.#replaced.get(name)) {

@@ -200,7 +200,7 @@ export class TopicAdmin {
 }
 
 function present(topic: WireTopic | undefined): WireTopic {
-  if (topic === undefined) throw new MillraceError('INTERNAL', 'a broker answers a topic call without a topic')
+  if (topic === undefined) throw new MillraceError('INTERNAL', 'the broker returned no topic')
   return topic
 }
 

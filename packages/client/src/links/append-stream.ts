@@ -128,7 +128,7 @@ export class AppendStream implements AppendLink {
     if (response.hello !== undefined) {
       const { clusterId, node } = response.hello
       if (!this.#options.isOurs(clusterId)) {
-        const message = `at ${this.url} is node ${node} of another cluster (${clusterId}); if that one is meant, connect again`
+        const message = `${this.url} is node ${node} of another cluster (${clusterId}); to use that cluster, connect again`
         this.#fail(new MillraceError('UNREACHABLE', message), false)
         return
       }

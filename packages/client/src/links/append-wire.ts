@@ -64,7 +64,7 @@ export function wireCondition({
 export function answerOf({ result }: AppendResult): Answer {
   if (result.case === 'appended') return storedAnswer(result.value)
   if (result.case === 'error') return detailFailure(result.value)
-  return errorFailure(new MillraceError('INTERNAL', 'a broker answers a batch with nothing'))
+  return errorFailure(new MillraceError('INTERNAL', 'the broker returned no result for a batch'))
 }
 
 export function storedAnswer(appended: Appended): Answer {

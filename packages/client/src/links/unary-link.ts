@@ -81,7 +81,7 @@ export class UnaryLink implements AppendLink {
       const limits = { signal: this.#abort.signal, timeoutMs: this.#timeoutMs }
       const { appended } = await this.#connection.log.append(message, limits)
       if (appended[0] !== undefined) return storedAnswer(appended[0])
-      return errorFailure(new MillraceError('INTERNAL', 'a broker answers a batch with nothing'))
+      return errorFailure(new MillraceError('INTERNAL', 'the broker returned no result for a batch'))
     } catch (reason) {
       const error = rpcError(reason, 'sent')
       if (lacksToken(error)) return { ...errorFailure(error), lacksToken: true }

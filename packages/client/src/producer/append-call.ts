@@ -57,13 +57,13 @@ export class AppendOne implements AppendWaiter {
 function cancellationError(signal: AbortSignal, isDropped: boolean): MillraceError {
   const outcome: Outcome = isDropped ? 'not_stored' : 'unknown'
   const when = isDropped ? 'before it was sent' : 'after it was sent'
-  return new MillraceError('CANCELLED', `the caller gave up ${when}`, { outcome, cause: signal.reason })
+  return new MillraceError('CANCELLED', `the call was cancelled ${when}`, { outcome, cause: signal.reason })
 }
 
 /** Converts an exception thrown before a record was queued into the append's error. Nothing was stored. */
 export function refusalOf(reason: unknown): MillraceError {
   if (reason instanceof MillraceError) return reason
-  return new MillraceError('INTERNAL', `the record was not taken: ${String(reason)}`, {
+  return new MillraceError('INTERNAL', `the record was not accepted: ${String(reason)}`, {
     cause: reason,
     outcome: 'not_stored',
   })

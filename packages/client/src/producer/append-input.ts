@@ -122,7 +122,7 @@ export function encodeKey<K>(codec: Codec<K>, key: K): Uint8Array {
  * @throws INVALID_ARGUMENT
  */
 export function lookupKey<K>(codec: Codec<K>, key: K): Uint8Array {
-  if (key == null) throw new MillraceError('INVALID_ARGUMENT', `key: ${key} is no key`)
+  if (key == null) throw new MillraceError('INVALID_ARGUMENT', `key: must not be ${key}`)
   return new Uint8Array(encodeKey(codec, key))
 }
 
@@ -172,7 +172,7 @@ function entriesOf(headers: HeadersInput): Iterable<RecordHeader | readonly [str
     // A class instance without enumerable properties may hide its headers, which would be lost silently.
     if (entries.length > 0 || prototype === null || prototype === Object.prototype) return entries
   }
-  throw new MillraceError('INVALID_ARGUMENT', `headers: ${String(headers)} is no object with names and values`)
+  throw new MillraceError('INVALID_ARGUMENT', `headers: ${String(headers)} is not an object with names and values`)
 }
 
 /** Estimates a record's size in the append buffer. Exact for bytes and ASCII strings. */

@@ -86,8 +86,8 @@ export function expectationError(
     return new MillraceError('EXPECTATION_FAILED', message, { details: { expected } })
   }
   const why = more.partlyKnown
-    ? 'only some of the records are known by their ids: the call is neither new nor a repeat'
-    : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 || more.partition !== undefined ? '' : ` behind ${after}`}`
+    ? 'only some of the record ids are already stored: the call is neither new nor a retry'
+    : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 || more.partition !== undefined ? '' : ` after ${after}`}`
   return new MillraceError('EXPECTATION_FAILED', `append to ${where}: ${why}`, {
     details: { expected, ...(actual !== undefined && { actual }), ...more },
   })

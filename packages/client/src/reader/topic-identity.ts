@@ -64,7 +64,7 @@ export class TopicIdentity {
     return new MillraceError(
       'TOPIC_REPLACED',
       `topic ${this.#topic} was deleted, and another topic has its name now. Positions and offsets of the old topic do ` +
-        "not count in it. To read the new topic, start over: read({ from: 'earliest' })",
+        "not apply to it. To read the new topic, start over: read({ from: 'earliest' })",
       {
         details: { topic: this.#topic, topicId: this.#id, ...(newTopicId === 0 ? {} : { newTopicId }) },
         ...(cause === undefined ? {} : { cause }),

@@ -152,8 +152,8 @@ test('a password in an address is not shown', async () => {
     .catch((error: unknown) => error)
   expect(refused).toBeInstanceOf(MillraceError)
   expect(inspect(refused, { depth: 9 })).not.toContain('secret')
-  expect(() => connect('ftp://ann:secret@host')).toThrow('"ftp://host" is no URL')
-  expect(() => connect(`millrace_${'a'.repeat(43)}`)).toThrow('the address, which is not shown, is no URL')
+  expect(() => connect('ftp://ann:secret@host')).toThrow('"ftp://host" is not a URL')
+  expect(() => connect(`millrace_${'a'.repeat(43)}`)).toThrow('the address, which is not shown, is not a URL')
 })
 
 test('neither the client nor an error nor a status shows the token', async () => {

@@ -57,13 +57,13 @@ test.each([
   [{ token: 'secret\nsecret' }, 'option token: the token contains spaces, line breaks'],
   [{ token: 'sécret' }, 'or other characters that no token has'],
   [{ token: { secret: 1 } }, 'option token: a token is text, not object'],
-  [{ tls: 'ca.pem' }, 'option tls is no object like'],
+  [{ tls: 'ca.pem' }, 'option tls must be an object like'],
   [{ tls: { certificate: 'secret' } }, 'option certificate of tls does not exist; there are ca, cert, key'],
   [{ tls: { ca: 5 } }, 'option tls.ca is neither PEM text nor the path of a file'],
   [{ tls: { ca: '/nowhere/ca.pem' } }, 'option tls.ca: there is no such file: cannot read /nowhere/ca.pem'],
   [{ tls: { cert: ca.cert } }, 'option tls.key is missing'],
   [{ tls: { ca: ca.key } }, 'option tls.ca has a PRIVATE KEY'],
-  [{ tls: { cert: ca.cert, key: PEM_BODY } }, 'option tls.key: there is no such file, and this is no PEM text'],
+  [{ tls: { cert: ca.cert, key: PEM_BODY } }, 'option tls.key: there is no such file, and this is not PEM text'],
 ])('connect to https:// with %j', async (options, expected) => {
   const text = await message(() => connect('https://127.0.0.1:7070', untyped(options)))
   expect(text).toContain(expected)
@@ -113,8 +113,8 @@ test.each([
   [{ value: 'x', headers: [{ name: 'a' }] }, 'headers: the value of a is neither text nor bytes'],
   [{ value: 'x', headers: [null] }, 'headers: the value of undefined is neither text nor bytes'],
   [{ value: 'x', headers: new Map([['a', 5]]) }, 'headers: the value of a is neither text nor bytes'],
-  [{ value: 'x', headers: new Date(0) }, 'is no object with names and values'],
-  [{ value: 'x', headers: 'a: b' }, 'headers: a: b is no object with names and values'],
+  [{ value: 'x', headers: new Date(0) }, 'is not an object with names and values'],
+  [{ value: 'x', headers: 'a: b' }, 'headers: a: b is not an object with names and values'],
   [{ value: 'x', expect: { offset: 1 } }, 'expect: {"offset":1} is neither'],
   [{ value: 'x', expect: { partitionOffset: -1 } }, 'expect: {"partitionOffset":-1} is neither'],
   [{ value: 'x', expect: { partitionOffset: 1.5 } }, 'is neither'],
@@ -154,8 +154,8 @@ test('appendMany of no array', async () => {
 test.each([
   [undefined, 'from is missing'],
   [{}, 'from is missing'],
-  [{ from: 5 }, 'from 5 is none'],
-  [{ from: {} }, 'from {} is none'],
+  [{ from: 5 }, 'from 5 is invalid'],
+  [{ from: {} }, 'from {} is invalid'],
   [{ from: 'begin' }, "neither 'earliest' nor 'latest'"],
 ])('read(%j)', async (options, expected) => {
   const topic = client.topic('demo', { value: text })
@@ -185,7 +185,7 @@ test('the URL of a route for curl', async () => {
   await expect(lost.topic('demo', { value: text }).append({ value: 'x' })).rejects.toMatchObject({
     code: 'UNSUPPORTED',
     outcome: 'not_stored',
-    message: `nobody at ${url}/v1/topics knows this call: the URL of a node has no path, so try ${url}`,
+    message: `${url}/v1/topics does not implement this call: the URL of a node has no path, so try ${url}`,
   })
   await lost.close()
 })

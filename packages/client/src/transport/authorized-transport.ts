@@ -51,7 +51,7 @@ export function isRenewal({ code, retryable, cause }: MillraceError): boolean {
 }
 
 function renewal(cause: unknown): MillraceError {
-  const message = 'the token of this stream counts no more: a new one is tried'
+  const message = 'the token of this stream is no longer valid: retrying with a new one'
   return new MillraceError('UNAUTHENTICATED', message, { cause, retryable: true })
 }
 

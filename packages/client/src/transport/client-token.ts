@@ -173,7 +173,7 @@ export function checkedToken(token: unknown): string {
 
 /** Describes an error by name and code only. Its message may contain the token, as JSON parse errors do. */
 function kindOf(error: unknown): string {
-  if (!(error instanceof Error)) return 'something that is no Error'
+  if (!(error instanceof Error)) return 'a non-Error value'
   // `fetch` puts the error code in the cause.
   const { code } = ('code' in error ? error : (error.cause ?? {})) as { readonly code?: unknown }
   return code !== undefined && /^\w+$/.test(String(code)) ? `${error.name} (${code})` : error.name

@@ -9,7 +9,7 @@ export function withAdvice(url: string, reason: unknown): unknown {
   const { pathname, origin } = new URL(url)
   const advice =
     pathname === '/'
-      ? 'something else answers there, or a node that is too old for it'
+      ? 'the server is not a Millrace node, or is too old'
       : `the URL of a node has no path, so try ${origin}`
-  return new ConnectError(`nobody at ${url} knows this call: ${advice}`, error.code, undefined, undefined, error)
+  return new ConnectError(`${url} does not implement this call: ${advice}`, error.code, undefined, undefined, error)
 }

@@ -108,7 +108,7 @@ export class Http2Session {
       const isLeftOut = (stream.id ?? 0) > this.#lastTaken
       if (stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM && !isLeftOut) return
       const why = isLeftOut
-        ? 'ends the connection before it takes the call'
+        ? 'closed the connection before accepting the call'
         : 'refuses the call before it begins (REFUSED_STREAM)'
       error.cause ??= new NotProcessedError(`${this.#authority} ${why}`, { isRefused: true })
     })

@@ -17,7 +17,7 @@ interface DialTarget {
 export function nodeCredentials({ urls, dial }: DialTarget, tls: TlsSources | undefined): Credentials {
   if (tls === undefined) return new Credentials()
   if (dial !== undefined) throw wrong('tls: the connections are made by `dial`, which has to know the certificates')
-  if (typeof tls !== 'object' || tls === null) throw wrong('tls is no object like { ca: "ca.pem" }')
+  if (typeof tls !== 'object' || tls === null) throw wrong('tls must be an object like { ca: "ca.pem" }')
   checkOptions('tls', tls, ['ca', 'cert', 'key'])
   for (const [name, source] of Object.entries(tls)) {
     if (source === undefined || typeof source === 'string' || source instanceof Uint8Array) continue

@@ -64,7 +64,7 @@ export function warnOfOtherSettings(
 ): void {
   const others = otherValues(GROUP_FIELDS, options, found)
   if (others === '') return
-  const advice = 'Settings count when it is created: groups.alter changes all but the order'
+  const advice = 'Settings apply only at creation: groups.alter changes all but the order'
   warnOnce(`consumer group ${found.group} of ${found.topic} has ${others}. ${advice}`)
 }
 

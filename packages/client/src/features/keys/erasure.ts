@@ -48,5 +48,5 @@ export async function describeErasure(
 
 function explainOlderNode(cause: unknown): never {
   if (isFromBroker(cause) || rpcError(cause, 'sent').code !== 'UNSUPPORTED') throw cause
-  throw new MillraceError('UNSUPPORTED', 'a node does not know erasures: upgrade all nodes of the cluster', { cause })
+  throw new MillraceError('UNSUPPORTED', 'a node does not support erasing: upgrade all nodes of the cluster', { cause })
 }

@@ -83,7 +83,7 @@ export class Flows {
     validateTopicName(topic)
     checkOptions('flows.list()', options, ['prefix', 'state', 'signal'])
     const { prefix = '', state } = options
-    if (typeof prefix !== 'string') throw invalid(`prefix: ${String(prefix)} is no text`)
+    if (typeof prefix !== 'string') throw invalid(`prefix: ${String(prefix)} is not a string`)
     const states = [...new Set([state ?? []].flat())].map(name => {
       if (Object.hasOwn(FLOW_STATES, name)) return FLOW_STATES[name]
       throw invalid(`state: ${String(name)} is none of ${Object.keys(FLOW_STATES).join(', ')}`)
@@ -176,7 +176,7 @@ export async function startFlow<T, K>(
   }
   const { flow } = await (context.tracing === undefined ? send([]) : context.tracing.send({ topic, count: 1 }, send))
   if (flow !== undefined) return flowOf(flow)
-  throw new MillraceError('INTERNAL', `a broker answers with nothing about the flow ${id}`)
+  throw new MillraceError('INTERNAL', `the broker returned no state for flow ${id}`)
 }
 
 /** Runs a flow call with retries. Calls for the same flow id keep their order. */

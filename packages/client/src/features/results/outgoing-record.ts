@@ -49,7 +49,7 @@ export class OutgoingRecord {
     if (!Array.isArray(list)) throw invalid(`${name}: must be a list such as [orders.record({ key, value })]`)
     return Array.from(list, (item: unknown, at) => {
       if (!(item instanceof OutgoingRecord))
-        throw invalid(`${name}[${at}]: is no record of a topic; topic.record({ key, value }) makes one`)
+        throw invalid(`${name}[${at}]: must be created with topic.record({ key, value })`)
       if (item.#directory !== directory) throw invalid(`${name}[${at}]: ${item.topic} belongs to another client`)
       return item.#routed
     })

@@ -72,12 +72,15 @@ function timeOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
     throw new MillraceError('INVALID_ARGUMENT', `schedule() takes one of delayMs, at, cron and everyMs, not ${names}`)
   }
   if (timeZone !== undefined && cron === undefined)
-    throw new MillraceError('INVALID_ARGUMENT', 'timeZone: it belongs to cron')
+    throw new MillraceError('INVALID_ARGUMENT', 'timeZone: requires cron')
   checkRecordId(id)
   if (delayMs !== undefined)
     return { id, delayMs: BigInt(Math.round(checkNumber('scheduleDelayMs', delayMs, 'delayMs'))) }
   if (everyMs !== undefined) return { id, everyMs: BigInt(checkNumber('everyMs', everyMs)) }
   if (at !== undefined) return { id, atMs: BigInt(checkNumber('time', at instanceof Date ? at.getTime() : at, 'at')) }
   if (typeof cron === 'string' && cron.trim() !== '') return { id, cron, timeZone: timeZone ?? '' }
-  throw new MillraceError('INVALID_ARGUMENT', `cron: ${JSON.stringify(cron)} is no expression such as 0 9 * * MON-FRI`)
+  throw new MillraceError(
+    'INVALID_ARGUMENT',
+    `cron: ${JSON.stringify(cron)} is not an expression such as 0 9 * * MON-FRI`,
+  )
 }

@@ -32,9 +32,9 @@ export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
   const { id, cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
   const hasRecurringRules = until !== undefined || times !== undefined || overlap !== undefined
   if (hasRecurringRules && (cron ?? everyMs) === undefined)
-    throw invalid('until, times and overlap: they belong to cron or everyMs')
+    throw invalid('until, times and overlap: require cron or everyMs')
   if (atLatest !== undefined) {
-    if ((delayMs ?? at) === undefined) throw invalid('atLatest: it belongs to delayMs or at')
+    if ((delayMs ?? at) === undefined) throw invalid('atLatest: requires delayMs or at')
     return { atLatestMs: BigInt(Math.round(checkNumber('scheduleDelayMs', atLatest, 'atLatest'))) }
   }
   if (!hasRecurringRules) return undefined
@@ -50,7 +50,7 @@ export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
 
 function groupOf(overlap: NonNullable<ScheduleRules['overlap']>): string {
   if (typeof overlap?.group !== 'string')
-    throw invalid("overlap: it names a consumer group, as in { group: 'reports' }")
+    throw invalid("overlap: must name a consumer group, as in { group: 'reports' }")
   checkOptions('overlap', overlap, ['group'])
   validateGroupName(overlap.group)
   return overlap.group

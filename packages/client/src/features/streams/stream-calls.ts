@@ -153,7 +153,7 @@ export function described({ topic, stream }: StreamName): string {
 export function streamError(reason: unknown, { url }: StreamRoute): MillraceError {
   const error = rpcError(reason, 'sent')
   if (error.code !== 'UNSUPPORTED' || isFromBroker(reason) || error.details.option !== undefined) return error
-  const message = `${url} does not know streams: upgrade all nodes of the cluster, or check that this is the URL of a node`
+  const message = `${url} does not support streams: upgrade all nodes of the cluster, or check that this is the URL of a node`
   return new MillraceError('UNSUPPORTED', message, { cause: reason })
 }
 

@@ -88,7 +88,7 @@ export class StreamItems<T> {
    */
   caughtUp(): void {
     if (this.#skipped === 0) return
-    const message = `from: the offset lies behind the end of ${described(this.#name)}, so it belongs to another stream`
+    const message = `from: the offset is past the end of ${described(this.#name)}, so it belongs to another stream`
     throw new MillraceError('INVALID_ARGUMENT', message, { details: { ...this.#name } })
   }
 

@@ -27,7 +27,7 @@ export function listStreams(
 ): AsyncGenerator<StreamDescription, void, undefined> {
   checkOptions('streams()', options, ['prefix', 'since', 'signal'])
   const { prefix = '', since, signal } = options
-  if (typeof prefix !== 'string') throw new MillraceError('INVALID_ARGUMENT', 'prefix: takes a text, such as chat/')
+  if (typeof prefix !== 'string') throw new MillraceError('INVALID_ARGUMENT', 'prefix: must be a string such as chat/')
   const sinceMs = since instanceof Date ? since.getTime() : since
   const filter = {
     topic,

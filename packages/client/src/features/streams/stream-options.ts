@@ -119,7 +119,7 @@ export function wireExpiry({
 }
 
 export function descriptionOf({ info }: { readonly info?: StreamInfo | undefined }): StreamDescription {
-  if (info === undefined) throw new MillraceError('INTERNAL', 'a broker describes a stream with nothing')
+  if (info === undefined) throw new MillraceError('INTERNAL', 'the broker returned no stream description')
   return streamDescription(info)
 }
 

@@ -38,7 +38,7 @@ export function encodeValue<T>(codec: Codec<T>, framing: Framing, value: T): Uin
   const data = typeof encoded === 'string' ? utf8.encode(encoded) : new Uint8Array(encoded)
   if (framing === 'pieces') checkSize('streamAppendBytesMax', data.length)
   else if (data.length === 0)
-    throw new MillraceError('INVALID_ARGUMENT', 'value: the codec makes no bytes of it, which a stream cannot hold')
+    throw new MillraceError('INVALID_ARGUMENT', 'value: encodes to 0 bytes, which a stream cannot store')
   else checkSize('streamMessageBytesMax', data.length)
   return data
 }

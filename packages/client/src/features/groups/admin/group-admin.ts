@@ -451,11 +451,11 @@ function checkKnown(settings: GroupSettings, group: WireGroup | undefined): void
   const answered = fieldsIn(GROUP_FIELDS, group?.settings ?? {})
   const unknown = Object.keys(groupSettings(settings)).find(name => !Object.hasOwn(answered, name))
   if (unknown === undefined) return
-  throw new MillraceError('UNSUPPORTED', `${unknown}: the node that answered does not know it yet; upgrade all nodes`)
+  throw new MillraceError('UNSUPPORTED', `${unknown}: the responding node does not support it; upgrade all nodes`)
 }
 
 function present(group: WireGroup | undefined): WireGroup {
-  if (group === undefined) throw new MillraceError('INTERNAL', 'a broker answers a call about a group without it')
+  if (group === undefined) throw new MillraceError('INTERNAL', 'the broker returned no consumer group')
   return group
 }
 

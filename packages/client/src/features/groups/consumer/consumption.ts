@@ -37,7 +37,7 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
         subscriber.error(error)
       }
       if (runOnly.length > 0) {
-        const why = 'counts for run(); here the operators decide, such as processEach()'
+        const why = 'applies only to run(); with subscribe(), use an operator such as processEach()'
         fail(new MillraceError('INVALID_ARGUMENT', `option ${runOnly[0]} of consume() ${why}`))
         return undefined
       }
@@ -53,7 +53,7 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
       return () => {
         closed.removeEventListener('abort', complete)
         ready.reject(
-          fromCaller(new MillraceError('CANCELLED', 'the subscription ended before it took part in its group')),
+          fromCaller(new MillraceError('CANCELLED', 'the subscription ended before it joined its consumer group')),
         )
         const left = member.leave(scope.closeTimeoutMs).finally(() => scope.leaving.delete(left))
         scope.leaving.add(left)

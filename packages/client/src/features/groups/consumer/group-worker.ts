@@ -137,7 +137,7 @@ export class GroupWorker implements AsyncDisposable {
 
   #forget(): void {
     this.#workers.delete(this)
-    const message = 'the worker was stopped before it took part in its group'
+    const message = 'the worker was stopped before it joined its consumer group'
     this.#start.reject(this.#fromCaller(new MillraceError('CANCELLED', message)))
     this.#end.resolve()
   }

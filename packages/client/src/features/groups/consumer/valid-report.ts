@@ -12,7 +12,7 @@ export function validReport(given: Report, topic: string): Report | undefined {
   const { percent, note } = given ?? {}
   const problem = optionsError('report()', given, ['percent', 'note'])?.message ?? problemOf(percent, note)
   if (problem === undefined) return { percent, note }
-  warnOnce(`a report on a record of ${topic} was left out: ${problem}`)
+  warnOnce(`a report on a record of ${topic} was ignored: ${problem}`)
   return undefined
 }
 

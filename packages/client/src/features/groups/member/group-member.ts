@@ -187,7 +187,7 @@ export class GroupMember implements SlotUser, CreditUser {
     await this.#until(() => this.#running === 0)
     grace.cancel()
     if (await this.#closeWhenAnswered(limitMs)) return
-    const message = `settlements of group ${this.#options.group} were not confirmed within ${limitMs} ms: their records may come again`
+    const message = `settlements of group ${this.#options.group} were not confirmed within ${limitMs} ms: their records may be redelivered`
     throw new MillraceError('CANCELLED', message, { outcome: 'unknown' })
   }
 
@@ -210,7 +210,7 @@ export class GroupMember implements SlotUser, CreditUser {
       this.#beginToStop()
       await this.#closeWhenAnswered(limitMs)
     })
-    for (const partition of this.#partitions) partition.interrupt('the record was taken away')
+    for (const partition of this.#partitions) partition.interrupt('the record was taken back')
     await taken
   }
 
@@ -531,7 +531,6 @@ export class GroupMember implements SlotUser, CreditUser {
 
 function noStreams(url: string, topic: string, group: string): MillraceError {
   const route = `POST /v1/topics/${topic}/groups/${group}/take`
-  const why =
-    'a worker needs a stream in both directions, and what answers there passes none on, as proxies over HTTP/1.1'
+  const why = 'a worker needs a bidirectional stream, which this server (an HTTP/1.1 proxy?) does not forward'
   return new MillraceError('UNSUPPORTED', `${url}: ${why}; take records with ${route} instead`)
 }

@@ -98,7 +98,7 @@ export class HandedOutRecord extends HeldRecord {
 
   /** Ends the record with an unknown outcome: its results may or may not have been appended. */
   endUnknown(): void {
-    const message = `it is not known whether record ${this.offset} counts with these results or those of another attempt`
+    const message = `it is not known whether record ${this.offset} was committed with these results or those of another attempt`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }
 
@@ -106,7 +106,7 @@ export class HandedOutRecord extends HeldRecord {
   lose(): void {
     // No handler has received the record, so there is nobody to notify.
     if (this.#run !== undefined) return
-    if (this.outcome === undefined) this.interrupt('the record was taken away')
+    if (this.outcome === undefined) this.interrupt('the record was taken back')
     this.#end(this.#takenBack())
   }
 
@@ -116,7 +116,7 @@ export class HandedOutRecord extends HeldRecord {
       this.lose()
       return
     }
-    const message = `it is not known whether the result of record ${this.offset} counts: it may come again`
+    const message = `it is not known whether the settlement of record ${this.offset} was committed: it may be redelivered`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }
 
@@ -147,7 +147,7 @@ export class HandedOutRecord extends HeldRecord {
   }
 
   #takenBack(): MillraceError {
-    const message = `record ${this.offset} was taken away from this member: its result does not count`
+    const message = `record ${this.offset} was taken back from this member: its settlement is ignored`
     return new MillraceError('RECORD_TAKEN_BACK', message)
   }
 
