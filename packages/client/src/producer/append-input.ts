@@ -1,6 +1,6 @@
 /** The input of `topic.append()`, and its validation and encoding. */
-import { checkOptions, type FlowName, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
-import type { Codec } from '../base/codec.ts'
+import { type FlowName, MillraceError, optionsError, type RecordHeader, type RecordInput } from '@millrace/record'
+import { bytes as bytesCodec, type Codec, text } from '../base/codec.ts'
 import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
 import type { Expectation } from './expectation.ts'
 
@@ -87,7 +87,23 @@ export function checkRecord(call: string, input: AppendInput<unknown, unknown>):
   if (typeof input !== 'object' || input === null) {
     throw new MillraceError('INVALID_ARGUMENT', `append takes an object such as { key, value }, not ${String(input)}`)
   }
-  checkOptions(call, input, MEMBERS, passedMembers(input))
+  const error = optionsError(call, input, MEMBERS, passedMembers(input))
+  if (error === undefined) return
+  refuseScheduling(call, input)
+  throw error
+}
+
+const SCHEDULE_OPTIONS = ['delayMs', 'at', 'cron', 'everyMs', 'after']
+
+/** @throws INVALID_ARGUMENT if `options` has an option that only `topic.schedule()` accepts */
+export function refuseScheduling(call: string, options: unknown, advice = ''): void {
+  const name = Object.keys(options ?? {}).find(
+    key => SCHEDULE_OPTIONS.includes(key) && Object(options)[key] !== undefined,
+  )
+  if (name === undefined) return
+  const condition = name === 'after' ? '; for a condition, use expect: { after }' : ''
+  const remedy = `to append later, use topic.schedule({ value, ${name} })${advice}${condition}`
+  throw new MillraceError('INVALID_ARGUMENT', `${call} takes no ${name}: ${remedy}`)
 }
 
 /**
@@ -128,7 +144,7 @@ export function lookupKey<K>(codec: Codec<K>, key: K): Uint8Array {
 
 function tombstone(value: unknown): null {
   if (value === null) return null
-  throw new MillraceError('INVALID_ARGUMENT', 'value: undefined (a tombstone is null)')
+  throw new MillraceError('INVALID_ARGUMENT', 'value: undefined; for a tombstone, pass null and use nullable(codec)')
 }
 
 /** @throws INVALID_ARGUMENT with the codec's error as its cause */
@@ -143,7 +159,15 @@ export function encode<T>(codec: Codec<T>, value: T & {}, what: string): Uint8Ar
     })
   }
   if (typeof encoded === 'string' || encoded instanceof Uint8Array) return encoded
-  throw new MillraceError('INVALID_ARGUMENT', `${what}: the codec takes no ${typeof value}`)
+  throw new MillraceError('INVALID_ARGUMENT', `${what}: ${wrongType(codec, typeof encoded, what)}`)
+}
+
+/** Explains why a codec returned neither a string nor bytes. `text` and `bytes` return their input unchanged. */
+function wrongType(codec: unknown, type: string, what: string): string {
+  if (codec !== text && codec !== bytesCodec)
+    return `the codec's encode() must return a string or Uint8Array, not ${type}`
+  const accepts = codec === text ? 'text codec accepts strings' : 'bytes codec accepts Uint8Array'
+  return `the ${accepts}, not ${type}; convert it, or pass { ${what}: json() } to client.topic()`
 }
 
 function toBytes(value: Uint8Array | string): Uint8Array {

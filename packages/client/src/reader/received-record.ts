@@ -189,3 +189,20 @@ export class ReceivedRecord<T, K = string> {
 }
 
 const decoder = new TextDecoder()
+
+/** Makes `console.log` show the key and value, which it would omit as getters. Browsers ignore this symbol. */
+Object.defineProperty(ReceivedRecord.prototype, Symbol.for('nodejs.util.inspect.custom'), {
+  value(this: ReceivedRecord<unknown, unknown>) {
+    const { topic, partition, offset, timestamp } = this
+    return { topic, partition, offset, timestamp, key: printable(this, 'key'), value: printable(this, 'value') }
+  },
+})
+
+function printable(record: ReceivedRecord<unknown, unknown>, part: 'key' | 'value'): unknown {
+  try {
+    return record[part]
+  } catch (error) {
+    const { code, message } = error as MillraceError
+    return `<${code}: ${message}>`
+  }
+}

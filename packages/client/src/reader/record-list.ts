@@ -62,3 +62,15 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
     return new ReceivedRecord(this.#origin, run.columns, i, run.baseOffset + i, run.timestamp)
   }
 }
+
+/** Makes `console.log` show the records. The depth limit restarts here, so that printing a batch shows their values. */
+Object.defineProperty(RecordList.prototype, Symbol.for('nodejs.util.inspect.custom'), {
+  value(
+    this: RecordList<unknown>,
+    depth: number,
+    options: object,
+    inspect: (value: unknown, options: object) => string,
+  ) {
+    return depth < 0 ? '[RecordList]' : `RecordList(${this.length}) ${inspect(this.slice(), options)}`
+  },
+})

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { inspect } from 'node:util'
 import { MillraceError } from '@millrace/record'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Client, connect, processEach, type Topic, text } from '../index.ts'
+import { bytes, type Client, connect, json, processEach, type Topic, text } from '../index.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { ca } from '../testing/test-certificates.ts'
 
@@ -107,8 +107,7 @@ test.each([undefined, {}, { value: 'json' }])('a topic with %j for a codec', asy
 test.each([
   [undefined, 'append takes an object'],
   ['x', 'append takes an object'],
-  [{ key: 'x' }, 'value: undefined'],
-  [{ value: 5 }, 'value: the codec takes no number'],
+  [{ key: 'x' }, 'value: undefined; for a tombstone, pass null and use nullable(codec)'],
   [{ value: 'x', headers: { a: 5 } }, 'headers: the value of a is neither text nor bytes'],
   [{ value: 'x', headers: [{ name: 'a' }] }, 'headers: the value of a is neither text nor bytes'],
   [{ value: 'x', headers: [null] }, 'headers: the value of undefined is neither text nor bytes'],
@@ -135,6 +134,42 @@ test.each<[string, (topic: Topic<string>) => unknown, string]>([
   ['processEach', () => processEach(() => 1, untyped({ by: 'keys' })), 'by: "keys" is none of'],
 ])('an option that %s does not have there', async (_, call, expected) => {
   expect(await message(() => call(client.topic('demo', { value: text })))).toContain(expected)
+})
+
+test.each([
+  [text, 'the text codec accepts strings, not number; convert it, or pass { PART: json() } to client.topic()'],
+  [bytes, 'the bytes codec accepts Uint8Array, not number; convert it, or pass { PART: json() } to client.topic()'],
+  [{ ...text }, "the codec's encode() must return a string or Uint8Array, not number"],
+])('a key or value of the wrong type names the remedy (codec %#)', async (codec, expected) => {
+  for (const part of ['key', 'value']) {
+    const topic = client.topic('demo', { value: text, [part]: codec })
+    const refusal = await message(() => topic.append({ value: 'x', [part]: 5 }))
+    expect(refusal).toBe(`${part}: ${expected.replace('PART', part)}`)
+  }
+})
+
+test('null in a stream names the remedy', async () => {
+  const validate = () => ({ issues: [{ message: 'expected a string' }] })
+  const strict = json<string>({ '~standard': { version: 1, vendor: 'test', validate } })
+  const append = (value: typeof text) => client.topic('demo', { value }).stream('s').append(untyped(null))
+  expect(await message(() => append(strict))).toContain('make its schema nullable')
+  expect(await message(() => append(text))).toContain('null needs json()')
+})
+
+test.each(['delayMs', 'at', 'cron', 'everyMs', 'after'])('%s in an append points to topic.schedule', async name => {
+  const topic = client.topic('demo', { value: text })
+  const plain = { value: 'x' }
+  const later = { ...plain, [name]: 0 }
+  for (const call of [
+    () => topic.append(later),
+    () => loose(topic)(plain, { [name]: 0 }),
+    () => topic.appendMany([later]),
+    () => topic.appendMany([later], { atomic: true }),
+    () => topic.appendMany([plain], { [name]: 0 }),
+    () => topic.record(later),
+  ])
+    expect(await message(call)).toContain(`topic.schedule({ value, ${name} })`)
+  await topic.append({ ...plain, [name]: undefined })
 })
 
 test('a record that was read may be appended, also as a copy, and with its index', async () => {

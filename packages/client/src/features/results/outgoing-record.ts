@@ -2,7 +2,13 @@
 import { checkOptions, checkRecordParts, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import { type Tracing, withHeaders } from '../../base/tracing.ts'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
-import { type AppendInput, encodeInput, estimateBytes, passedMembers } from '../../producer/append-input.ts'
+import {
+  type AppendInput,
+  encodeInput,
+  estimateBytes,
+  passedMembers,
+  refuseScheduling,
+} from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
 import type { Route } from '../../producer/route.ts'
@@ -19,12 +25,6 @@ export interface RoutedRecord {
 }
 
 const MEMBERS = ['value', 'key', 'headers', 'partition', 'partOf', 'contentType', 'createTime', 'expect'] as const
-const NOT_YET = 'to have it come later, append a job that schedules it'
-const REFUSED_MEMBERS: readonly (readonly [name: string, why: string])[] = [
-  ['id', 'records that are appended together are stored once without one'],
-  ['delayMs', NOT_YET],
-  ['at', NOT_YET],
-]
 
 /** An encoded record for `delivery.ack({ append })` or `client.appendAll()`. It can be used more than once. */
 export class OutgoingRecord {
@@ -72,8 +72,9 @@ export interface AckOptions {
 export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingInput<T, K>): RoutedRecord {
   if (typeof input !== 'object' || input === null)
     throw invalid(`record() takes an object such as { key, value }, not ${String(input)}`)
-  for (const [name, why] of REFUSED_MEMBERS)
-    if (Reflect.get(input, name) !== undefined) throw invalid(`record() takes no ${name}: ${why}`)
+  if (Reflect.get(input, 'id') !== undefined)
+    throw invalid('record() takes no id: records that are appended together are stored once without one')
+  refuseScheduling('record()', input, ', or append a job that calls it')
   checkOptions('record()', input, MEMBERS, passedMembers(input))
   const record = owned(encodeInput(input, target.codecs))
   checkRecordParts(record)

@@ -46,12 +46,19 @@ export function encodeValue<T>(codec: Codec<T>, framing: Framing, value: T): Uin
 /** Encodes JSON `null`. Codecs never receive `null`, so the schema is checked by decoding it instead. */
 function encodeNull<T>(codec: Codec<T>, framing: Framing, value: unknown): Uint8Array {
   if (value !== null || framing !== 'messages')
-    throw new MillraceError('INVALID_ARGUMENT', `value: ${value} cannot be appended to this stream`)
+    throw new MillraceError(
+      'INVALID_ARGUMENT',
+      `value: ${value} cannot be appended to this stream; pass a value (null needs json())`,
+    )
   const data = utf8.encode('null')
   try {
     codec.decode(data)
   } catch (cause) {
-    throw new MillraceError('INVALID_ARGUMENT', `value: the codec takes no null: ${String(cause)}`, { cause })
+    throw new MillraceError(
+      'INVALID_ARGUMENT',
+      `value: the codec rejects null; make its schema nullable: ${String(cause)}`,
+      { cause },
+    )
   }
   return data
 }
