@@ -6,7 +6,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { packageTrouble } from '../release/check.ts'
+import { packageProblems } from '../release/check.ts'
 import { brokenArrows } from './arrows.ts'
 import { defectMisfits } from './chaos/planted-defects.ts'
 import { exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
@@ -121,7 +121,7 @@ const STEPS: readonly Step[] = [
   protocolIsCompatible,
   generatedCodeIsCurrent,
   command('knip', []),
-  { name: 'the package that is published', run: packageTrouble },
+  { name: 'the package that is published', run: packageProblems },
   nothingIsPostponed,
   mutantsFit,
   problems('the manual stays within its word limits', () => exceededWordLimits('.')),

@@ -115,7 +115,7 @@ test('others get what is taken from a worker that is stuck', async () => {
   expect(await client.groups.takeBack('jobs', 'g', { member: member + 1 })).toBe(0)
   const taken = await client.groups.takeBack('jobs', 'g', { member })
   expect(taken).toBeGreaterThanOrEqual(1)
-  expect(await told.promise).toBe('the record was taken away')
+  expect(await told.promise).toBe('the record was taken back')
   await expect.poll(() => handled).toEqual(['first', 'second'])
   await other.stop()
   expect(await post('take-back', {})).toEqual({ taken: 0 })

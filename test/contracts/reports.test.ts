@@ -71,7 +71,7 @@ test('a wrong report is left out with one warning, and the job goes on', async (
   delivery.report({ percent: 0 })
   for (const wrong of [{ percent: 101 }, { percent: Number.NaN }, { note: 7 }, { progress: 5 }, 50])
     delivery.report(wrong as never)
-  expect(warn.mock.calls.map(([warning]) => String(warning).split('left out: ')[1])).toEqual([
+  expect(warn.mock.calls.map(([warning]) => String(warning).split('ignored: ')[1])).toEqual([
     'percent must be a number from 0 to 100',
     'note must be text',
     'option progress of report() does not exist; there are percent, note',

@@ -218,8 +218,8 @@ test('HTTP takes the rules, lists them, and cancels by a prefix', async () => {
 })
 
 test.each([
-  [{ delayMs: 5, times: 2 }, 'they belong to cron or everyMs'],
-  [{ everyMs: HOUR_MS, atLatest: 5 }, 'atLatest: it belongs to delayMs or at'],
+  [{ delayMs: 5, times: 2 }, 'require cron or everyMs'],
+  [{ everyMs: HOUR_MS, atLatest: 5 }, 'atLatest: requires delayMs or at'],
   [{ delayMs: 5, atLatest: Date.now() }, 'is no number from 0 to'],
   [{ everyMs: HOUR_MS, times: 0 }, 'times: 0 is no whole number from 1'],
   [{ everyMs: HOUR_MS, until: new Date('soon') }, 'until: NaN'],

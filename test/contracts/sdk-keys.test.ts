@@ -208,7 +208,7 @@ describe('conditions', () => {
     expect(await call('a', 'b')).toMatchObject([0, 1].map(offset => ({ offset, duplicate: true })))
     await expect(call('b', 'c')).rejects.toMatchObject({
       ...REFUSED,
-      message: expect.stringContaining('neither new nor a repeat'),
+      message: expect.stringContaining('neither new nor a retry'),
       details: { partlyKnown: true, notStored: 2 },
     })
   })
@@ -258,8 +258,8 @@ describe('conditions', () => {
       ['value: undefined', () => topic.appendMany([record, { key: 'k' } as never], none)],
       ['in its options', () => topic.appendMany([{ ...record, ...none }])],
       ['option expect', () => topic.schedule({ ...record, delayMs: 0, ...none })],
-      ['null is no key', () => topic.read({ key: null as never, from: 'earliest' })],
-      ['undefined is no key', () => topic.latest(undefined as never)],
+      ['must not be null', () => topic.read({ key: null as never, from: 'earliest' })],
+      ['must not be undefined', () => topic.latest(undefined as never)],
       ['use latest(key)', () => topic.observe({ key: 'k', from: { last: 1 } })],
     ]
     for (const [words, call] of calls) {

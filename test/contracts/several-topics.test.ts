@@ -3,7 +3,7 @@
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, json, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
-import { Patience } from '../../packages/client/src/features/groups/member/patience.ts'
+import { PriorityWait } from '../../packages/client/src/features/groups/member/priority-wait.ts'
 
 interface Letter {
   readonly to: string
@@ -170,8 +170,8 @@ test.each([
   await Promise.all([urgent.appendMany(calls(100)), normal.appendMany(letters(100))])
   const seen: string[] = []
   // A topic whose records are later than usual loses its turns. Here it keeps them, so the machine's speed does not matter.
-  vi.spyOn(Patience.prototype, 'limitMs', 'get').mockReturnValue(60_000)
-  vi.spyOn(Patience.prototype, 'isEarly').mockImplementation(Number.isFinite)
+  vi.spyOn(PriorityWait.prototype, 'limitMs', 'get').mockReturnValue(60_000)
+  vi.spyOn(PriorityWait.prototype, 'isEarly').mockImplementation(Number.isFinite)
   onTestFinished(() => void vi.restoreAllMocks())
   // Weights count only among topics that the worker has joined, so the first handlers wait for that.
   const joined = Promise.withResolvers<void>()
@@ -239,7 +239,7 @@ test('a wrong list is refused by name', async () => {
   const consume = (topics: unknown) => () => client.consume(topics as [], { group: 'mail' })
   expect(consume(urgent)).toThrow('topics: must be a list of topics')
   expect(consume([])).toThrow('topics: must be a list of topics')
-  expect(consume([urgent, 'normal'])).toThrow('topics[1]: is no topic')
+  expect(consume([urgent, 'normal'])).toThrow('topics[1]: is not a topic')
   expect(consume([urgent, foreign])).toThrow('topics[1]: normal belongs to another client')
   expect(consume([urgent, client.topic('urgent', { value: text })])).toThrow('topics[1]: urgent is in the list twice')
   expect(() => client.consume([urgent], { group: 'mail', concurency: 2 } as never)).toThrow('option concurency')

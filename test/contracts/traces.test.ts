@@ -149,5 +149,5 @@ test('without an active span records get no headers, and those that are there st
 })
 
 test('what is no tracing is refused', () => {
-  expect(() => connect(broker, { tracing: {} as never })).toThrow(/option tracing: is none/)
+  expect(() => connect(broker, { tracing: {} as never })).toThrow(/option tracing: must be openTelemetry/)
 })

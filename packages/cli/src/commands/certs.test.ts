@@ -107,7 +107,7 @@ test.each([
   [['create-client', '../billing'], /NAME: "\.\.\/billing" is not a name of an identity/],
   [['create-ca', '--cluster-id', 'my orders'], /--cluster-id: "my orders" is not 1 to 64 printable/],
   [['show', '/no/such/file'], /cannot read \/no\/such\/file/],
-  [['show', import.meta.filename], /is no PEM text/],
+  [['show', import.meta.filename], /is not PEM text/],
 ])('refuses %j', async (args, message) => {
   expect(await certs(...args)).toMatchObject({ exitCode: 2, stdout: '', stderr: expect.stringMatching(message) })
 })

@@ -63,7 +63,7 @@ test('a certificate of another node, or of no node, ends the start', async () =>
   writeFileSync(files.ca, 'none')
   expect(refusal(() => NodeTls.open(config, IDENTITY, SILENT))).toMatchObject({
     code: 'CONFIG_INVALID',
-    message: expect.stringContaining(`tls.ca ${files.ca} is no PEM text`),
+    message: expect.stringContaining(`tls.ca ${files.ca} is not PEM text`),
   })
 })
 

@@ -55,7 +55,7 @@ test('text that is cut anywhere comes whole, with offsets between characters', {
       const items = itemsFrom(text)
       let seen = ''
       for (let at = 0; at < data.length; ) {
-        const part = data.subarray(at, at + sizes.next().value!)
+        const part = data.subarray(at, at + (sizes.next().value ?? 1))
         at += part.length
         for (const { value, offset } of items.of(chunk(part, String(at)))) {
           seen += value

@@ -1,7 +1,7 @@
 /** A member of a group in one partition: a process whose handlers take time and may fail. Hosts the SDK's `HeldRecords`. */
 import {
   blockingExcess,
-  freeRoom,
+  freeCapacity,
   type HandledAs,
   HeldRecord,
   HeldRecords,
@@ -205,7 +205,7 @@ export class Member implements StreamClient {
     }))
     const jobs = settled.flatMap(record => this.#options.results?.sent(record) ?? [])
     const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
-    const room = this.isOld ? WINDOW - this.#held.size : freeRoom(this.#room, isBlocked)
+    const room = this.isOld ? WINDOW - this.#held.size : freeCapacity(this.#room, isBlocked)
     stream.say({
       room: Math.max(0, room),
       settlements,
@@ -238,7 +238,7 @@ export class Member implements StreamClient {
     return this.#held.giveBack(running < HANDLERS ? blockingExcess(this.#room) : this.#pace.excess(held, nowMs))
   }
 
-  get #room(): Parameters<typeof freeRoom>[0] {
+  get #room(): Parameters<typeof freeCapacity>[0] {
     const { size, running } = this.#held
     const ahead = Math.min(WINDOW - HANDLERS, this.#pace.ahead(this.#world.nowMs))
     return { handlers: HANDLERS, ahead, running, held: size - running, granted: 0 }
