@@ -6,7 +6,7 @@ export interface ConsoleFile {
 
 export interface ConsoleFiles {
   readonly page: ConsoleFile
-  /** Everything else, by name. A name changes with its content. */
+  /** The console's assets, by content-hashed file name. */
   readonly files: ReadonlyMap<string, ConsoleFile>
 }
 

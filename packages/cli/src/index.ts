@@ -1,7 +1,4 @@
-/**
- * What other programs use of the command line: starting its processes and clusters of them. The testkit does; nothing
- * else in the workspace depends on this package.
- */
+/** Exports with which the testkit starts node processes and local clusters. */
 export * from './cluster/cluster-summary.ts'
 export * from './cluster/cluster-target.ts'
 export { nodeStatus } from './cluster/node-api.ts'

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { nodeTooOld } from './process/node-version.ts'
-/** The `millrace` command: takes the process's arguments and streams, and ends it with the exit code. */
+/** Entry point of the `millrace` command. */
 import { EXIT } from './terminal/exit-code.ts'
 
 const versionError = nodeTooOld(process.versions.node, process.execPath)
@@ -14,7 +14,7 @@ const { respectNohup } = await import('./process/hang-up.ts')
 respectNohup()
 collectYoungBuffersFirst()
 useCompileCache()
-// Imported after that call, so that they come from the cache.
+// Imported after useCompileCache(), so that these modules load from the compile cache.
 const { runProgram } = await import('./program.ts')
 const { processTerminal } = await import('./terminal/terminal.ts')
 const { closeLogins } = await import('./sign-in/command-logins.ts')

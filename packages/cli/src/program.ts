@@ -1,5 +1,5 @@
 /**
- * The command line as a whole: which commands there are, and how any of them ends. Runs no command by being imported.
+ * Assembles the command tree, and maps errors to messages and exit codes. Importing this module has no side effects.
  */
 
 import { readFileSync } from 'node:fs'
@@ -17,7 +17,7 @@ type MakeCommand = (
   program: Command,
 ) => Command | Promise<Command>
 
-/** By name, in the order of the help. Loaded when they are needed: a node that starts does not wait for the client's code. */
+/** Command factories, in help order. They import lazily, so that `serve`, for example, does not load the SDK. */
 const COMMANDS: Readonly<Record<string, MakeCommand>> = {
   dev: async terminal => (await import('./commands/dev.ts')).devCommand(terminal),
   tour: async (terminal, setExitCode) => (await import('./commands/tour.ts')).tourCommand(terminal, setExitCode),
@@ -47,11 +47,11 @@ const COMMANDS: Readonly<Record<string, MakeCommand>> = {
   completion: async (terminal, _, program) =>
     (await import('./commands/completion.ts')).completionCommand(terminal, () => program),
 }
-/** It prints what all the others have. */
+/** The only command that needs the whole command tree. */
 const NEEDS_ALL = 'completion'
 
 /**
- * Builds the command line: with all commands, or with the one that is asked for.
+ * Builds the command tree, with only the `asked` command if that is enough.
  *
  * @param setExitCode for commands that print a result and still fail
  */
@@ -71,12 +71,12 @@ export async function buildProgram(
   return program
 }
 
-/** The command and all below it. */
+/** Returns a command and all its descendants. */
 export function allCommands(command: Command): Command[] {
   return [command, ...command.commands.flatMap(allCommands)]
 }
 
-/** Runs one command line and returns its exit code. Prints its error, in one line, itself. */
+/** Runs one command line, prints any error as one line, and returns the exit code. */
 export async function runProgram(given: readonly string[], terminal: Terminal): Promise<ExitCode> {
   // npm wants `--` before the arguments of a script. People write it for pnpm too, which passes it on.
   const args = given[0] === '--' ? given.slice(1) : given
@@ -86,7 +86,7 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
     const setExitCode = (code: ExitCode): void => {
       exitCode = code
     }
-    // Many try `help` and `help tail` first.
+    // Accept `help` and `help tail` as aliases of --help.
     const words = args[0] === 'help' ? [...args.slice(1), '--help'] : [...args]
     const program = await buildProgram(terminal, setExitCode, words[0])
     await program.parseAsync(withoutSeparator(program, words), { from: 'user' })
@@ -95,13 +95,13 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
     return exitCode
   } catch (error) {
     const loginProblem = await closeLogins()
-    // --help and --version end this way too, with exit code 0; their text is out already.
+    // Commander also throws for --help and --version, after printing their text.
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.done
     if (error instanceof Interrupted) return EXIT.interrupted
     const message = describeError(error).replace(/^error: /, '')
-    // The cluster only knows that the token has expired, and the login knows why.
+    // The cluster only reports an expired token; add the reason why its refresh failed.
     const why = loginProblem === undefined || loginProblem === message ? '' : `; ${loginProblem}`
-    // A mistyped option, or a token in the wrong place, is quoted in the message.
+    // Redact tokens: the message may quote a mistyped option or a misplaced argument.
     terminal.note(withoutTokens(`millrace: ${message}${why}`))
     return error instanceof CommanderError ? EXIT.usage : exitCodeOf(error)
   }
@@ -119,7 +119,7 @@ function withoutSeparator(program: Command, words: readonly string[]): readonly 
   return command.registeredArguments.length === 0 ? others : words
 }
 
-/** Errors come back to runProgram instead of ending the process or being printed twice. */
+/** Makes Commander throw its errors to `runProgram` instead of printing them and exiting. */
 function configureCommand(command: Command, terminal: Terminal): void {
   command.exitOverride()
   command.helpOption('-h, --help', 'show help')

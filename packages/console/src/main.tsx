@@ -1,4 +1,4 @@
-/** The console of a node. */
+/** Entry point of the web console. */
 import { render } from 'preact'
 import { App } from './app/app.tsx'
 import { startRenewals } from './auth/account.ts'

@@ -1,7 +1,9 @@
-/** The answer to a search for the control records of streams. */
+/** Decodes the response to a search for the control records of streams. */
 import type { PartitionOffsets } from './gen/millrace/v1alpha1/log_pb.ts'
 
-/** @param end of the search. A node of an earlier version ignores the question, and has no control records up to there */
+/**
+ * @param end end offset of the search. An older node ignores the search, and has no control records below this offset
+ */
 export function controlPage(
   { controlOffsets, controlNext, gapBounds }: PartitionOffsets,
   end: number,

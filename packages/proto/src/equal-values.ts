@@ -1,4 +1,4 @@
-/** Lists with a value for each record, of which a message has only one where all are equal. */
+/** Encodes per-record value lists, which collapse to a single value if all values are equal. */
 
 export function encodeValues(values: readonly number[]): number[] {
   for (let i = 1; i < values.length; i++) if (values[i] !== values[0]) return values.slice()

@@ -3,16 +3,16 @@ import type { DescribeErasureResponse } from './gen/millrace/v1alpha1/log_pb.ts'
 /** The time limit of one call of `Erase`, which reads all scheduled records of the key's partition. */
 export const ERASE_LIMIT_MS = 120_000
 
-/** Where the bytes of an erased key may still be. */
+/** The progress of a key's erasure, with the replicas and topics that may still have its bytes. */
 export interface ErasureStatus {
   /**
-   * `done`: no replica of the topic has them. `none`: nothing is pending, and the key was never erased or its tombstone has
-   * expired.
+   * `done`: no replica has the key's bytes. `none`: nothing is pending, and the key was never erased or its tombstone
+   * has expired.
    */
   readonly state: 'pending' | 'done' | 'none'
   /** When the key was last erased, in milliseconds since 1970. */
   readonly erasedAt?: number
-  /** The replicas that have not removed the bytes yet, or cannot say. */
+  /** The replicas that have not purged the key's bytes yet, or whose state is unknown. */
   readonly pending: readonly { readonly partition: number; readonly node: number; readonly reason: string }[]
   /**
    * Other topics whose logs may hold copies, because they have sent results or records of `appendAll`. '' stands for topics that

@@ -1,4 +1,4 @@
-/** The streams of `@millrace/connect-stream`, under the name that they were released with. Only for Node. */
+/** Re-exports `@millrace/connect-stream` under its originally released name. Node.js only. */
 export {
   type Envelope,
   EnvelopeFlag,

@@ -1,16 +1,16 @@
-/** The rules of a waiting record, as the SDK and HTTP list them. */
+/** The options of a scheduled record, as the SDK and the HTTP API list them. */
 import type { ScheduledRecord } from './gen/millrace/v1alpha1/log_pb.ts'
 
-/** Each is there only if the record was scheduled with it. Times are milliseconds since 1970. */
+/** Each option is present only if the record was scheduled with it. Times are Unix milliseconds. */
 export interface ListedRules {
   readonly until?: number
   readonly times?: number
-  /** Of `times`. */
+  /** Remaining releases out of `times`. */
   readonly timesLeft?: number
   readonly overlap?: { readonly group: string }
-  /** With `overlap`: times that were skipped since the record came last. */
+  /** With `overlap`: the occurrences skipped since the last release. */
   readonly skipped?: number
-  /** The limit that `atLatest` has set. */
+  /** The latest possible due time, set by `atLatest`. */
   readonly latestDue?: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * Encodes messages without copying their payload, which is a separate part, by reference. Protobuf-es would copy it for
- * each message around it.
+ * Encodes messages as lists of buffers that reference their payload. Protobuf-es would copy the payload once per
+ * nesting level.
  */
 import { toBinary } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
@@ -49,14 +49,14 @@ export function frameBatchParts(frames: readonly Uint8Array[], highWatermark: nu
   return tail.length === 0 ? [outer, ...frames] : [outer, ...frames, tail]
 }
 
-/** Encodes a ConsumeResponse. Where there are frames, its events come last, however they are numbered. */
+/** Encodes a ConsumeResponse. If it has frames, its events are written last, regardless of field order. */
 export function consumeResponseParts(response: ConsumeResponse): MessageParts {
   const hasFrames = ({ event }: ConsumeEvent): boolean => event.case === 'handedOut' && event.value.frames.length > 0
   if (!response.events.some(hasFrames)) return [toBinary(ConsumeResponseSchema, response)]
   return [toBinary(ConsumeResponseSchema, { ...response, events: [] }), ...response.events.flatMap(eventParts)]
 }
 
-/** An event as a field of its response. */
+/** Encodes one item of `ConsumeResponse.events`. */
 function eventParts(event: ConsumeEvent): MessageParts {
   const { number } = ConsumeResponseSchema.field.events
   const { case: name, value } = event.event
@@ -80,7 +80,7 @@ function eventParts(event: ConsumeEvent): MessageParts {
   ]
 }
 
-/** @returns other fields of a message, and the beginning of one with `length` bytes, which follow */
+/** @returns `before`, followed by the tag and length of a payload field of `length` bytes */
 function payloadHead(before: Uint8Array, field: number, length: number): Uint8Array {
   return new BinaryWriter().raw(before).tag(field, WireType.LengthDelimited).uint32(length).finish()
 }

@@ -1,22 +1,22 @@
-/** Offsets in rising order, to messages and back. */
+/** Run-length encoding of ascending offsets. */
 import { create } from '@bufbuild/protobuf'
 import { type OffsetRuns, OffsetRunsSchema } from './gen/millrace/v1alpha1/groups_pb.ts'
 
-/** What a run holds: 32 bits. */
+/** Maximum length of one run, which is a uint32. */
 const RUN_MAX = 0xffff_ffff
 
-/** @param offsets rising */
+/** @param offsets in ascending order */
 export function encodeOffsets(offsets: readonly number[]): OffsetRuns {
   const runs: number[] = []
   let last: number | undefined
-  // Lists are long, and an iterator makes an object for each offset.
+  // Use an index loop: the lists are long, and an iterator allocates for each offset.
   for (let i = 0; i < offsets.length; i++) {
     const offset = offsets[i]!
     if (last === undefined) runs.push(1)
     else if (offset === last + 1) runs[runs.length - 1]! += 1
     else {
       let gap = offset - last - 1
-      // Two gaps with nothing between them. Parked records of a large partition may be so far apart.
+      // Split a gap beyond 32 bits with empty runs. Parked records of a large partition may be that far apart.
       for (; gap > RUN_MAX; gap -= RUN_MAX) runs.push(RUN_MAX, 0)
       runs.push(gap, 1)
     }
@@ -40,7 +40,7 @@ export function decodeOffsets(encoded: OffsetRuns | undefined): readonly number[
 /** The offsets [from, to). */
 export type OffsetSpan = readonly [from: number, to: number]
 
-/** @param spans rising, not empty, and without overlaps */
+/** @param spans ascending, non-empty, non-overlapping offset ranges */
 export function encodeSpans(spans: readonly OffsetSpan[]): OffsetRuns {
   const runs: number[] = []
   const push = (length: number): void => {

@@ -1,4 +1,4 @@
-/** The payload of a partition's `command` entries, to bytes and back. */
+/** Encodes and decodes the payload of a partition's `command` entries. */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import { type PartitionCommand, PartitionCommandSchema } from './gen/millrace/v1alpha1/partition_commands_pb.ts'
@@ -6,22 +6,22 @@ import { encodeStored } from './stored-message.ts'
 
 export type NewPartitionCommand = NonNullable<MessageInitShape<typeof PartitionCommandSchema>['command']>
 
-/** For a request. The leader that gets it knows whether the cluster may store it. */
+/** Encodes a command for a request. The receiving leader checks it against the feature level. */
 export function encodePartitionCommand(command: NewPartitionCommand): Uint8Array {
   return toBinary(PartitionCommandSchema, create(PartitionCommandSchema, { command }))
 }
 
 /**
- * For the log of a partition.
+ * Encodes a command for a partition's log.
  *
  * @param level feature level of the cluster
- * @throws AboveLevelError
+ * @throws AboveLevelError if the command needs a higher level
  */
 export function encodeStoredCommand(command: NewPartitionCommand, level: number): Uint8Array {
   return encodeStored(PartitionCommandSchema, create(PartitionCommandSchema, { command }), level)
 }
 
-/** @throws Error for what is no such message */
+/** @throws Error if the payload is not a valid PartitionCommand */
 export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
   return fromBinary(PartitionCommandSchema, payload)
 }

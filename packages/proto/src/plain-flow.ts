@@ -10,25 +10,28 @@ import {
 } from './gen/millrace/v1alpha1/result_state_pb.ts'
 import type { Flow as WireFlow } from './gen/millrace/v1alpha1/results_pb.ts'
 
-/** `unscheduled`: jobs name the flow, and its last record was not scheduled yet. `finished`: that record has come. */
+/**
+ * `unscheduled`: jobs name the flow, but its last record is not scheduled yet. `finished`: the last record was
+ * released.
+ */
 export type FlowState = 'unscheduled' | 'waiting' | 'finished' | 'cancelled'
 
 /** `wait`: a parked job holds up its flow until it is retried or dropped. `count`: it ends as failed. */
 export type OnParked = 'wait' | 'count'
 
-/** Each job that has ended counts once, in the way in which it ended first. */
+/** A flow's job counts. Each ended job counts once, under its first outcome. */
 export interface JobCounts {
   readonly appended: number
   /** The sum of `done`, `dropped`, `cancelled`, `removed` and `failed`. */
   readonly ended: number
   readonly done: number
-  /** Parked, and then dropped. */
+  /** Jobs that were parked and then dropped. */
   readonly dropped: number
-  /** Cancelled, or passed over by a seek. */
+  /** Jobs that were cancelled, or skipped by a seek. */
   readonly cancelled: number
-  /** Removed by retention, or in front of the start of the group. */
+  /** Jobs that retention removed, or that lie before the consumer group's start. */
   readonly removed: number
-  /** Parked now. These have not ended, unless they count as `failed`. */
+  /** Jobs that are currently parked. They have not ended, unless they count as `failed`. */
   readonly parked: number
   /** The parked jobs with `onParked: 'count'`, otherwise 0. */
   readonly failed: number
@@ -39,9 +42,9 @@ export interface PartitionJobs extends JobCounts {
   readonly partition: number
 }
 
-/** How far one condition is, up to about a second ago. */
+/** The progress of one flow condition. Counts lag by about a second. */
 export interface FlowProgress extends JobCounts {
-  /** The topic of the jobs; undefined: any. */
+  /** The topic whose jobs count. Undefined if jobs of any topic count. */
   readonly topic: string | undefined
   readonly group: string
   /** The number that `ended` must reach. With `jobs` it rises as jobs are added. 0 while the flow is `unscheduled`. */
@@ -49,18 +52,18 @@ export interface FlowProgress extends JobCounts {
   /** Whether the condition was given with `jobs` or with `done`. */
   readonly kind: 'jobs' | 'done'
   readonly onParked: OnParked
-  /** Partitions with jobs that have not ended. Only from `flows.get`, and only until the flow is over. */
+  /** Partitions with open jobs. Only `flows.get` lists them, and only until the flow ends. */
   readonly open: readonly PartitionJobs[]
 }
 
 export interface Flow {
-  /** The topic of its last record. */
+  /** The topic of the flow's last record. */
   readonly topic: string
   readonly id: string
   readonly state: FlowState
-  /** One for each condition. While it is `unscheduled`: one for each consumer group that has its jobs. */
+  /** The progress of each condition. An `unscheduled` flow has one item for each consumer group with its jobs. */
   readonly after: readonly FlowProgress[]
-  /** When its last record was scheduled, milliseconds since 1970. */
+  /** When the flow's last record was scheduled, in Unix milliseconds. */
   readonly startTime: number | undefined
   readonly endTime: number | undefined
 }
@@ -80,7 +83,7 @@ export const FLOW_STATES: Readonly<Record<FlowState, WireState>> = {
   cancelled: WireState.CANCELLED,
 }
 
-/** The state is undefined if only a later version knows it. */
+/** Converts a flow message to a plain object. `state` is undefined if only a newer version knows it. */
 export function plainFlow(flow: WireFlow): Omit<Flow, 'state'> & { readonly state: FlowState | undefined } {
   return {
     topic: flow.topic,

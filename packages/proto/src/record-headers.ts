@@ -1,10 +1,10 @@
 /**
- * Headers of a record in messages. They are a list in which a name may repeat; the messages of the first release have a map.
- * So the map is always there, with the last header of each name, and the list where the map does not say everything.
+ * Encodes record headers, which are a list with repeatable names, although first-release messages have only a map. The
+ * map is always sent, with each name's last value. The list is added if the map loses information.
  */
 import type { ReadRecord } from './gen/millrace/v1alpha1/log_pb.ts'
 
-/** As in a record set. `isNull`: it has no value, which only Kafka's clients tell from an empty one. */
+/** A record header. `isNull` marks a null value, which only Kafka clients distinguish from an empty one. */
 interface Header {
   readonly name: string
   readonly value: Uint8Array
@@ -16,7 +16,7 @@ export function encodeHeaders(headers: readonly Header[]): {
   readonly headerList: Header[]
 } {
   const map = Object.fromEntries(headers.map(({ name, value }) => [name, value]))
-  // An object also has an order of its own for names that are numbers.
+  // Compare the order too, since JavaScript objects reorder numeric keys.
   const names = Object.keys(map)
   const isWhole = headers.every(({ name, isNull }, i) => name === names[i] && isNull !== true)
   return { headers: map, headerList: isWhole ? [] : [...headers] }

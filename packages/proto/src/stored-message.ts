@@ -10,12 +10,12 @@ import { STORED_LEVELS } from './gen/stored-levels.ts'
 /** A field, or a value of an enum. */
 export type StoredPart = DescField | DescEnumValue
 
-/** A message has what the cluster cannot store yet. */
+/** A message uses a field or enum value above the cluster's feature level. */
 export class AboveLevelError extends Error {
   override name = 'AboveLevelError'
   /** A field, such as `ConsumerGroupSettings.rate_per_second`, or a value of an enum. */
   readonly what: string
-  /** The feature level that it needs; Infinity for what is never stored. */
+  /** The required feature level; Infinity if the field or enum value is never stored. */
   readonly needed: number
 
   constructor(what: string, needed: number, current: number) {
@@ -37,7 +37,7 @@ export function encodeStored<Desc extends DescMessage>(
   message: MessageShape<Desc>,
   level: number,
 ): Uint8Array {
-  // In a cluster that is not being upgraded this is the whole check.
+  // Fast path: outside an upgrade, no field can exceed the cluster's level.
   if (highestLevel(schema) > level) checkFields(reflect(schema, message), level)
   return toBinary(schema, message)
 }
@@ -60,18 +60,18 @@ function check(part: StoredPart, level: number): void {
   if (needed > level) throw new AboveLevelError(storedName(part), needed, level)
 }
 
-/** Such as `ConsumerGroupSettings.rate_per_second`. */
+/** Returns the name of a field or enum value, such as `ConsumerGroupSettings.rate_per_second`. */
 export function storedName(part: StoredPart): string {
   return part.kind === 'field' ? `${part.parent.name}.${part.name}` : part.name
 }
 
 const highestLevels = new Map<DescMessage, number>()
 
-/** The highest level that anything in a message of the type can need. */
+/** The highest feature level that any field of this message type can need. */
 function highestLevel(schema: DescMessage): number {
   let highest = highestLevels.get(schema)
   if (highest === undefined) {
-    // For a type that contains itself: its other fields decide.
+    // This placeholder ends the recursion for a self-referencing message type.
     highestLevels.set(schema, 0)
     highest = Math.max(0, ...schema.fields.map(highestOfField))
     highestLevels.set(schema, highest)
@@ -85,7 +85,7 @@ function highestOfField(field: DescField): number {
   return Math.max(storedLevel(field), ...ofValues, message ? highestLevel(message) : 0)
 }
 
-/** The feature level from which on a cluster may store it; Infinity: never. */
+/** The lowest feature level at which a field or enum value may be stored; Infinity if it never may. */
 export function storedLevel({ parent, name }: StoredPart): number {
   return STORED_LEVELS[parent.typeName]?.[name] ?? Number.POSITIVE_INFINITY
 }

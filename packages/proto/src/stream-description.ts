@@ -5,18 +5,21 @@ export interface StreamDescription {
   readonly name: string
   readonly partition: number
   readonly contentType: string
-  /** Its end. */
+  /** The offset of the stream's current end. */
   readonly offset: string
   readonly closed: boolean
-  /** It is closed because its writer has lost its lease. */
+  /** Whether the stream was closed because its writer lost its lease. */
   readonly abandoned: boolean
-  /** The size of its data, without what a fork inherits. Undefined for streams from before feature level 17. */
+  /**
+   * The size of the stream's data, excluding data that a fork inherits. Undefined for streams from before feature level
+   * 17.
+   */
   readonly bytes: number | undefined
   readonly ttlMs: number | undefined
   /** All times are milliseconds since 1970. */
   readonly expireTime: number | undefined
   readonly createTime: number
-  /** The time of its newest record. */
+  /** The time of the stream's newest record. */
   readonly updateTime: number
 }
 

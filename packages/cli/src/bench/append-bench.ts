@@ -1,6 +1,6 @@
 /**
- * Appends for a while, and looks afterwards whether what was acknowledged is there: by the offsets of the topic, and where it is
- * asked for by reading everything back.
+ * Appends for a set time, then verifies that all acknowledged records are stored: by the topic's offsets, and
+ * optionally by reading them back.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -15,39 +15,38 @@ import { describeFaults, SequenceCheck, type StampedRecords } from './stamped-re
 
 export interface AppendPlan extends Load {
   readonly recordBytes: number
-  /** Of the same load before anything is measured. */
+  /** Duration of the unmeasured warm-up, which runs the same load. */
   readonly warmUpMs: number
 }
 
-/** What the offsets of the topic say about a run. */
+/** A run's acknowledged records, compared with the growth of the topic's offsets. */
 export interface Stored {
-  /** Acknowledged, warm-up included. */
+  /** Acknowledged records, including the warm-up. */
   readonly acknowledged: number
-  /** May be stored or not. */
+  /** Records whose append has an unknown outcome. */
   readonly unknown: number
   readonly stored: number
 }
 
-/** The clock of this process. */
 export const CLOCK: Clock = {
   now: () => performance.now(),
   sleep,
 }
 
-/** Stands for the value of a tombstone, which another program may have appended. */
+/** Substitutes for the value of a tombstone, which another client may have appended. */
 const NO_VALUE = new Uint8Array(0)
-/** How long the node that is asked for offsets may be behind the leader. */
+/** Maximum time that the node that reports offsets may lag behind the leader. */
 const FOLLOWER_LAG_MS = 5_000
 
 export class AppendBench implements Caller {
-  /** Of the measured part. */
+  /** Counters of the measured phase. */
   readonly tally: Tally = new Tally()
   readonly records: StampedRecords
   readonly #plan: AppendPlan
   readonly #topic: BenchTopic
   readonly #warmUp = new Tally()
   #isMeasuring = false
-  /** Told of each record before it is sent, by its number. */
+  /** Called before each record is sent. */
   readonly #onSend: (sequence: number, dueMs: number) => void
 
   constructor(
@@ -61,17 +60,17 @@ export class AppendBench implements Caller {
     this.records = benchRecords(plan.recordBytes)
   }
 
-  /** Whether the warm-up is over. */
+  /** Whether the warm-up has ended. */
   get isMeasuring(): boolean {
     return this.#isMeasuring
   }
 
-  /** Counts of what goes on now: the warm-up, or what is measured. */
+  /** Counters of the current phase: warm-up or measurement. */
   get current(): Tally {
     return this.#isMeasuring ? this.tally : this.#warmUp
   }
 
-  /** Number of the first record that is measured, when the warm-up is over. */
+  /** Sequence number of the first measured record. Valid after the warm-up. */
   get firstMeasured(): number {
     return this.#warmUp.calls * this.#plan.callRecords
   }
@@ -101,7 +100,7 @@ export class AppendBench implements Caller {
     return failedBatch(error, this.#plan.callRecords)
   }
 
-  /** Compares the offsets with what was acknowledged. */
+  /** Compares the topic's offsets with the number of acknowledged records. */
   async stored(): Promise<Stored> {
     const both = [this.#warmUp, this.tally]
     const acknowledged = both.reduce((sum, tally) => sum + tally.acknowledged, 0)
@@ -115,7 +114,7 @@ export class AppendBench implements Caller {
     try {
       await waitFor(enough, { what: 'all acknowledged records to be there', timeoutMs: FOLLOWER_LAG_MS })
     } catch (error) {
-      // That they are not there is what the result says.
+      // A timeout is not an error: the result reports the missing records.
       if (!(error instanceof CliError)) throw error
     }
     return { acknowledged, unknown, stored }

@@ -1,4 +1,4 @@
-/** The line that follows a run: how far it is, and how fast it is now. */
+/** The live status line of a benchmark: progress and current throughput. */
 
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import { fit } from '../terminal/fit.ts'
@@ -8,7 +8,7 @@ import { formatMs } from './bench-report.ts'
 
 const INTERVAL_MS = 250
 
-/** What a run has done so far. */
+/** Progress of a benchmark run. */
 export interface Done {
   readonly what: string
   readonly records: number
@@ -17,7 +17,7 @@ export interface Done {
   readonly failed?: number
 }
 
-/** Shows the run, on a terminal alone, until it is disposed of. */
+/** Shows the live status line until disposed. Does nothing without a terminal. */
 export function benchLine(terminal: Terminal, done: () => Done): Disposable {
   const startedMs = performance.now()
   let before = { records: 0, bytes: 0, atMs: startedMs }
@@ -37,7 +37,7 @@ export function benchLine(terminal: Terminal, done: () => Done): Disposable {
   }
 }
 
-/** `append 3.2 s · 1,200 records · 350/s · 3.4 MiB/s · p99 4.10 ms` */
+/** Formats the status line: `append 3.2 s · 1,200 records · 350/s · 3.4 MiB/s · p99 4.10 ms`. */
 export function lineText(done: Done, rates: { readonly records: number; readonly bytes: number }, ms: number): string {
   const { what, records, p99Ms, failed = 0 } = done
   return [

@@ -1,14 +1,14 @@
-/** Records of `millrace bench`: any later run recognises them, so that it never writes to or measures topics of other programs. */
+/** Records of `millrace bench`. Later runs recognise them, and so never write to or measure an application's topic. */
 import { createHash } from 'node:crypto'
 import { RECORD_BYTES_MIN, StampedRecords } from './stamped-records.ts'
 
-/** The same in every run, and nothing that compresses. */
+/** Creates a generator of incompressible values that are identical in every run. */
 export function benchRecords(recordBytes: number): StampedRecords {
   const template = createHash('shake256', { outputLength: recordBytes }).update('millrace bench').digest()
   return new StampedRecords(recordBytes, template)
 }
 
-/** Knows values of `millrace bench` of any size. */
+/** Recognises record values written by `millrace bench`, whatever their size. */
 export class BenchRecordCheck {
   readonly #bySize = new Map<number, StampedRecords>()
 

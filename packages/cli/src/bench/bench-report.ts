@@ -1,4 +1,4 @@
-/** Results of `millrace bench` for people and as JSON. */
+/** Formats the results of `millrace bench` as text and as JSON. */
 import { formatBytes, formatCount, formatCounted, formatDuration } from '../terminal/quantities.ts'
 import type { AppendPlan, Stored } from './append-bench.ts'
 import type { BenchTopic } from './bench-topic.ts'
@@ -6,7 +6,7 @@ import type { Histogram } from './histogram.ts'
 import type { Tally } from './load.ts'
 import type { Pass } from './read-bench.ts'
 
-/** 1, 2, 5, 10, … from 0.05 ms to 1,000 s: a line of a distribution each. */
+/** Bucket edges of the printed latency distribution: 1, 2, 5, 10, … from 0.05 ms to 1,000 s. */
 const EDGES_MS: readonly number[] = Array.from({ length: 23 }, (_, at) => {
   const mantissa = [5, 10, 20][at % 3]!
   return Number((mantissa * 10 ** (Math.floor(at / 3) - 2)).toFixed(2))
@@ -23,9 +23,9 @@ export interface AppendResult {
   /** Share of a core that this process used. */
   readonly clientCores: number
   readonly stored: Stored
-  /** What reading everything back has found, where it was asked for. */
+  /** Result of reading all records back. Undefined without `--check`. */
   readonly check: string | undefined
-  /** From when a record was due to its arrival at a reader. */
+  /** Latencies from a record's planned send time to its arrival at a reader. */
   readonly delivered?: { readonly latencies: Histogram; readonly missing: number }
 }
 
@@ -36,7 +36,7 @@ export interface ReadResult {
   readonly foreign: number
 }
 
-/** `0.52 ms`, `12.3 ms`, `1,250 ms` */
+/** Formats a latency: `0.520 ms`, `12.3 ms`, `1,250 ms`. */
 export function formatMs(ms: number): string {
   return `${ms >= 100 ? formatCount(Math.round(ms)) : ms.toPrecision(3)} ms`
 }
@@ -106,7 +106,7 @@ export function readJson({ topic, passes, clientCores, foreign }: ReadResult): o
   return { ...topicJson(topic), ...ratesJson(records, bytes, ms), clientCores, passes, foreign }
 }
 
-/** Whether there was time left when everything was appended that may be. */
+/** Whether the run reached its size limit before its time limit. */
 function endedBySize({ recordsMax, callRecords, durationMs }: AppendPlan, { calls, ms }: Tally): boolean {
   return (calls + 1) * callRecords > recordsMax && ms < durationMs
 }
@@ -116,7 +116,7 @@ function sizeText({ recordsMax, recordBytes, durationMs }: AppendPlan, { ms }: T
   return `ended after ${times}, with ${formatBytes(recordsMax * recordBytes)} of values: a larger --size goes on for longer`
 }
 
-/** Whether the offsets of the topic bear out what was acknowledged. */
+/** Whether the topic's offsets agree with the number of acknowledged records. */
 export function isConsistent({ acknowledged, unknown, stored }: Stored): boolean {
   return stored >= acknowledged && stored <= acknowledged + unknown
 }
@@ -161,7 +161,7 @@ function latencyLines(what: string, latencies: Histogram): string[] {
   ]
 }
 
-/** From the first line that has values to the last. */
+/** Returns the latency buckets, without leading and trailing empty ones. */
 function distribution(latencies: Histogram): { readonly upToMs: number; readonly count: number }[] {
   const lines = latencies.countsUpTo(EDGES_MS).map((count, at) => ({ upToMs: EDGES_MS[at]!, count }))
   const first = lines.findIndex(({ count }) => count > 0)

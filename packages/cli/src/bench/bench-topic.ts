@@ -1,6 +1,6 @@
 /**
- * The topic of one run: a new one that is removed at the end, or one that is there, as long as it is empty or has records of
- * `millrace bench` alone. A topic that was there is never removed.
+ * The topic of a benchmark run. A new topic is deleted afterwards. An existing topic is never deleted, and must be
+ * empty or hold only records of `millrace bench`.
  */
 import { randomBytes } from 'node:crypto'
 import type { Client, Topic as SdkTopic } from '@millrace/client'
@@ -17,14 +17,14 @@ import { BenchRecordCheck } from './bench-records.ts'
 type Handle = SdkTopic<Uint8Array | null>
 
 export interface TopicRequest {
-  /** Absent: a new name. */
+  /** Defaults to a random topic name. */
   readonly name?: string | undefined
-  /** Of a topic that is made. */
+  /** Partition count, if the topic is created. */
   readonly partitions?: number | undefined
   readonly replication?: number | undefined
 }
 
-/** Offsets of one partition: what is there when a run begins. */
+/** The readable offset range of one partition. */
 export interface PartitionRange {
   readonly partition: number
   readonly logStart: number
@@ -32,17 +32,16 @@ export interface PartitionRange {
 }
 
 const NO_VALUE = new Uint8Array(0)
-/** Patience with the leaders of a new topic: nodes open the replicas of many partitions one after the other. */
+/** Timeout for a new topic's leaders. It grows with the partition count, because nodes open replicas sequentially. */
 const LEADERS_TIMEOUT = { ms: 15_000, msPerPartition: 100 }
 
 export class BenchTopic {
   readonly name: string
-  /** By this run. */
+  /** Whether this run created the topic. */
   readonly created: boolean
   readonly replication: number
-  /** To append to and to read from. */
   readonly handle: Handle
-  /** As they were at the beginning, by partition. */
+  /** Each partition's offset range at the start of the run. */
   readonly ranges: readonly PartitionRange[]
   readonly #cluster: ClusterTarget
 
@@ -56,7 +55,7 @@ export class BenchTopic {
   }
 
   /**
-   * @throws CliError where the topic has records of others, or differs from what was asked for
+   * @throws CliError if the topic has foreign records, or differs from the requested settings
    * @throws MillraceError UNREACHABLE, INVALID_NAME, INVALID_ARGUMENT
    */
   static async open(cluster: ClusterTarget, client: Client, request: TopicRequest): Promise<BenchTopic> {
@@ -66,7 +65,7 @@ export class BenchTopic {
     if (existing === undefined) {
       const { name = `bench-${randomBytes(4).toString('hex')}`, partitions = 1, replication } = request
       const config = replication === undefined ? {} : { replication }
-      // Nothing may go while it is measured and checked.
+      // Retention must not remove records during the measurement and verification.
       await createTopic(cluster, { name, partitions, retentionMs: 0, ...config })
       const topic = await waitForLeaders(cluster, name, partitions).catch(async error => {
         await change(cluster, TopicService.method.deleteTopic, { name })
@@ -80,12 +79,12 @@ export class BenchTopic {
     return topic
   }
 
-  /** Offsets as they are now, as the node that is asked knows them: one that follows is a little behind. */
+  /** Fetches the current offset ranges. They may lag slightly if a follower responds. */
   async rangesNow(): Promise<readonly PartitionRange[]> {
     return rangesOf(await describeTopic(this.#cluster, this.name))
   }
 
-  /** Removes a topic that this run made. */
+  /** Deletes the topic if this run created it. */
   async remove(): Promise<void> {
     if (this.created) await change(this.#cluster, TopicService.method.deleteTopic, { name: this.name })
   }
@@ -101,7 +100,7 @@ export class BenchTopic {
     }
   }
 
-  /** Looks at the oldest and the newest record of each partition. */
+  /** Throws if the oldest or newest record of any partition was not written by `millrace bench`. */
   async #refuseForeign(): Promise<void> {
     const check = new BenchRecordCheck()
     for (const { partition, logStart, end } of this.ranges) {
@@ -134,7 +133,7 @@ async function existingTopic(cluster: ClusterTarget, name: string): Promise<Topi
   }
 }
 
-/** A new topic has no leaders for an instant, which is no part of what is measured. */
+/** Waits for a new topic's first elections, so that they are not measured. */
 async function waitForLeaders(cluster: ClusterTarget, name: string, partitions: number): Promise<Topic> {
   const find = async (): Promise<Topic | false> => {
     const topic = await describeTopic(cluster, name)
@@ -143,7 +142,7 @@ async function waitForLeaders(cluster: ClusterTarget, name: string, partitions: 
   return await waitFor(find, {
     what: `leaders of the ${partitions} partitions of ${name}`,
     timeoutMs: LEADERS_TIMEOUT.ms + partitions * LEADERS_TIMEOUT.msPerPartition,
-    // Each question costs the node that answers as much as there are partitions.
+    // The cost of each poll grows with the number of partitions.
     everyMs: 50 + partitions / 2,
   })
 }

@@ -1,6 +1,6 @@
 /**
- * Follows the topic of a run and measures, in one process and with one clock, from when each record was due to its arrival.
- * Holds the times of records that are not there yet, and of no others.
+ * Reads the benchmark topic live, and measures each record's latency from planned send time to arrival on one clock.
+ * Keeps send times only for records that have not arrived.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -15,7 +15,7 @@ const ARRIVAL_MS = 5_000
 export class DeliveryWatch {
   readonly latencies: Histogram = new Histogram()
   readonly #dueMs = new Map<number, number>()
-  /** Records before it are of the warm-up. */
+  /** Records with a lower sequence number belong to the warm-up. */
   #firstMeasured = Number.POSITIVE_INFINITY
   #failure: unknown
 
@@ -27,12 +27,12 @@ export class DeliveryWatch {
     this.#firstMeasured = sequence
   }
 
-  /** What was never acknowledged need not arrive. */
+  /** Stops expecting a record whose append was not acknowledged. */
   forget(sequence: number): void {
     this.#dueMs.delete(sequence)
   }
 
-  /** Ends with the signal. The topic has one partition. */
+  /** Reads the topic's only partition until the signal aborts. */
   async follow(topic: BenchTopic, records: StampedRecords, signal: AbortSignal): Promise<void> {
     const [range] = topic.ranges
     const from = { partition: 0, offset: range!.end }
@@ -45,7 +45,10 @@ export class DeliveryWatch {
     }
   }
 
-  /** Waits for what has not arrived. @returns the number of measured records that never did; they count with their age */
+  /**
+   * Waits for outstanding records.
+   * @returns the number of measured records that never arrived; their age is recorded as their latency
+   */
   async missing(signal: AbortSignal): Promise<number> {
     const deadlineMs = performance.now() + ARRIVAL_MS
     while (this.#dueMs.size > 0 && performance.now() < deadlineMs && !signal.aborted && this.#failure === undefined)

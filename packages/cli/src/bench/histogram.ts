@@ -1,8 +1,8 @@
 /**
- * Latencies in bounded memory: counts per value, in microseconds, in buckets that are at most 1/256 wide of their value.
- * The layout is that of HDR histograms: exact below 512 µs, then 256 buckets for each power of two.
+ * A latency histogram of fixed size, with a relative error of at most 1/256. It has the HDR layout: exact below 512 µs,
+ * then 256 buckets for each power of two.
  */
-/** Percentiles of latencies; NaN where there were none. */
+/** Latency percentiles. NaN if there are no samples. */
 export interface Latency {
   readonly p50Ms: number
   readonly p99Ms: number
@@ -12,7 +12,7 @@ export interface Latency {
 
 const EXACT = 512
 const PER_OCTAVE = EXACT / 2
-/** Above this (71 minutes) values count as this. */
+/** Latencies are clamped to this many microseconds (71 minutes). */
 const VALUE_MAX = 2 ** 32 - 1
 const BUCKETS = EXACT + PER_OCTAVE * (32 - Math.log2(EXACT))
 
@@ -21,17 +21,17 @@ export class Histogram {
   #total = 0
   #maxMs = 0
 
-  /** Number of values. */
+  /** Number of recorded samples. */
   get count(): number {
     return this.#total
   }
 
-  /** The largest value, exactly; NaN where there is none. */
+  /** The exact maximum latency, or NaN if there are no samples. */
   get maxMs(): number {
     return this.#total === 0 ? Number.NaN : this.#maxMs
   }
 
-  /** @throws RangeError for a negative value or NaN: clocks of two machines, or of two origins, were mixed up */
+  /** @throws RangeError for a negative latency or NaN, which means that two different clocks were compared */
   record(ms: number): void {
     if (!(ms >= 0)) throw new RangeError(`a latency of ${ms} ms`)
     this.#counts[bucketOf(Math.min(VALUE_MAX, Math.round(ms * 1_000)))]!++
@@ -39,10 +39,7 @@ export class Histogram {
     if (ms > this.#maxMs) this.#maxMs = ms
   }
 
-  /**
-   * The smallest value that `share` (0 to 1) of all values do not exceed, rounded up by at most 1/256; NaN where there is
-   * no value.
-   */
+  /** Returns the latency at quantile `share` (0 to 1), rounded up by at most 1/256. NaN if there are no samples. */
   percentileMs(share: number): number {
     if (this.#total === 0) return Number.NaN
     const rank = Math.max(1, Math.ceil(share * this.#total))
@@ -55,10 +52,10 @@ export class Histogram {
   }
 
   /**
-   * How many values are up to each edge and above the one before; those above the last edge are in no count. A value that is
-   * less than 1/256 above an edge may count as up to it.
+   * Counts the samples between consecutive edges, and ignores those above the last edge. A sample less than 1/256 above
+   * an edge may be counted below it.
    *
-   * @param edgesMs rising
+   * @param edgesMs inclusive upper bounds, ascending
    */
   countsUpTo(edgesMs: readonly number[]): number[] {
     const counts = edgesMs.map(() => 0)
@@ -71,7 +68,6 @@ export class Histogram {
     return counts
   }
 
-  /** The percentiles that tables show. */
   summary(): Latency {
     return {
       p50Ms: this.percentileMs(0.5),

@@ -1,3 +1,3 @@
-/** What the benchmarks of this workspace measure and check with too: the arithmetic alone, no command. */
+/** The histogram and record checks, exported for the workspace's other benchmarks. */
 export * from './histogram.ts'
 export * from './stamped-records.ts'

@@ -1,68 +1,68 @@
 /**
- * Calls, one after the other or at a fixed rate, with a bounded number under way; and what became of them. At a rate each call
- * has a time at which it is due, and its latency counts from there, independently of the calls before it: the latencies of a
- * system that stalls include all calls that became due meanwhile, also those that wait here for a place. Nothing is held for a call that is not sent yet.
+ * A load generator that sends calls back to back or at a fixed rate, with a bounded number in flight. At a fixed rate,
+ * latency counts from each call's planned send time, so a stall also shows in the calls that wait for a slot (no
+ * coordinated omission). Unsent calls use no memory.
  */
 import { Condition } from '@millrace/record'
 import type { FailedBatch } from '../records/failed-batch.ts'
 import { Histogram } from './histogram.ts'
 
 export interface Load {
-  /** Of one call. */
   readonly callRecords: number
   readonly callsInFlight: number
-  /** Calls begin, or are due, within this time. */
+  /** Length of the period in which calls start or become due. */
   readonly durationMs: number
-  /** Ends earlier when so many records are sent. */
+  /** The run ends early after sending this many records. */
   readonly recordsMax: number
-  /** Records that become due each second, evenly. Absent: a call begins when there is a place for it. */
+  /** Target rate in records per second. If absent, a call starts as soon as a slot is free. */
   readonly ratePerSecond?: number | undefined
 }
 
-/** Milliseconds from any origin, and a way to wait. */
+/** A monotonic millisecond clock that can also sleep. */
 export interface Clock {
   now(): number
   /** Returns early when the signal aborts. */
   sleep(ms: number, signal: AbortSignal): Promise<unknown>
 }
 
-/** What one call does. */
 export interface Caller {
   /**
-   * @param call from 0, in this order
-   * @param dueMs by the clock of the load
+   * @param call the call's sequence number, from 0
+   * @param dueMs planned send time, on the load generator's clock
    */
   send(call: number, dueMs: number): Promise<unknown>
-  /** What is known of the records of a call that failed. */
+  /** Counts the records of a failed call by outcome. */
   outcomeOf(error: unknown): FailedBatch
 }
 
-/** How long what became due may wait for a place after the time is over. */
+/** How long overdue calls may still wait for a slot after the run's duration has passed. */
 const LATE_MS = 5_000
-/** A call that failed keeps its place for so long: one that fails at once must not be tried without end. */
+/** A failed call holds its slot for this long, so that immediate failures do not cause a busy loop. */
 const AFTER_FAILURE_MS = 100
 
-/** Counts of a load, which may be read while it goes on. */
+/** Counters of a benchmark run. They may be read while the run is in progress. */
 export class Tally {
-  /** From when a call was due to its acknowledgement; of calls that were never sent, to the end. */
+  /** Time from each call's planned start to its acknowledgement, or to the end of the run if it was never sent. */
   readonly latencies: Histogram = new Histogram()
-  /** Calls begun. */
+  /** Number of calls started. */
   calls = 0
-  /** Calls of which not all records are acknowledged. */
+  /** Sequence numbers of the calls with unacknowledged records. */
   readonly failedCalls: Set<number> = new Set()
-  /** Records, as all that follows. */
+  /** This counter and the next three count records, not calls. */
   acknowledged = 0
   notStored = 0
   unknown = 0
-  /** Were due at the rate, and found no place in time. */
+  /** Records that were due but never sent, because no slot became free in time. */
   unsent = 0
-  /** The first failure. */
+  /** The error of the first failed call. */
   error: unknown
-  /** From the beginning to the last answer. */
+  /** Time from the start of the run to the last response. */
   ms = 0
 }
 
-/** Resolves when the load is over and every call has ended, well or not. An abort ends it early, and is no failure. */
+/**
+ * Runs the load, and resolves when every call has succeeded or failed. An abort ends the run early without an error.
+ */
 export async function carryLoad(
   load: Load,
   caller: Caller,
@@ -81,7 +81,7 @@ class LoadRun {
   readonly #signal: AbortSignal
   readonly #startedMs: number
   #inFlight = 0
-  /** Changes when a call ends, and when the signal aborts. */
+  /** Notified when a call ends or the signal aborts. */
   readonly #progress = new Condition()
 
   constructor(load: Load, caller: Caller, tally: Tally, clock: Clock, signal: AbortSignal) {
@@ -108,14 +108,17 @@ class LoadRun {
     this.#tally.ms = this.#clock.now() - this.#startedMs
   }
 
-  /** Calls that there can be; at a rate, those that become due. */
+  /** Maximum number of calls in this run. At a fixed rate, the number that become due. */
   #callsMax(): number {
     const { recordsMax, callRecords, ratePerSecond, durationMs } = this.#load
     const due = ratePerSecond === undefined ? recordsMax : Math.ceil((durationMs * ratePerSecond) / 1_000)
     return Math.floor(Math.min(recordsMax, Math.max(due, callRecords)) / callRecords)
   }
 
-  /** Waits until the next call is due and has a place; says when it was due, or nothing when there is to be none. */
+  /**
+   * Waits until the next call is due and a slot is free.
+   * @returns the call's due time, or undefined if the run has ended
+   */
   async #turn(): Promise<number | undefined> {
     const { ratePerSecond, callRecords, callsInFlight, durationMs } = this.#load
     const hasPlace = (): boolean => this.#inFlight < callsInFlight || this.#signal.aborted
@@ -125,7 +128,7 @@ class LoadRun {
       return this.#signal.aborted || nowMs - this.#startedMs >= durationMs ? undefined : nowMs
     }
     const dueMs = this.#startedMs + (this.#tally.calls * callRecords * 1_000) / ratePerSecond
-    // Timers may be early by a part of a millisecond; a call never is.
+    // A timer may fire a fraction of a millisecond early, but a call must never start early.
     for (let waitMs = dueMs - this.#clock.now(); waitMs > 0; waitMs = dueMs - this.#clock.now()) {
       await this.#clock.sleep(Math.max(1, waitMs), this.#signal)
       if (this.#signal.aborted) return undefined
@@ -163,7 +166,7 @@ class LoadRun {
     this.#progress.notify()
   }
 
-  /** What was due and never sent has waited until now: it counts with its age. */
+  /** Counts the calls that were due but never sent, and records their age as their latency. */
   #countUnsent(callsMax: number): void {
     const { ratePerSecond, callRecords } = this.#load
     if (ratePerSecond === undefined || this.#signal.aborted) return

@@ -1,4 +1,4 @@
-/** Reads a topic of `millrace bench` from its start, again and again, and looks at every record. */
+/** Repeatedly reads a benchmark topic from its start, and verifies every record. */
 import { MillraceError } from '@millrace/record'
 import { BenchRecordCheck } from './bench-records.ts'
 import type { BenchTopic } from './bench-topic.ts'
@@ -8,14 +8,14 @@ export interface Pass {
   readonly records: number
   readonly bytes: number
   readonly ms: number
-  /** To its first batch. */
+  /** Time until the first batch arrived. */
   readonly firstMs: number
-  /** Cut off when the time was over. */
+  /** False if the time limit or an abort cut the pass short. */
   readonly whole: boolean
 }
 
 export class ReadBench {
-  /** Of values; both of all passes, and of the one under way. */
+  /** Records and value bytes read in all passes, including the current one. */
   records = 0
   bytes = 0
   /** Records that `millrace bench` did not append. */
@@ -28,7 +28,7 @@ export class ReadBench {
     this.#topic = topic
   }
 
-  /** @param durationMs the pass under way is cut off when it is over; 0: one whole pass */
+  /** @param durationMs time after which the current pass is cut short; 0 runs one complete pass */
   async run(durationMs: number, signal: AbortSignal): Promise<void> {
     const endMs = durationMs === 0 ? Number.POSITIVE_INFINITY : performance.now() + durationMs
     do {

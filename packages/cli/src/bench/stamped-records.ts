@@ -1,6 +1,6 @@
 /**
- * Records that say which they are, and the check that every one of them came back once, whole and in order. A value holds
- * the number of its run, its own number, filler of the run, and its number again, inverted, at its end:
+ * Self-identifying records, and a check that each is read back once, intact and in order. A value holds the run's id, a
+ * sequence number, filler, and the inverted sequence number:
  *
  *     0      4          8                n - 4       n
  *     | run  | sequence | filler of run  | ~sequence |
@@ -13,12 +13,14 @@ const SHORT_BYTES = 256
 /** The shortest record: one that has no filler. */
 export const RECORD_BYTES_MIN: number = HEAD_BYTES + TAIL_BYTES
 
-/** Makes and knows again the values of one run. */
+/** Generates and recognises the record values of one benchmark run. */
 export class StampedRecords {
   readonly recordBytes: number
   readonly #template: Buffer
 
-  /** @param template bytes of the run, as many as a record has; a program that shall know its own again gives the same */
+  /**
+   * @param template run id and filler, `recordBytes` long. Pass the same bytes to recognise an earlier run's records
+   */
   constructor(recordBytes: number, template: Buffer = randomBytes(recordBytes)) {
     if (recordBytes < RECORD_BYTES_MIN)
       throw new RangeError(`a record of ${recordBytes} bytes has no room for its stamp`)
@@ -26,7 +28,7 @@ export class StampedRecords {
     this.#template = template
   }
 
-  /** A new value, which nobody else writes to. */
+  /** Returns a newly allocated value stamped with `sequence`. */
   make(sequence: number): Buffer {
     const value = Buffer.allocUnsafe(this.recordBytes)
     this.#template.copy(value)
@@ -35,7 +37,7 @@ export class StampedRecords {
     return value
   }
 
-  /** The number of a value of this run that is as it was made; undefined for any other. */
+  /** Returns a value's sequence number, or undefined if the value is corrupt or from another run. */
   sequenceOf(value: Uint8Array): number | undefined {
     if (value.length !== this.recordBytes) return undefined
     const sequence = readU32(value, 4)
@@ -44,7 +46,7 @@ export class StampedRecords {
     return this.#hasFiller(value) ? sequence : undefined
   }
 
-  /** A call of Node's takes longer than to look at a hundred bytes. */
+  /** Compares short values in a loop, which is faster than calling the native `Buffer.compare`. */
   #hasFiller(value: Uint8Array): boolean {
     const template = this.#template
     const end = value.length - TAIL_BYTES
@@ -58,15 +60,15 @@ function readU32(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 
-/** How many records were not as they should be. */
+/** Counts of the records that failed verification. */
 export interface Faults {
-  /** Acknowledged and not read. */
+  /** Records that were acknowledged but not read back. */
   readonly lost: number
-  /** Read more than once. */
+  /** Records that were read more than once. */
   readonly duplicated: number
-  /** Behind one with a higher number, in one partition. */
+  /** Records that followed a higher sequence number in the same partition. */
   readonly reordered: number
-  /** Changed, or never appended in this run. */
+  /** Records that are corrupt or were not appended by this run. */
   readonly foreign: number
 }
 
@@ -74,7 +76,7 @@ export class SequenceCheck {
   readonly #records: StampedRecords
   readonly #count: number
   readonly #acknowledged: (sequence: number) => boolean
-  /** One bit per sequence. */
+  /** One bit per sequence number, set when that record is read. */
   readonly #seen: Uint8Array
   readonly #newest = new Map<number, number>()
   #distinct = 0
@@ -83,8 +85,8 @@ export class SequenceCheck {
   #foreign = 0
 
   /**
-   * @param count numbers of this run are below it
-   * @param acknowledged which of them have to be there; default: all
+   * @param count exclusive upper bound of the run's sequence numbers
+   * @param acknowledged whether a record must be present; by default all must
    */
   constructor(records: StampedRecords, count: number, acknowledged: (sequence: number) => boolean = () => true) {
     this.#records = records
@@ -98,7 +100,6 @@ export class SequenceCheck {
     return this.#distinct + this.#duplicated + this.#foreign
   }
 
-  /** Counts a value that was read. */
   see(partition: number, value: Uint8Array): void {
     const sequence = this.#records.sequenceOf(value)
     if (sequence === undefined || sequence >= this.#count) {
@@ -128,7 +129,7 @@ export class SequenceCheck {
 
 export const NO_FAULTS: Faults = { lost: 0, duplicated: 0, reordered: 0, foreign: 0 }
 
-/** `ok`, or what is wrong: `2 lost, 1 foreign`. */
+/** Returns `ok`, or a fault summary such as `2 lost, 1 foreign`. */
 export function describeFaults(faults: Faults): string {
   const found = Object.entries(faults).filter(([, count]) => count > 0)
   return found.length === 0 ? 'ok' : found.map(([what, count]) => `${count} ${what}`).join(', ')

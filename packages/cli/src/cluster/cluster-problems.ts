@@ -1,24 +1,24 @@
 /**
- * What an operator should look at, one line each: what the nodes say themselves, and what only shows where all of them are
- * compared. No problem and no warning: the cluster is healthy.
+ * Lists a cluster's problems, one line each: those that nodes report, and those found by comparing their statuses. A
+ * cluster without problems and warnings is healthy.
  */
 import type { NodeStatusResponse, Topic } from '@millrace/proto'
 import type { ClusterSummary, NodeReport, PartitionSummary } from './cluster-summary.ts'
 import { lagText } from './lag-text.ts'
 
-/** `--wait` does not wait for these. A rolling restart may be what ends them. */
+/** Problem codes that `cluster status --wait` ignores, because the remedy may be a rolling restart. */
 const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMORY_FULL', 'MEMORY_EXHAUSTED']
 
 /** A node that another one cannot reach. */
 export interface UnreachableNode {
   readonly node: number
-  /** Which one has tried. */
+  /** The node that tried to connect. */
   readonly from: number
   readonly peerAddress: string
 }
 
 export interface ClusterExpectation {
-  /** Undefined where no node could list them. */
+  /** Undefined if no node could list the topics. */
   readonly topics: readonly Topic[] | undefined
   readonly unreachable: readonly UnreachableNode[]
 }
@@ -34,7 +34,7 @@ export function problemsOf(summary: ClusterSummary, { topics, unreachable }: Clu
   ]
 }
 
-/** What somebody has to do some day, though everything works: no waiting ends it. */
+/** Lists conditions that do not disrupt service yet, but need an operator's action. */
 export function warningsOf({ nodes }: ClusterSummary): string[] {
   return nodes.flatMap(({ node, status }) =>
     (status?.problems ?? []).flatMap(({ code, message }) =>
@@ -60,16 +60,16 @@ function nodeProblems({ node, url, status, isConnected }: NodeReport): string[] 
   return [...problems, ...reported(status).map(({ message }) => `node ${node}: ${message}`)]
 }
 
-/** What a node says of itself, without warnings and closed replicas: these stand among the refused groups. */
+/** Returns a node's reported problems, except warnings and closed replicas, which are listed separately. */
 function reported({ problems }: NodeStatusResponse): NodeStatusResponse['problems'] {
   return problems.filter(({ code }) => code !== 'REPLICA_CLOSED' && !WARNINGS.includes(code))
 }
 
-/** For nodes of the first release, which do not report it themselves. */
+/** Reports an unreachable peer on behalf of first-release nodes, which do not report it themselves. */
 function unreachableProblem({ nodes }: ClusterSummary, { node, from, peerAddress }: UnreachableNode): string[] {
   const statusOf = (id: number): NodeStatusResponse | undefined => nodes.find(entry => entry.node === id)?.status
   const isSaid = statusOf(from)?.problems.some(({ code }) => code === 'PEER_UNREACHABLE') === true
-  // One that does not answer at all is named already.
+  // A node that does not respond at all has already been reported.
   if (isSaid || statusOf(node) === undefined) return []
   return [`node ${from} cannot reach node ${node} at ${peerAddress}`]
 }
@@ -86,7 +86,7 @@ function missingReplicas({ nodes, partitions }: ClusterSummary, { name, config, 
     const found = partitions.find(entry => entry.topic === name && entry.partition === partition)
     if (found === undefined && nodes.some(({ node, isConnected }) => isConnected && places.includes(node))) return []
     if (found === undefined) return [`${name}/${partition} has no replica on any node that answers`]
-    // Only a leader knows how many there are.
+    // Only a leader knows the number of voters.
     if (found.voters === 0 || found.voters >= replication) return []
     const advice = 'if no node is about to get one, add a node: millrace cluster add-node'
     return [`${name}/${partition} has ${found.voters} of ${replication} replicas; ${advice}`]

@@ -1,14 +1,17 @@
-/** What the nodes' own reports say about the cluster as a whole. Pure: reports in, summary out. */
+/** Pure functions that combine the nodes' status reports into a cluster summary. */
 import type { NodeStatusResponse, ReplicaStatus } from '@millrace/proto'
 
-/** A node and what it answered; undefined where it did not. */
+/** A node and its status, which is undefined if the node did not respond. */
 export interface NodeReport {
   readonly node: number
   readonly url: string
   readonly status: NodeStatusResponse | undefined
-  /** Where it has answered, if not at `url`. */
+  /** The address through which the status was fetched, if not `url`. */
   readonly through?: string
-  /** Without a status: the node that described the cluster is connected to it, so it runs. */
+  /**
+   * Set only if the status is missing. True if the node that described the cluster is connected to this node, which is
+   * therefore running.
+   */
   readonly isConnected?: boolean
 }
 
@@ -18,38 +21,38 @@ export interface SnapshotProgress {
 }
 
 export interface PartitionSummary {
-  /** Empty for the catalogue. */
+  /** Topic name; empty for the catalogue. */
   readonly topic: string
   readonly partition: number
-  /** 0: nobody. */
+  /** The leader's node id, or 0 if there is no leader. */
   readonly leader: number
   readonly term: number
-  /** Committed records, the leader's count where there is one. */
+  /** The highest high watermark that any replica reports. */
   readonly highWatermark: number
-  /** Nodes that hold a replica, as far as they answered or the leader names them. */
+  /** Nodes known to hold a replica, from their own status or the leader's. */
   readonly replicas: readonly number[]
-  /** Of these, how many have a vote, as the leader sees it; 0 without a status of the leader. */
+  /** Number of voting nodes according to the leader; 0 if the leader's status is missing. */
   readonly voters: number
-  /** Entries by which each other replica is behind, as the leader sees it. Infinity: it is out of contact. */
+  /** Each follower's lag in entries according to the leader; Infinity if the follower is out of contact. */
   readonly lag: ReadonlyMap<number, number>
-  /** Snapshots on their way to other replicas. */
+  /** Progress of snapshot transfers, by receiving node. */
   readonly snapshots: ReadonlyMap<number, SnapshotProgress>
-  /** A replica is behind by more than one round, or out of contact. */
+  /** True if there is no leader, or a follower is out of contact or lags by more than `LAG_IN_FLIGHT` entries. */
   readonly underReplicated: boolean
 }
 
 export interface ClusterSummary {
   readonly nodes: readonly NodeReport[]
-  /** Sorted by topic and partition; the catalogue first. */
+  /** Partition summaries sorted by topic and partition, with the catalogue first. */
   readonly partitions: readonly PartitionSummary[]
   /** Committed records of all partitions. */
   readonly records: number
   readonly usedBytes: number
-  /** Of the node with the least room. */
+  /** Free disk space of the node that has the least. */
   readonly freeBytes: number
 }
 
-/** Entries a follower may be behind, being only in flight. */
+/** A follower that lags by at most this many entries counts as in sync, since they may be in flight. */
 export const LAG_IN_FLIGHT = 64
 
 export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
@@ -76,19 +79,19 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   }
 }
 
-/** @param unasked nodes that run and gave no status: their followers know whether they lead */
+/** @param unasked running nodes without a status; their followers reveal whether they lead */
 function summarizePartition(
   found: readonly { node: number; replica: ReplicaStatus }[],
   unasked: ReadonlySet<number>,
 ): PartitionSummary {
-  // Two may call themselves leader for a moment: the one of the higher term is.
+  // Two replicas may briefly both claim leadership; the higher term wins.
   const leaders = found.filter(({ replica }) => replica.role === 'leader')
   const leader = leaders.toSorted((a, b) => Number(b.replica.term - a.replica.term))[0]
   const any = leader ?? found[0]!
   const leaderNode = leader?.node ?? found.map(({ replica }) => replica.leaderNode).find(node => unasked.has(node)) ?? 0
   const lag = new Map<number, number>()
   for (const { node, lag: entries, recentlyActive } of leader?.replica.followers ?? []) {
-    // While a lost replica is replaced on its node, there are two: the one that is further behind counts.
+    // A node has two replicas while a lost one is being replaced. Report the larger lag.
     lag.set(node, Math.max(lag.get(node) ?? 0, recentlyActive ? Number(entries) : Number.POSITIVE_INFINITY))
   }
   const snapshots = new Map(
@@ -117,7 +120,7 @@ function votersOf({ node, replica }: { readonly node: number; readonly replica: 
   return new Set([node, ...replica.followers.flatMap(follower => (follower.learner ? [] : [follower.node]))]).size
 }
 
-/** Partitions, without the catalogue, that each node leads; nodes that lead none count 0. */
+/** Counts the partitions that each node leads, excluding the catalogue. Every node has an entry. */
 export function leadersPerNode({ nodes, partitions }: ClusterSummary): ReadonlyMap<number, number> {
   const counts = new Map(nodes.map(({ node }) => [node, 0]))
   for (const { topic, leader } of partitions)

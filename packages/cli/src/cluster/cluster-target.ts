@@ -1,11 +1,14 @@
-/** The cluster that a command calls, and what it identifies itself with there. */
+/** The addresses of the cluster that a command calls, and the credentials for it. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
 import { plainToken } from '@millrace/credentials/secret-text'
 
-/** A function is asked before each call, so that a renewed token counts, and is told of a token that a node has refused. */
+/**
+ * A token, or a function that returns the current token before each call. The function is passed any token that a node
+ * has just refused.
+ */
 export type TokenSource = string | ((refusal?: { readonly refused: string }) => Promise<string>)
 
-/** Who calls, and which CAs the caller trusts. */
+/** The caller's credentials and trusted CAs. */
 export interface ClusterAccess<Token extends TokenSource = string> {
   readonly tls?: TlsSources
   readonly token?: Token
@@ -14,19 +17,19 @@ export interface ClusterAccess<Token extends TokenSource = string> {
 export interface ClusterTarget<Token extends TokenSource = TokenSource> {
   /** Client addresses of nodes. Any node will do: the others are found through it. */
   readonly urls: readonly string[]
-  /** Without a token that comes from a function: {@link currentCredentials} has that, too. */
+  /** Omits a token that a function supplies; {@link currentCredentials} includes it. */
   readonly credentials: Credentials
-  /** The same as options of the SDK. */
+  /** The credentials in the form of SDK options. */
   readonly clientOptions: ClusterAccess<Token>
 }
 
-/** @param access default: a plain connection, or one to a server whose CA Node trusts, by nobody in particular */
+/** @param access defaults to no credentials and the CAs that Node.js trusts */
 export function clusterTarget<Token extends TokenSource = string>(
   urls: readonly string[],
   access: ClusterAccess<Token> = {},
 ): ClusterTarget<Token> {
   const { tls, token } = access
-  // The SDK refuses files that no connection would use. Variables may name them for other clusters.
+  // The SDK rejects TLS files that no connection would use, but environment variables may name them for other clusters.
   const isEncrypted = urls.some(url => url.startsWith('https:'))
   return {
     urls,
@@ -35,7 +38,10 @@ export function clusterTarget<Token extends TokenSource = string>(
   }
 }
 
-/** The credentials for a call that begins now. @param refused those that a node has just refused */
+/**
+ * Returns the credentials for a new call.
+ * @param refused credentials that a node has just refused
+ */
 export async function currentCredentials(
   { credentials, clientOptions }: ClusterTarget,
   refused?: Credentials,
@@ -51,8 +57,8 @@ function credentialsOf(tls: TlsSources | undefined, token: string | undefined): 
 }
 
 /**
- * Where to call a node that the cluster names. While a cluster changes over to TLS, its nodes take both and still name
- * plain URLs. Who has given https:// URLs only must never send anything unencrypted.
+ * Upgrades a node's advertised URL to https:// if the user gave only https:// URLs, so that nothing is sent
+ * unencrypted. During a migration to TLS, nodes accept both and still advertise http://.
  */
 export function nodeUrl({ urls }: ClusterTarget, url: string): string {
   const plain = URL.parse(url)

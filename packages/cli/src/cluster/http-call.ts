@@ -7,7 +7,7 @@ import type { Credentials } from '@millrace/credentials'
 export interface HttpCall {
   readonly url: string
   readonly credentials: Credentials
-  /** JSON to send by POST. Absent: a GET. */
+  /** JSON body of a POST. If absent, the request is a GET. */
   readonly body?: string
   readonly timeoutMs: number
 }
@@ -17,7 +17,7 @@ export interface HttpAnswer {
   readonly body: string
 }
 
-/** @throws Error of the connection, of TLS, or of the files with certificates */
+/** @throws Error if the connection or TLS handshake fails, or a certificate file is unreadable */
 export async function callHttp({ url, credentials, body, timeoutMs }: HttpCall): Promise<HttpAnswer> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = url.startsWith('https:') ? secureRequest : plainRequest

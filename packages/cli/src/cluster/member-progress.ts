@@ -1,17 +1,17 @@
-/** How many groups already have the members that the catalogue wants on a node. Pure. */
+/** Pure functions that count the Raft groups whose membership matches the catalogue's placement. */
 import type { DescribeMembersResponse, NodeStatusResponse, ReplicaStatus } from '@millrace/proto'
 import { TOPIC_LIMITS } from '@millrace/topics'
 
 export interface MemberProgress {
   /** The node waits for a new data folder to join. */
   readonly admits: boolean
-  /** Groups that concern the node: those that are to have a replica there, or that still have an old one. */
+  /** Number of Raft groups that should have a replica on the node, or still have an old one there. */
   readonly groups: number
-  /** Those that have the desired replica. */
+  /** Number of Raft groups that already have the desired replica on the node. */
   readonly settled: number
 }
 
-/** @param statuses of the nodes that answered */
+/** @param statuses statuses of the nodes that responded */
 export function memberProgress(
   { nodes, groups }: DescribeMembersResponse,
   statuses: readonly NodeStatusResponse[],
@@ -24,7 +24,7 @@ export function memberProgress(
     const desired = replicas.find(place => place.node === node)?.replica
     const leader = leaders.get(group)
     const found = leader === undefined ? undefined : replicasOn(node, leader)
-    // A group without a leader may have anything.
+    // The membership of a leaderless Raft group is unknown, so it counts as pending.
     if (desired === undefined && found?.length === 0 && !mayReturn(leader)) continue
     concerned++
     const [only, ...others] = found ?? []
@@ -34,7 +34,7 @@ export function memberProgress(
   return { admits: nodes.find(entry => entry.node === node)?.admits === true, groups: concerned, settled }
 }
 
-/** How many groups do not have their replicas yet where the catalogue wants them. One without a leader may have anything. */
+/** Counts the Raft groups that have no leader, or whose replicas do not yet match the catalogue's placement. */
 export function unsettledGroups(
   { groups }: Pick<DescribeMembersResponse, 'groups'>,
   statuses: readonly NodeStatusResponse[],
@@ -51,23 +51,26 @@ export function unsettledGroups(
   }).length
 }
 
-/** How many groups a node leads. */
+/** Counts the Raft groups that a node leads. */
 export function ledBy(statuses: readonly NodeStatusResponse[], node: number): number {
   return [...leadersOf(statuses).values()].filter(leader => leader.node === node).length
 }
 
-/** The catalogue has enough voters, and this replica of it has everything. */
+/** Whether a caught-up catalogue replica stays a learner because the catalogue has enough voters. */
 function staysLearner({ lag }: PlacedReplica, { status: { group, followers } }: Leader): boolean {
   const voters = 1 + followers.filter(({ learner }) => !learner).length
   return group === 0n && voters >= TOPIC_LIMITS.catalogueVotersMax && lag === 0n
 }
 
-/** A restart could bring back earlier members. Nodes of the first version do not know. */
+/** Whether a restart could restore an earlier Raft membership. First-release nodes do not report this. */
 function mayReturn(leader: Leader | undefined): boolean {
   return leader?.status.membersFinalUpTo === 0
 }
 
-/** The group keeps an older replica if it leads, or if the id that the catalogue wants cannot be added any more. */
+/**
+ * Whether a replica satisfies the placement. An older replica does if it leads, or if the desired replica id can no
+ * longer be added.
+ */
 function isAccepted({ replica }: PlacedReplica, desired: number | undefined, { status }: Leader): boolean {
   if (replica === desired || desired === undefined) return replica === desired
   return replica === status.replica || desired <= (status.membersFinalUpTo ?? 0)
@@ -90,7 +93,7 @@ export function leadersOf(statuses: readonly NodeStatusResponse[]): ReadonlyMap<
   for (const { node, replicas } of statuses) {
     for (const status of replicas) {
       if (status.role !== 'leader') continue
-      // Two may call themselves leader for a moment: the one of the higher term is.
+      // Two replicas may briefly both claim leadership; the higher term wins.
       const known = leaders.get(status.group)
       if (known === undefined || known.status.term < status.term) leaders.set(status.group, { node, status })
     }

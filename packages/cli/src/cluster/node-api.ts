@@ -1,6 +1,6 @@
 /**
- * What one node says about itself and its cluster: unary Connect calls as JSON over HTTP/1.1. For the commands that
- * show or watch each node by itself, and for changes by an operator; records go through the SDK.
+ * Unary Connect calls to individual nodes, as JSON over HTTP/1.1. Status and admin commands use them; records go
+ * through the SDK.
  */
 
 import {
@@ -29,13 +29,13 @@ import { callHttp, type HttpAnswer, type HttpCall } from './http-call.ts'
 const { describeCluster: DESCRIBE, nodeStatus: STATUS } = ClusterService.method
 
 const QUESTION_MS = 5_000
-/** A node may pass a change on to the leader of the catalogue, and waits 10 s for it. */
+/** Timeout of a mutating call. A node may forward it to the catalogue's leader, and waits up to 10 s for that. */
 export const CHANGE_MS = 12_000
-/** How long a call may be refused for the moment: two elections. */
+/** How long retryable errors are retried: enough for two elections. */
 const PATIENCE_MS = 6_000
 
 /**
- * @param credentials default: none
+ * Fetches one node's status, by default without credentials.
  * @throws MillraceError UNREACHABLE or the node's own error
  */
 export function nodeStatus(url: string, credentials: Credentials = new Credentials()): Promise<NodeStatusResponse> {
@@ -43,9 +43,9 @@ export function nodeStatus(url: string, credentials: Credentials = new Credentia
 }
 
 /**
- * The status of a node that the cluster named; undefined if it does not answer.
+ * Fetches a status from a node's advertised URL. Undefined if the node does not respond.
  *
- * @param node whose status the node at `url` is to fetch, which an older one refuses. Default: its own
+ * @param node id of another node whose status the node at `url` should relay; older versions refuse that
  * @throws MillraceError PERMISSION_DENIED
  */
 export async function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
@@ -58,12 +58,11 @@ export async function statusOf(target: ClusterTarget, url: string, node = 0): Pr
   )
 }
 
-/** @throws as {@link ask} */
 export function describeCluster(target: ClusterTarget): Promise<DescribeClusterResponse> {
   return ask(target, DESCRIBE, {})
 }
 
-/** With which provider the users of a cluster log in. */
+/** The OpenID provider and client settings with which a cluster's users log in. */
 export interface SignInOffer {
   readonly issuer: string
   readonly clientId: string
@@ -72,11 +71,11 @@ export interface SignInOffer {
   readonly parameters?: Readonly<Record<string, string>> | undefined
 }
 
-/** @returns undefined if the cluster offers no login. @throws as {@link ask} */
+/** @returns undefined if the cluster offers no login */
 export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefined> {
   return onAny(target, async ({ url, credentials }) => {
     const { status, body } = await answerOf(url, { url: `${url}/v1/sign-in`, credentials, timeoutMs: QUESTION_MS })
-    // A node of an older version may ask for a token before it looks at the path.
+    // An older node may demand a token before it checks the path.
     if (status === 404 || status === 401) return undefined
     const answer = jsonOf(body)
     const { issuer, clientId, scopes, redirectUri, parameters } = (answer ?? {}) as Partial<SignInOffer>
@@ -86,16 +85,16 @@ export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefi
   })
 }
 
-/** Whether the node serves: /readyz of its admin port. */
+/** Probes /readyz on a node's admin port. */
 export async function isReady(adminUrl: string, credentials: Credentials): Promise<boolean> {
   const { status } = await callHttp({ url: `${adminUrl}/readyz`, credentials, timeoutMs: QUESTION_MS })
   return isOk(status)
 }
 
 /**
- * Makes a call that changes nothing, on the first node that answers.
+ * Sends a read-only request to the first node that responds.
  *
- * @throws MillraceError UNREACHABLE when no node answers, or the last refusal
+ * @throws MillraceError UNREACHABLE if no node responds, or the last node error
  */
 export function ask<M extends DescMethodUnary>(
   target: ClusterTarget,
@@ -106,10 +105,10 @@ export function ask<M extends DescMethodUnary>(
 }
 
 /**
- * Makes a call that must not be made twice, on the first node that answers a question. Another one gets it only where that
- * node refuses it.
+ * Sends a non-idempotent request to the first node that responds to a probe. Tries another node only after a definite
+ * refusal.
  *
- * @throws as {@link ask}; CONNECTION_LOST where nobody can tell whether it was done
+ * @throws MillraceError CONNECTION_LOST if the outcome is unknown; otherwise the errors of {@link ask}
  */
 export function change<M extends DescMethodUnary>(
   target: ClusterTarget,
@@ -133,7 +132,7 @@ interface NodeTarget {
   readonly credentials: Credentials
 }
 
-/** What is refused for the moment only, such as while a leader is elected, is tried again for a few seconds. */
+/** Tries each node in turn. Transient errors, such as those during an election, are retried for a few seconds. */
 async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promise<T>): Promise<T> {
   const { urls } = target
   const deadline = performance.now() + PATIENCE_MS
@@ -155,7 +154,7 @@ async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promi
   }
 }
 
-/** A token may end on its way. If there is a newer one by then, the call is made again with that, as in the SDK. */
+/** Retries once with a newer token if the token expired while the request was in flight, as the SDK does. */
 async function withCurrentToken<T>(target: ClusterTarget, make: (credentials: Credentials) => Promise<T>): Promise<T> {
   const sent = await currentCredentials(target)
   try {
@@ -177,7 +176,7 @@ function unreachable(urls: readonly string[], problem: string | undefined): Mill
   )
 }
 
-/** Why something that listens there does not answer; undefined if there may be nothing. */
+/** Explains a failed connection to a listening server. Undefined if possibly nothing listens at the address. */
 function connectionProblem(url: string, cause: unknown): string | undefined {
   const problem = dialProblem(cause)
   if (problem !== undefined) return `: ${problem}`
@@ -193,7 +192,7 @@ async function call<M extends DescMethodUnary>(
   request: MessageInitShape<M['input']>,
   timeoutMs: number,
 ): Promise<MessageShape<M['output']>> {
-  // An older node may have other names.
+  // Send enums as numbers, because an older node may name the values differently.
   const body = toJsonString(input, create(input, request), { enumAsInteger: true })
   const { status, body: text } = await answerOf(url, {
     url: `${url}/${parent.typeName}/${name}`,
@@ -207,7 +206,6 @@ async function call<M extends DescMethodUnary>(
   throw errorIn(url, status, answer)
 }
 
-/** @throws MillraceError UNREACHABLE */
 function answerOf(url: string, request: HttpCall): Promise<HttpAnswer> {
   return callHttp(request).catch((cause: unknown) => {
     throw new MillraceError('UNREACHABLE', `${url} does not answer`, { cause })
@@ -226,7 +224,7 @@ function isOk(status: number): boolean {
   return status >= 200 && status < 300
 }
 
-/** Undefined: it is something else. */
+/** Returns undefined if the text is not JSON. */
 function jsonOf(text: string): JsonValue | undefined {
   try {
     return JSON.parse(text) as JsonValue
@@ -242,13 +240,13 @@ interface Refusal {
   readonly details: MillraceError['details']
 }
 
-/** As Connect answers, or as a node that starts does, which has no services yet. */
+/** An error response: in Connect's format, or in the plain format of a node that is still starting. */
 interface ErrorBody {
   readonly details?: readonly { readonly type: string; readonly value: string }[]
   readonly error?: Refusal
 }
 
-/** The error of a node, which everything that a node refuses carries; undefined: something else answers there. */
+/** Extracts the Millrace error from a response body. Undefined if the server is not a Millrace node. */
 function refusalIn(answer: JsonValue | undefined): Refusal | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined
   const { details = [], error } = answer as ErrorBody

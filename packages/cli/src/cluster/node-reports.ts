@@ -1,6 +1,6 @@
 /**
- * Asks every node of a cluster for its status. The addresses that nodes give to clients may lead nowhere from here, as behind
- * a port-forward or a load balancer. Such a node is asked through the addresses that the user has given.
+ * Fetches every node's status. A node's advertised address may be unreachable, as behind a port-forward or load
+ * balancer. Its status is then relayed through the addresses that the user gave.
  */
 import type { ClusterNode, DescribeClusterResponse, NodeStatusResponse } from '@millrace/proto'
 import type { NodeReport } from './cluster-summary.ts'
@@ -20,7 +20,7 @@ async function reportOf(
   const wanted = { clusterId, node }
   const direct = await statusOf(target, url)
   if (isStatusOf(direct, wanted)) return { node, url, status: direct }
-  // Other nodes have no way to one that they do not reach.
+  // Other nodes cannot relay the status of a node that they cannot reach.
   const silent = direct !== undefined ? [] : reachable ? [url] : nodes.map(({ clientUrl }) => clientUrl)
   const detours = target.urls.filter(given => !silent.some(at => nodeUrl(target, at) === given))
   const asked = detours.map(async through => ({ through, status: await statusThrough(target, through, wanted) }))
@@ -34,7 +34,7 @@ interface WantedNode {
 }
 
 /**
- * The status of a node, from whichever node answers at `url`. An older one gives only its own.
+ * Fetches a node's status through whichever node responds at `url`. Older versions return only their own status.
  *
  * @throws MillraceError PERMISSION_DENIED
  */
@@ -47,7 +47,7 @@ export async function statusThrough(
   return answers.find(status => isStatusOf(status, wanted))
 }
 
-/** An address such as localhost:7070 may lead to another node from here, or to another cluster. */
+/** Checks the origin of a status, since an address such as localhost:7070 may lead to another node or cluster. */
 function isStatusOf(status: NodeStatusResponse | undefined, { clusterId, node }: WantedNode): boolean {
   return status !== undefined && (status.node || node) === node && (status.clusterId || clusterId) === clusterId
 }

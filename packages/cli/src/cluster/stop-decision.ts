@@ -1,8 +1,9 @@
 /**
- * Whether a node may stop: each Raft group in which it votes must keep a majority of replicas that are in step. Pure.
+ * Decides, without I/O, whether a node may stop: each Raft group in which it votes must keep a majority of in-sync
+ * replicas.
  *
- * A group of one or two replicas has no majority without any of them, however long one waits, so it is only named. When no
- * other node stays, there is no majority to keep.
+ * A Raft group of one or two replicas always loses its majority, so it only causes a warning. If no other node keeps
+ * running, there is no majority to protect.
  */
 import { type FollowerStatus, type ReplicaStatus, StopStage } from '@millrace/proto'
 import { nameOf } from './cluster-problems.ts'
@@ -11,16 +12,16 @@ import { type Leader, leadersOf } from './member-progress.ts'
 
 export interface StopVerdict {
   readonly mayStop: boolean
-  /** A sentence without the name of the node. */
+  /** Explanation of the verdict, without the node's name. */
   readonly reason: string
-  /** Groups that take no records while the node is down, because they have fewer than three replicas. */
+  /** Raft groups that accept no writes while the node is down, because they have fewer than three replicas. */
   readonly pausing: readonly string[]
 }
 
-/** Commit indexes of groups. */
+/** Commit index by Raft group. */
 export type Commits = ReadonlyMap<bigint, bigint>
 
-/** What is known of the nodes, by their numbers. */
+/** Reported node state, by node id. */
 type Nodes = ReadonlyMap<number, KnownNode>
 
 interface KnownNode {
@@ -32,9 +33,14 @@ interface KnownNode {
 const VOTERS_MIN = 3
 
 export interface StopQuestion {
-  /** From the previous reports. Under load a replica is always behind, and counts if it has what was committed then. */
+  /**
+   * Commit indexes of the previous poll. Under load a follower always lags, so it counts as in sync if it has reached
+   * these.
+   */
   readonly earlier?: Commits | undefined
-  /** The node is being stopped in any case. Somebody who only asks must not be told to stop the last node that serves. */
+  /**
+   * True if the node will stop regardless of the verdict. A mere query must not approve stopping the last serving node.
+   */
   readonly isStopping?: boolean
 }
 
@@ -102,7 +108,7 @@ function leadersIn(reports: readonly NodeReport[]): ReadonlyMap<bigint, Leader> 
 
 interface Voter {
   readonly node: number
-  /** Why nobody can count on it; undefined if it is in step. */
+  /** Why the voter does not count towards a majority. Undefined if it is in sync. */
   readonly trouble: string | undefined
 }
 
@@ -124,7 +130,10 @@ function nodeTrouble(node: number, nodes: Nodes): string | undefined {
   return known.isLeaving ? 'is about to stop' : undefined
 }
 
-/** The leader notices late that a follower has restarted or lost its folder, so the follower has to agree. */
+/**
+ * Explains why a follower is not in sync. Checks its own status too, because a leader is slow to notice that a follower
+ * has restarted or lost its data.
+ */
 function followerTrouble(
   { node, replica, recentlyActive, state, lag, match }: FollowerStatus,
   { group, term }: ReplicaStatus,

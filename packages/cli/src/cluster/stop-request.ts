@@ -1,8 +1,8 @@
 /**
- * Asks the cluster whether a node may stop, and waits for a yes.
+ * Asks the cluster whether a node may stop, and waits for approval.
  *
- * Of two nodes that cannot both stop, at most one gets a yes: each announces that it is leaving before it looks for the last
- * time, so at least one of them sees the other. Both may step back, and try again after pauses of random length.
+ * If two nodes cannot both stop, at most one is approved: each announces that it is leaving before its final check, so
+ * at least one sees the other. Both may withdraw, and retry after a random backoff.
  */
 import { ClusterService, StopStage } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -15,24 +15,24 @@ import { ask, describeCluster } from './node-api.ts'
 import { nodeReports, statusThrough } from './node-reports.ts'
 import { type Commits, commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
 
-/** A pause takes up to twice this. */
+/** Base backoff between checks. Jitter makes it up to twice as long. */
 const PAUSE_MS = 500
-/** How long the wait goes on while no node answers, as when the names of all pods are gone. */
+/** How long to keep retrying while no node responds, as when the DNS names of all pods have been removed. */
 const SILENCE_MS_MAX = 15_000
 
 export interface StopWait {
   readonly waitMs: number
   readonly signal: AbortSignal
-  /** Called after each look with what the node waits for. */
+  /** Called after each failed check with the reason why the node may not stop yet. */
   readonly waiting: (reason: string) => void
 }
 
 export class StopRequest {
   readonly #target: ClusterTarget
   readonly #node: number
-  /** At the last look; undefined before the first. */
+  /** Commit indexes at the last check. Undefined before the first check. */
   #commits: Commits | undefined
-  /** Where the node takes announcements. Undefined if it takes none, or no other node could read them. */
+  /** URL for stop announcements. Undefined if the node does not support them, or no other node is running. */
   #noticeUrl: string | undefined
   #hasAnnounced = false
 
@@ -41,7 +41,10 @@ export class StopRequest {
     this.#node = node
   }
 
-  /** Asks once, and changes nothing. @throws CliError for an unknown node; MillraceError as `ask` */
+  /**
+   * Checks once whether the node may stop, without announcing anything.
+   * @throws CliError for an unknown node
+   */
   look(): Promise<StopVerdict> {
     return this.#look(false)
   }
@@ -54,10 +57,10 @@ export class StopRequest {
   }
 
   /**
-   * Waits until the node may stop. Other nodes then do not count on it.
+   * Waits until the node may stop. Other nodes then no longer count it towards a majority.
    *
-   * @returns the last verdict, which is a no if the time was not enough or the signal has fired
-   * @throws as {@link look}
+   * @returns the last verdict, which is negative after a timeout or abort
+   * @throws CliError for an unknown node
    */
   async wait({ waitMs, signal, waiting }: StopWait): Promise<StopVerdict> {
     const deadline = performance.now() + waitMs
@@ -74,7 +77,10 @@ export class StopRequest {
     }
   }
 
-  /** A call that fails must not end the wait, since the node is stopped then. A cluster that never answered is not waited for. */
+  /**
+   * Retries failed requests, because the node is stopped as soon as the wait ends. Fails immediately if the cluster has
+   * never responded.
+   */
   async #patientAttempt(signal: AbortSignal): Promise<StopVerdict> {
     const deadline = performance.now() + SILENCE_MS_MAX
     for (;;) {
@@ -95,7 +101,7 @@ export class StopRequest {
     return verdict
   }
 
-  /** @returns false if there is nobody to tell */
+  /** @returns false if the stop cannot be announced */
   async #announce(stage: StopStage, reason = ''): Promise<boolean> {
     if (this.#noticeUrl === undefined) return false
     const request = { node: this.#node, stage, reason, renews: this.#hasAnnounced }

@@ -1,8 +1,8 @@
-/** How far the nodes are with reading their stored data again, and what they found. */
+/** Formats the progress and findings of the nodes' background verification of stored data. */
 import type { StoredDataCheck } from '@millrace/proto'
 import type { NodeReport } from './cluster-summary.ts'
 
-/** One line for all nodes; none where no node checks anything. */
+/** Returns one line for all nodes, or nothing if no node verifies its stored data. */
 export function storedDataLines(nodes: readonly NodeReport[]): string[] {
   const parts = nodes.flatMap(({ node, status }) =>
     status?.storedData === undefined ? [] : [`node ${node} ${textOf(status.storedData)}`],

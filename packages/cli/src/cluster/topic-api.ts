@@ -1,4 +1,4 @@
-/** Topics as any node of the cluster has them. Changes are passed on by the node that is asked. */
+/** Topic admin requests. Any node serves them, and forwards changes to the catalogue's leader. */
 import { fromJson } from '@bufbuild/protobuf'
 import { type OutboxTarget, ResultService, type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
 import { MillraceError, type TopicSettings, topicConfigJson, withKnownSettings } from '@millrace/record'
@@ -36,11 +36,11 @@ export async function describeTopic(target: ClusterTarget, name: string): Promis
 
 export interface KnownOutbox {
   readonly targets: readonly OutboxTarget[]
-  /** Why some may be missing. */
+  /** The error that left the list of outbox targets incomplete. */
   readonly problem?: string
 }
 
-/** What waits in the partitions that work. Nodes of versions without results have no outboxes. */
+/** Fetches the outboxes of all partitions that have a leader and are not halted. Older nodes have no outboxes. */
 export async function describeOutbox(target: ClusterTarget, { name, partitions }: Topic): Promise<KnownOutbox> {
   const working = partitions.filter(({ leaderNode, haltReason }) => leaderNode !== 0 && !haltReason)
   const parts = working.length === partitions.length ? [{}] : working.map(({ partition }) => ({ partition }))
@@ -50,7 +50,7 @@ export async function describeOutbox(target: ClusterTarget, { name, partitions }
       targets.push(...(await ask(target, ResultService.method.describeOutbox, { topic: name, ...part })).targets)
   } catch (error) {
     if (!(error instanceof MillraceError)) throw error
-    // An older node has no such route, or passes the call on to one that has none.
+    // An older node lacks this RPC, whether it is called directly or by forwarding.
     if (error.code !== 'INVALID_ARGUMENT' && error.code !== 'UNSUPPORTED') return { targets, problem: error.message }
   }
   return { targets }

@@ -1,4 +1,4 @@
-/** Follows a change of the cluster that goes on in the background. */
+/** Polls the progress of a background change to the cluster. */
 
 import { ClusterService, type DescribeMembersResponse, type NodeStatusResponse } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
@@ -11,9 +11,9 @@ import { nodeReports } from './node-reports.ts'
 const LOOK_AGAIN_MS = 500
 
 /**
- * Says how far it is, until `describe` has nothing more to say.
+ * Prints progress until `describe` returns undefined.
  *
- * @param describe gets what the catalogue wants, the status of the nodes that answered, and a report on every node
+ * @param describe receives the desired membership, the statuses of the nodes that responded, and a report on every node
  */
 export async function watchCluster(
   target: ClusterTarget,

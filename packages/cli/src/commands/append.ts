@@ -117,7 +117,7 @@ async function append(
   const input = await openInput(terminal, file)
   using stop = stopSignal()
   stop.signal.addEventListener('abort', () => input.destroy())
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   const described = await describeTopic(cluster, name)
   if (partOf !== undefined) await describeTopic(cluster, partOf.topic)
   const { bytes, connect } = await import('@millrace/client')
@@ -159,7 +159,7 @@ async function append(
   return { ...result, hint, due, key, interrupted: signal.aborted }
 }
 
-/** What `--key` is: the path to a field, or the key itself. @throws CliError */
+/** Interprets `--key` as either the path of a JSON field or a literal key. */
 function keyOf({ key, literalKey, expect }: AppendFlags): { readonly path?: string; readonly key?: string } {
   if (key === undefined) {
     if (expect !== undefined) throw new CliError('--expect is a condition on a key: add --key', EXIT.usage)
@@ -167,7 +167,7 @@ function keyOf({ key, literalKey, expect }: AppendFlags): { readonly path?: stri
     return {}
   }
   if (literalKey === true) return { key }
-  // Most often a variable that is not set.
+  // An empty key usually comes from an unset shell variable.
   if (key === '') throw new CliError('--key is empty: add --literal-key if that is the key', EXIT.usage)
   return key.startsWith('.') ? { path: key } : { key }
 }
@@ -177,7 +177,7 @@ function isFilledArray(json: Uint8Array | undefined): boolean {
   return json !== undefined && /^\s*\[\s*[^\s\]]/.test(Buffer.from(json.subarray(0, 1000)).toString('latin1'))
 }
 
-/** On a terminal, a line that says how far it is, a few times a second. */
+/** Returns a callback that updates the terminal's progress line a few times a second. */
 function progressLine(terminal: Terminal): (appended: number, bytes: number) => void {
   const started = performance.now()
   let shownAt = started

@@ -1,4 +1,6 @@
-/** `millrace backup`: copies a running cluster, checks such a copy, and makes the folders of a new cluster from it. */
+/**
+ * `millrace backup`: backs up a running cluster, verifies a backup, and restores it into a new cluster's data folders.
+ */
 
 import { Command } from 'commander'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
@@ -62,7 +64,7 @@ function addName(name: string, before: readonly string[] = []): readonly string[
 }
 
 async function create(terminal: Terminal, { out, topic, json, ...flags }: CreateFlags): Promise<void> {
-  // Loaded only here: the other commands start without the broker.
+  // Imported lazily, so that other commands start without loading the broker.
   const { createBackup } = await import('@millrace/broker')
   using stop = stopSignal()
   const { urls, clientOptions } = clusterOf(flags)
@@ -91,7 +93,7 @@ async function create(terminal: Terminal, { out, topic, json, ...flags }: Create
   }
 }
 
-/** @returns whether it is whole */
+/** @returns whether the backup is intact */
 async function verify(terminal: Terminal, dir: string, json: boolean): Promise<boolean> {
   const { verifyBackup } = await import('@millrace/broker')
   const progress = new ProgressLine(terminal)
@@ -161,7 +163,7 @@ const EXIT_OF: Readonly<Record<string, ExitCode>> = {
   UNKNOWN_TOPIC: EXIT.usage,
 }
 
-/** Refusals of the tools with the exit code that they have here. */
+/** Converts a BackupError into a CliError with the matching exit code. */
 async function withExitCode<T>(work: Promise<T>): Promise<T> {
   try {
     return await work

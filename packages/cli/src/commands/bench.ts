@@ -1,4 +1,4 @@
-/** `millrace bench`: how fast one running cluster is, from here. */
+/** `millrace bench`: measures the throughput and latency of a running cluster from this machine. */
 import type { Client } from '@millrace/client'
 import { TopicService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
@@ -36,7 +36,6 @@ interface AppendFlags extends Common {
   readonly check?: boolean
 }
 
-/** What a run needs, and what it shares with the command around it. */
 interface Bench {
   readonly terminal: Terminal
   readonly client: Client
@@ -45,18 +44,17 @@ interface Bench {
 }
 
 const MIB = 2 ** 20
-/** Of values, that calls may hold in this process. */
+/** Maximum total size of the record values in flight. */
 const HELD_BYTES_MAX = 1_024 * MIB
 const BATCH_RECORDS_MAX = 100_000
 const IN_FLIGHT_CALLS_MAX = 100_000
-/** Calls under way where the rate says when they begin. */
+/** Maximum calls in flight when latency is measured at a fixed rate. */
 const RATED_CALLS_IN_FLIGHT = 1_000
-/** What a client keeps for a record beside its value. */
+/** Client memory per buffered record, in addition to its value. */
 const RECORD_OVERHEAD_BYTES = 256
-/** How a topic is filled that is to be read. */
+/** Append settings for filling the topic before a read benchmark. */
 const FILL = { callBytes: 256 * 1_024, callsInFlight: 32 }
 
-/** Where results go. */
 interface Context {
   readonly terminal: Terminal
   readonly setExitCode: (code: ExitCode) => void
@@ -136,7 +134,7 @@ function readBenchCommand(context: Context): Command {
       callsInFlight: FILL.callsInFlight,
       durationMs: Number.POSITIVE_INFINITY,
       warmUpMs: 0,
-      // Whole calls: at least one.
+      // Send at least one full call.
       recordsMax: Math.max(callRecords, Math.floor(flags.size / recordBytes)),
     }
     await withTopic(context, flags, bufferBytes(plan), async bench => {
@@ -172,7 +170,7 @@ function option(
   return new Option(flags, what).argParser(parse).default(value, shown)
 }
 
-/** Gives a run its topic, and removes what was made, however the run ends. */
+/** Opens the benchmark topic for a run, and cleans up afterwards even if the run fails. */
 async function withTopic(
   { terminal, setExitCode }: Context,
   flags: Common,
@@ -181,7 +179,7 @@ async function withTopic(
 ): Promise<void> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   await ask(cluster, TopicService.method.listTopics, {})
   const { connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, { ...cluster.clientOptions, bufferBytesMax })
@@ -196,7 +194,10 @@ async function withTopic(
   if (stop.signal.aborted) throw new Interrupted()
 }
 
-/** Removes a topic that was made, unless it is to be kept. @returns whether that is so; a run that failed has its own error */
+/**
+ * Deletes a topic that the run created, unless `keep` is set. Never throws, which would hide the run's own error.
+ * @returns false if the deletion failed
+ */
 async function removeTopic(terminal: Terminal, topic: BenchTopic, keep: boolean): Promise<boolean> {
   const { name, created } = topic
   const command = `millrace topics delete ${name}`
@@ -211,7 +212,7 @@ async function removeTopic(terminal: Terminal, topic: BenchTopic, keep: boolean)
   }
 }
 
-/** @returns whether everything was acknowledged and is there */
+/** @returns whether all records were acknowledged and stored */
 async function measureAppends(
   { terminal, topic, signal }: Bench,
   plan: AppendPlan,
@@ -274,7 +275,7 @@ async function fill({ terminal, topic, signal }: Bench, plan: AppendPlan): Promi
   if (bench.tally.error !== undefined) throw bench.tally.error
 }
 
-/** @returns whether every record was one of `millrace bench` */
+/** @returns whether every record was written by `millrace bench` */
 async function measureReads({ terminal, topic, signal }: Bench, flags: Common): Promise<boolean> {
   const bench = new ReadBench(topic)
   const meter = cpuMeter()
@@ -289,7 +290,7 @@ async function measureReads({ terminal, topic, signal }: Bench, flags: Common): 
   return foreign === 0
 }
 
-/** Share of a core that this process has used since. */
+/** Returns a function that reports this process's average CPU use, in cores, since this call. */
 function cpuMeter(): () => number {
   const startedMs = performance.now()
   const before = process.cpuUsage()
@@ -299,7 +300,7 @@ function cpuMeter(): () => number {
   }
 }
 
-/** Room for all that may be under way, so that nothing is refused for want of it. */
+/** Sizes the client's append buffer to hold all calls in flight, so that it never rejects an append. */
 function bufferBytes({ callsInFlight, callRecords, recordBytes }: AppendPlan): number {
   const held = callsInFlight * callRecords * recordBytes
   if (held > HELD_BYTES_MAX) {

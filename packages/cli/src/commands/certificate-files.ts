@@ -1,4 +1,4 @@
-/** Certificates and their keys in a folder: `NAME.crt`, and `NAME.key` for its owner only. A CA is never overwritten. */
+/** Reads and writes certificates as `NAME.crt` and keys as `NAME.key` (mode 0600). A CA is never overwritten. */
 import { X509Certificate } from 'node:crypto'
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ const CA = 'ca'
 const KEY_MODE = 0o600
 const CERT_MODE = 0o644
 
-/** @throws CliError if there is none, or one that cannot be used */
+/** @throws CliError if the folder has no usable CA */
 export function readAuthority(dir: string): Issued {
   const [cert, key] = pathsOf(dir, CA)
   for (const path of [cert, key]) {
@@ -43,7 +43,7 @@ export function writeAuthority(dir: string, issued: Issued): WrittenCertificate 
 
 /**
  * @param force replaces an earlier certificate of the same owner
- * @throws CliError if there is one already
+ * @throws CliError if a file exists and may not be replaced
  */
 export function writeCertificate(dir: string, name: string, issued: Issued, force: boolean): WrittenCertificate {
   const [cert, key] = pathsOf(dir, name)
@@ -51,7 +51,7 @@ export function writeCertificate(dir: string, name: string, issued: Issued, forc
   if (existing !== undefined) {
     if (!force) throw new CliError(`${existing} exists: --force replaces it, --out names another folder`, EXIT.usage)
     const { owner } = certificateFacts(new X509Certificate(issued.cert))
-    // Names of clients are free, so `ca` may be one.
+    // A client may have any name, even `ca`, so check the owner before overwriting.
     if (!existsSync(cert) || ownerIn(cert) !== owner) {
       const advice = 'move it away, or choose another folder with --out'
       throw new CliError(`${existing} is not of ${owner}, and is not replaced: ${advice}`, EXIT.usage)
@@ -69,7 +69,7 @@ function pathsOf(dir: string, name: string): readonly [cert: string, key: string
   return [join(dir, `${name}.crt`), join(dir, `${name}.key`)]
 }
 
-/** @param replaces what is there; otherwise nothing may be there, and nothing stays if it fails */
+/** @param replaces whether to overwrite. If false, the files must not exist, and are removed again on failure */
 function write(dir: string, name: string, issued: Issued, replaces: boolean): WrittenCertificate {
   const [cert, key] = pathsOf(dir, name)
   const made: string[] = []
@@ -91,7 +91,7 @@ function write(dir: string, name: string, issued: Issued, replaces: boolean): Wr
   return { cert, key, ...certificateFacts(new X509Certificate(issued.cert)) }
 }
 
-/** By a new file, since one that is there keeps its mode when it is written to. */
+/** Replaces a file by renaming a new one, because overwriting would keep the old permissions. */
 function replace(file: string, text: string, mode: number): void {
   const temporary = `${file}.new`
   rmSync(temporary, { force: true })
@@ -99,7 +99,7 @@ function replace(file: string, text: string, mode: number): void {
   renameSync(temporary, file)
 }
 
-/** What to do where a folder gets a new cluster id, which its certificate does not name. */
+/** Advice for an operator whose data folder has a new cluster id, which the old certificate does not name. */
 export function newCertificates(clusterId: string): string {
   return `make certificates for this cluster: millrace certs create-ca --cluster-id ${clusterId} --out new, then create-node with --ca-dir new`
 }

@@ -38,8 +38,8 @@ const FOLDER = './certs'
 const DAYS_MAX = 36_500
 const NODES_MAX = 99
 /**
- * In every certificate of a node: for commands on its machine, and through tunnels. It makes nothing weaker, since
- * whoever has the key of a node is trusted as that node anyway.
+ * Hosts added to every node certificate, for local commands and tunnels. This is safe, since the holder of a node's key
+ * is trusted as that node anyway.
  */
 const OWN_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1']
 
@@ -154,7 +154,7 @@ function noteWritten(terminal: Terminal, { cert, key, owner, validUntil }: Writt
 }
 
 async function newId(nodes: number): Promise<string> {
-  // Loaded only here: the other commands start without the broker.
+  // Imported lazily, so that other commands start without loading the broker.
   const { newClusterId } = await import('@millrace/broker')
   return newClusterId(Array.from({ length: nodes }, (_, at) => at + 1))
 }
@@ -173,10 +173,10 @@ function parseHosts(text: string, before: readonly string[] = []): readonly stri
   return [...before, ...hosts]
 }
 
-/** With underscores, which names of containers have. */
+/** Matches a host name. Allows underscores, which occur in container names. */
 const HOST = /^(?:\*\.)?[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*$/i
 
-/** @returns each in PEM */
+/** @returns the file's certificates, each as PEM */
 function readCertificates(file: string): readonly string[] {
   let text: string
   try {

@@ -1,4 +1,4 @@
-/** `millrace cluster`: `status`, and the commands of the files beside this one. */
+/** `millrace cluster`: defines `status`, and registers the other subcommands. */
 import { Command, Option } from 'commander'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
 import { clusterStatus, isHealthy, printStatus, statusJson } from '../reports/cluster-status.ts'
@@ -15,7 +15,7 @@ import { upgradeCommand } from './cluster/upgrade.ts'
 
 interface StatusOptions extends ClusterFlags {
   readonly json?: boolean
-  /** Milliseconds. */
+  /** Maximum wait in milliseconds. */
   readonly wait?: number
 }
 
@@ -40,7 +40,7 @@ export function clusterCommand(terminal: Terminal, setExitCode: (code: ExitCode)
       const status = await (wait === undefined ? clusterStatus(cluster) : settledStatus(cluster, terminal, wait))
       if (json) terminal.print(JSON.stringify(statusJson(status)))
       else printStatus(terminal, status)
-      // A warning would stop a script that restarts nodes.
+      // With --wait, ignore warnings: they would abort a rolling-restart script.
       if (wait === undefined ? !isHealthy(status) : status.problems.length > 0) setExitCode(EXIT.failed)
     }),
   )

@@ -1,17 +1,17 @@
-/** `millrace completion`: scripts for shells, made from the command line as it is. */
+/** `millrace completion`: generates shell completion scripts from the command tree. */
 import { type Command as AnyCommand, Argument, Command } from 'commander'
 import type { Terminal } from '../terminal/terminal.ts'
 
 type Shell = 'bash' | 'zsh' | 'fish'
 
-/** A command as shells need it: its words after `millrace`, what may follow, and what it does. */
+/** Completion data for one command: its words after `millrace`, its subcommands and its flags. */
 interface Completion {
   readonly path: readonly string[]
   readonly subcommands: readonly { readonly name: string; readonly description: string }[]
   readonly flags: readonly { readonly name: string; readonly description: string }[]
 }
 
-/** @param root gives the whole program, which is complete only once all commands are added */
+/** @param root returns the root command; called lazily, after all commands have been added */
 export function completionCommand(terminal: Terminal, root: () => AnyCommand): Command {
   return new Command('completion')
     .description('print a completion script: source <(millrace completion bash)')
@@ -34,7 +34,7 @@ function collect(command: AnyCommand, path: readonly string[]): Completion[] {
   return [own, ...command.commands.flatMap(sub => collect(sub, [...path, sub.name()]))]
 }
 
-/** `case` branches from the words of a command to what may follow it. */
+/** Generates the shell `case` branch that lists a command's subcommands and flags. */
 function cases({ path, subcommands, flags }: Completion): string {
   const words = [...subcommands, ...flags].map(({ name }) => name).join(' ')
   return `    "${path.join(' ')}") words="${words}" ;;`
@@ -45,7 +45,7 @@ const SHELL_PATH = `  local path="" word
     case "$word" in -*) ;; *) case " $commands " in *" \${path:+$path }$word,"*) path="\${path:+$path }$word" ;; esac ;; esac
   done`
 
-/** All paths, each closed by a comma, so that `topics list` is told from a topic called list. */
+/** Lists all command paths, each ending in a comma, so that the script can distinguish subcommands from arguments. */
 function commandList(completions: readonly Completion[]): string {
   return completions.map(({ path }) => `${path.join(' ')},`).join(' ')
 }

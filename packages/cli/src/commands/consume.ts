@@ -1,4 +1,4 @@
-/** `millrace consume`: the records of a consumer group, printed or given to a command each. */
+/** `millrace consume`: joins a consumer group, and prints each record or runs a command for it. */
 import type { GroupDelivery, GroupStart, OutgoingRecord } from '@millrace/client'
 import { LIMITS, MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
@@ -89,7 +89,7 @@ async function consume(
   if (target !== undefined && command.length === 0)
     throw new CliError('--append takes what a command prints: add -- COMMAND', EXIT.usage)
   const cluster = clusterOf(flags)
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   for (const name of [topic, target?.topic, target?.partOf?.topic])
     if (name !== undefined) await describeTopic(cluster, name)
   const { bytes, connect } = await import('@millrace/client')
@@ -107,7 +107,10 @@ async function consume(
   if (order !== undefined) options.order = order
   if (name !== undefined) options.name = name
   const results = target && { ...target, topic: client.topic(target.topic, { key: bytes, value: bytes }) }
-  /** @returns the results */
+  /**
+   * Handles one record.
+   * @returns the result records to append with its acknowledgement
+   */
   const work = async (delivery: GroupDelivery<Uint8Array>): Promise<readonly OutgoingRecord[]> => {
     const { record } = delivery
     if (command.length === 0) {
@@ -121,14 +124,14 @@ async function consume(
   }
   const failed = async (delivery: GroupDelivery<Uint8Array>, error: unknown): Promise<void> => {
     if (!isAboutRecord(error)) {
-      // The command cannot run at all, or no result can be appended: no record is to blame.
+      // The record is not at fault: the command cannot run at all, or no result can be appended.
       over.reject(error)
       delivery.release({ delayMs: 0 })
       return
     }
     const { record } = delivery
     terminal.note(`millrace: ${record.topic}/${record.partition} offset ${record.offset}: ${error.message}`)
-    // Results that were refused have settled it.
+    // A rejected `ack` with results has already settled the delivery.
     if (!delivery.settled || error instanceof CommandFailed) await delivery.nack({ reason: error.message })
     if (delivery.parked) countOne()
   }
@@ -141,7 +144,7 @@ async function consume(
       async (_record, delivery) => {
         const append = await work(delivery).catch((error: unknown) => failed(delivery, error))
         if (append === undefined) return
-        // Before the record is settled, so that no other one begins.
+        // Count before settling the record, so that no further record starts once --count is reached.
         countOne()
         if (append.length === 0) return
         try {
@@ -178,7 +181,7 @@ function isMissingCommand(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error && String(error.syscall).startsWith('spawn')
 }
 
-/** Whether other records may fare better. Failures to reach the cluster pass, too. */
+/** Whether an error is transient or specific to one record, so that the worker can continue. */
 function isAboutRecord(error: unknown): error is Error {
   if (error instanceof CommandFailed) return true
   if (!(error instanceof MillraceError)) return false

@@ -1,4 +1,4 @@
-/** `millrace dev`: its command line. */
+/** Defines the options of `millrace dev`. */
 import { variableText } from '@millrace/broker/text'
 import { Command, Option, type OptionValueSource } from 'commander'
 import { DEFAULT_PORT } from '../dev/banner.ts'
@@ -19,7 +19,7 @@ interface DevFlags {
   readonly allowOrigin: readonly string[]
 }
 
-/** Peers and admin listeners follow the base port, the last one NODES_MAX + 20 above it. */
+/** Highest base port. Peer and admin ports lie up to NODES_MAX + 20 above it. */
 const PORT_MAX = 65_535 - 30
 
 export function devCommand(terminal: Terminal): Command {
@@ -62,7 +62,7 @@ export function devCommand(terminal: Terminal): Command {
     })
 }
 
-/** Takes any address of the front end, as it is copied from a browser. The variable may list several, with commas. */
+/** Adds the origins of a comma-separated list of URLs. Full URLs are accepted, as copied from a browser. */
 function addOrigins(text: string, before: readonly string[]): readonly string[] {
   const added = variableText(text)
     .split(',')

@@ -1,4 +1,4 @@
-/** `millrace erase`: erases a key or a stream, or tells where its bytes still are. */
+/** `millrace erase`: erases a key or a stream, or reports which replicas still have its bytes. */
 
 import type { ErasureStatus } from '@millrace/client'
 import { sleep } from '@millrace/record/real-timers'
@@ -48,7 +48,7 @@ export function eraseCommand(terminal: Terminal): Command {
 
 async function refuseFirstGaps(name: string, flags: EraseFlags): Promise<void> {
   const { config, partitions } = await describeTopic(clusterOf(flags), name)
-  // Without `keys`, the node names the remedy.
+  // If the topic has no key index, let the node return its own error, which names the remedy.
   if (
     config?.keys !== true ||
     config.keep === 'latest' ||

@@ -1,4 +1,4 @@
-/** `millrace flows`: last records that wait for their jobs. */
+/** `millrace flows`: lists, describes, cancels and finishes flows. */
 import type { Client, ConsumerGroup, EndedFlow, Flow, FlowName, FlowState } from '@millrace/client'
 import { FLOW_STATES } from '@millrace/proto/plain-flow'
 import { MillraceError } from '@millrace/record'
@@ -81,7 +81,7 @@ async function list(terminal: Terminal, topic: string, flags: ListFlags): Promis
   else for (const line of flowListLines(found)) terminal.print(line)
 }
 
-/** Without the topics that the caller may not know, or that were deleted a moment ago. */
+/** Lists the consumer groups of each topic with open jobs. Skips topics that are deleted or hidden from the caller. */
 async function groupsOfOpenJobs({ groups }: Client, { after }: Flow): Promise<GroupsByTopic> {
   const found = new Map<string, readonly ConsumerGroup[]>()
   for (const topic of new Set(after.flatMap(({ open }) => open.map(jobs => jobs.topic)))) {
@@ -94,7 +94,7 @@ async function groupsOfOpenJobs({ groups }: Client, { after }: Flow): Promise<Gr
   return found
 }
 
-/** @throws CliError if the flow had ended in the other way before */
+/** @throws CliError if the flow had already ended in a state other than `wanted` */
 function reportEnd(terminal: Terminal, { json }: JsonFlags, flow: EndedFlow, wanted: FlowState, effect: string): void {
   const name = printable(flow.id)
   if (json === true) terminal.print(JSON.stringify(flow))
@@ -105,7 +105,7 @@ function reportEnd(terminal: Terminal, { json }: JsonFlags, flow: EndedFlow, wan
   )
 }
 
-/** @throws CliError if nothing is known of the flow */
+/** @throws CliError if the flow is unknown */
 async function onFlow<T>(
   flags: JsonFlags,
   name: FlowName,
@@ -118,7 +118,7 @@ async function onFlow<T>(
 
 async function withClient<T>(flags: JsonFlags, topic: string, run: (client: Client) => Promise<T>): Promise<T> {
   const cluster = clusterOf(flags)
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   await describeTopic(cluster, topic)
   const { connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)

@@ -44,7 +44,7 @@ export function getCommand(terminal: Terminal): Command {
   })
 }
 
-/** Connects for one piece of work, whose signal fires at Ctrl-C. */
+/** Connects, runs `work` on the topic, and disconnects. Ctrl-C aborts the signal. */
 export async function withTopic<T>(
   terminal: Terminal,
   name: string,
@@ -53,7 +53,7 @@ export async function withTopic<T>(
 ): Promise<T> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   await describeTopic(cluster, name)
   const { bytes, connect, nullable } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)

@@ -1,4 +1,4 @@
-/** `millrace groups`: see, move, pause and delete consumer groups, and release their parked records. */
+/** `millrace groups`: inspects and manages consumer groups and their parked records. */
 import type { Client, FoundRecord, OpenRecord, OpenRecordsPage } from '@millrace/client'
 import { ConsoleService } from '@millrace/proto'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
@@ -99,7 +99,7 @@ function inGroup(name: string, description: string): Command {
   return clusterCommand(name, description).argument('<TOPIC>').argument('<GROUP>')
 }
 
-/** Loaded here only: the other commands start without the SDK. */
+/** Imports the SDK lazily, so that other commands start without loading it. */
 async function withClient<T>(flags: JsonFlags, run: (client: Client) => Promise<T>): Promise<T> {
   const { connect } = await import('@millrace/client')
   const { urls, clientOptions } = clusterOf(flags)
@@ -242,14 +242,13 @@ function seekCommand(terminal: Terminal): Command {
     })
 }
 
-/** One record, or all of a partition or the topic. */
+/** Creates a command that applies to one record, one partition, or the whole topic. */
 function ofRecords(name: string, description: string): Command {
   return inGroup(name, description)
     .option('--partition <N>', 'of this partition only', text => parseCount(text, '--partition', 0))
     .option('--offset <N>', 'only this record', text => parseCount(text, '--offset', 0))
 }
 
-/** @throws CliError */
 function recordsIn({ partition, offset }: Pick<ReleaseFlags, 'partition' | 'offset'>): {
   readonly partition?: number
   readonly offsets?: readonly number[]
@@ -288,7 +287,10 @@ function takeBackCommand(terminal: Terminal): Command {
     })
 }
 
-/** Several where names are not unique. @throws CliError */
+/**
+ * Returns the ids of all members with this worker name, which need not be unique.
+ * @throws CliError if there is none
+ */
 async function membersNamed(client: Client, topic: string, group: string, name: string): Promise<readonly number[]> {
   const { partitions } = await client.groups.describe(topic, group)
   const members = partitions.flatMap(partition => partition.members)

@@ -16,7 +16,10 @@ interface InitFlags extends SettingFlags {
   readonly json?: boolean
 }
 
-/** An id that init made goes with its list of nodes; of a name nobody can tell, and this is the list that is forgotten most. */
+/**
+ * The error for a custom cluster id with only one node listed. Unlike a generated id, a custom id cannot be checked
+ * against the node list, and a forgotten list is the most common mistake.
+ */
 function namedAlone(clusterId: string): CliError {
   const several =
     'for one of several, list all of them in cluster.nodes; for one of a cluster that exists, use init --join'
@@ -52,15 +55,15 @@ export function initCommand(terminal: Terminal): Command {
     })
 }
 
-/** What `initNode` returns. */
+/** The result of `initNode`. */
 interface Prepared {
   readonly clusterId: string
-  /** Of the first administrator, where authentication is on. */
+  /** The first administrator's token, if authentication is on. */
   readonly adminToken?: string
   readonly joins?: keyof typeof JOINS
 }
 
-/** Why `--or-join` did not prepare a founding. */
+/** Reasons why `--or-join` prepared the node to join a cluster instead of founding one. */
 const JOINS = {
   clusterRuns: 'the cluster runs',
   otherFounders: 'its id was made for other founding nodes than those of cluster.nodes',
@@ -70,7 +73,7 @@ const ADMIN_TOKEN = 'the token of the first administrator'
 
 type Load = (settings?: Readonly<Record<string, string>>) => NodeConfig
 
-/** Loaded only here: the other commands start without the broker. */
+/** Imports the broker lazily, so that other commands start without loading it. */
 async function brokerFor({
   config: file,
   set,
@@ -109,7 +112,7 @@ async function initOne(terminal: Terminal, flags: InitFlags): Promise<void> {
   }
   terminal.note(`node ${config.node} of cluster ${clusterId}: ${config.dataDir} is ready; millrace serve runs it`)
   if (nodes > 1) {
-    // A certificate names the cluster.
+    // With TLS, the other nodes read the cluster id from their certificates.
     if (asked === undefined && config.tls.cert === '')
       terminal.note(`on each of the other nodes: millrace init --cluster-id ${clusterId}`)
     terminal.note(`the cluster is founded when all ${nodes} nodes serve for the first time`)

@@ -1,4 +1,4 @@
-/** `millrace log`: looks into the data folder of a node that is not running. */
+/** `millrace log`: inspects the data folder of a stopped node. */
 import type { DumpOptions } from '@millrace/log-store/offline'
 import { Command } from 'commander'
 import { jsonOption } from '../options/common-options.ts'
@@ -58,7 +58,7 @@ const EXIT_OF: Readonly<Record<string, ExitCode>> = {
   OUT_OF_RANGE: EXIT.usage,
 }
 
-/** Refusals of the log's tools with the exit code that they have here. */
+/** Converts a log store error into a CliError with the matching exit code. */
 async function withExitCode<T>(work: Promise<T>): Promise<T> {
   try {
     return await work

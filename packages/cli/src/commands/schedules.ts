@@ -1,4 +1,4 @@
-/** `millrace schedules`: the records of a topic that wait to come. */
+/** `millrace schedules`: lists and cancels a topic's scheduled records. */
 import type { ScheduledRecord, TopicSchedules } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'

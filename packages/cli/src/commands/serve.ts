@@ -36,11 +36,11 @@ export function serveCommand(terminal: Terminal): Command {
 async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<void> {
   if (lifelineFd !== undefined) watchLifeline(lifelineFd)
   using stop = stopSignal()
-  // Loaded only here: the other commands start without the broker.
+  // Imported lazily, so that other commands start without loading the broker.
   const { loadConfig, serveNode } = await import('@millrace/broker')
   const config = loadConfig({ ...(file === undefined ? {} : { file }), env: process.env, flags: set })
   const failed = Promise.withResolvers<never>()
-  // Where the signal wins, a failure of the disk on the way out changes nothing any more.
+  // Ignore a disk failure that occurs after the stop signal, during shutdown.
   failed.promise.catch(() => undefined)
   const starting = serveNode(config, {
     onFatal: failed.reject,
@@ -52,7 +52,7 @@ async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<voi
     if (stop.signal.aborted && error === stop.signal.reason) return undefined
     throw error
   })
-  // Stopped while it waited for the other nodes of a new cluster.
+  // The node was stopped while waiting for the other founders of a new cluster.
   if (node === undefined) return
   optimiseSooner()
   sweepYoungBuffers()
@@ -61,7 +61,7 @@ async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<voi
   await node.close()
 }
 
-/** More than a node needs to stop after `shutdownMs`. */
+/** Extra time beyond `shutdownMs` for a node process to exit. */
 const STOP_MARGIN_MS = 5_000
 
 async function serveSeveral(terminal: Terminal, { config, set }: ServeFlags, count: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** The key files of signers: the public key that somebody brings, or a new private key. */
+/** Key files of token signers: reads an existing public key, or writes a new private key. */
 import { generateKeyPairSync } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { mayBeSecret, signerKeyBytes, signerPublicKey } from '@millrace/credentials'
@@ -6,10 +6,13 @@ import { MillraceError } from '@millrace/record'
 import { CliError, describeError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-/** For its owner only. */
+/** Only the owner may access a private key file. */
 const KEY_MODE = 0o600
 
-/** @returns the key as the cluster keeps it @throws CliError saying what the file has instead */
+/**
+ * @returns the public key in the cluster's stored form
+ * @throws CliError if the file holds no valid public key
+ */
 export function readSignerKey(file: string): Uint8Array {
   let text: string
   try {
@@ -26,10 +29,10 @@ export function readSignerKey(file: string): Uint8Array {
 }
 
 /**
- * Writes a new private key, and hands its public key to `create`. The file comes first, so that the cluster never has a
- * signer whose key is lost. It is removed if the cluster certainly did not take the key.
+ * Writes a new private key, and passes its public key to `create`. The file is written first, so that the cluster never
+ * has a signer whose key is lost. It is removed if `create` definitely failed.
  *
- * @throws CliError if the file exists or cannot be written; what `create` throws
+ * @throws CliError if the file exists or cannot be written
  */
 export async function withNewSignerKey(file: string, create: (key: Uint8Array) => Promise<unknown>): Promise<void> {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')

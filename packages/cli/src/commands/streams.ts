@@ -20,7 +20,7 @@ interface AppendFlags extends JsonFlags {
 export function streamsCommand(terminal: Terminal): Command {
   const ofStream = (name: string, description: string): Command =>
     clusterCommand(name, description).argument('<TOPIC>').argument('<STREAM>')
-  /** @param work returns what `--json` prints beside the name */
+  /** @param work returns the fields that `--json` prints in addition to the stream's name */
   const change = (done: string, work: (stream: StreamWork) => Promise<object>) => {
     return async (topic: string, name: string, flags: JsonFlags): Promise<void> => {
       const result = await withStream(terminal, flags, topic, name, work)
@@ -49,7 +49,7 @@ export function streamsCommand(terminal: Terminal): Command {
       ofStream('close', 'close a stream: its readers end, and it takes no more data').action(
         change('closed', async ({ open, signal }) => {
           const stream = open()
-          // Otherwise a mistyped name would create a stream.
+          // Check that the stream exists: closing a mistyped name would create it.
           await stream.describe({ signal })
           return await stream.close(undefined, { signal })
         }),

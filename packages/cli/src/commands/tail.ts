@@ -20,7 +20,7 @@ interface TailFlags extends ClusterFlags {
   readonly key?: string
   readonly partition?: number
   readonly count?: number
-  /** Undefined: as the terminal is. */
+  /** Whether to wait for new data. Defaults to true on a terminal. */
   readonly follow?: boolean
   readonly json?: boolean
   readonly streams?: StreamRecords
@@ -69,9 +69,9 @@ async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise
   let from = readFrom(flags, live)
   const cluster = clusterOf(flags)
   using stop = stopSignal()
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   const described = await describeTopic(cluster, name)
-  // Loaded only where records are read or appended: the other commands start without the SDK.
+  // Imported lazily, so that other commands start without loading the SDK.
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))

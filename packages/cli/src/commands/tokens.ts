@@ -1,4 +1,4 @@
-/** `millrace tokens`: who may use a cluster with authentication, and what each may do. */
+/** `millrace tokens`: manages a cluster's identities and their permissions. */
 import { fromJson } from '@bufbuild/protobuf'
 import { parseTime } from '@millrace/broker/text'
 import { hashToken, newToken, signerKeyFrom } from '@millrace/credentials'
@@ -102,7 +102,7 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
     grants,
     limits: fromJson(IdentityLimitsSchema, limits),
     usesCertificate: certificate,
-    // An older node refuses what it does not know.
+    // Omit the field if unset, because an older node rejects unknown fields.
     ...(expires !== undefined && { expireTime: BigInt(expires.getTime()) }),
   }
   const create = (signerKey?: Uint8Array): Promise<unknown> =>
@@ -127,7 +127,7 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
   else printToken(terminal, `the token of ${name}`, token)
 }
 
-/** Alone on stdout, so that a script can take it. */
+/** Prints only the token on stdout, so that a script can capture it. */
 export function printToken(terminal: Terminal, what: string, token: string): void {
   terminal.note(`${what}, for --token and MILLRACE_TOKEN, is shown only now: keep it like a password`)
   terminal.print(token)
@@ -184,13 +184,16 @@ function revokeCommand(terminal: Terminal): Command {
     if (!namesAccount(name)) return
     await ask(target, listIdentities, {}).then(
       ({ revokedAccounts }) => checkRevoked(terminal, name, revokedAccounts),
-      // As after somebody has revoked their own account.
+      // The check fails, for example, if callers revoke their own account.
       (error: unknown) => terminal.note(`the name cannot be checked: ${describeError(error)}`),
     )
   })
 }
 
-/** The cluster has no list of accounts, so it cannot refuse a wrong SUB. @throws CliError where it is a user name */
+/**
+ * Warns if a revoked account's `sub` looks wrong; the cluster has no account list to validate it against.
+ * @throws CliError if it is a user name
+ */
 function checkRevoked(terminal: Terminal, name: string, revoked: readonly RevokedAccount[]): void {
   const { isSeen = false, likelyMeant = '' } = revoked.find(account => account.name === name) ?? {}
   if (likelyMeant !== '' && !revoked.some(account => account.name === likelyMeant))
@@ -249,14 +252,14 @@ function isOver({ expireTime }: Identity, now: Date): boolean {
   return expireTime !== undefined && Number(expireTime) <= now.getTime()
 }
 
-/** The day of a time, in UTC. */
+/** Formats a timestamp as a UTC date. */
 function dateOf(timeMs: bigint | number): string {
   return new Date(Number(timeMs)).toISOString().slice(0, 10)
 }
 
 const DAY_MS = 86_400_000
 
-/** Says no more than is known: an identity may be older than the notes about uses. */
+/** Formats an identity's last use. Says "never" only if usage has been tracked since the identity was created. */
 function lastUseText({ lastUsedDay, createTime }: Identity, usesSinceTime: bigint | undefined): string {
   if (lastUsedDay !== undefined) return dateOf(lastUsedDay * DAY_MS)
   if (usesSinceTime === undefined) return 'not known'
@@ -264,7 +267,7 @@ function lastUseText({ lastUsedDay, createTime }: Identity, usesSinceTime: bigin
   return `not since ${new Date(Number(usesSinceTime)).toISOString().slice(0, 16)}Z`
 }
 
-/** `1.0 MiB/s`, `3 reads` */
+/** Formats an identity's limits, such as `1.0 MiB/s` or `3 reads`. */
 function limitTexts(limits: Identity['limits']): string[] {
   return Object.entries(limitsIn(limits)).flatMap(([name, limit]) => {
     if (limit === 0) return []
@@ -277,8 +280,9 @@ function limitsIn(limits: Identity['limits']): Readonly<Record<keyof typeof IDEN
 }
 
 /**
- * Limits: 0 is none. `lastUsed` is a day; null: there was no use since `usesKnownSince`, and where that is null, too, nothing
- * is known. Only signers have `signerKey`, their public key in PEM.
+ * The JSON form of an identity. A limit of 0 means unlimited. `lastUsed` is a date, or null if the identity was not
+ * used since `usesKnownSince`; if that is null too, usage is unknown. Only signers have `signerKey`, their public key
+ * in PEM.
  */
 function identityJson(identity: Identity, usesSinceTime: bigint | undefined): object {
   const { name, grants, limits, usesCertificate, signerKey, createTime, expireTime, lastUsedDay } = identity
@@ -295,7 +299,7 @@ function identityJson(identity: Identity, usesSinceTime: bigint | undefined): ob
   }
 }
 
-/** A time as for `--from`, or a duration from now on. @throws CliError */
+/** Parses `--expires`: an absolute time, or a duration from now. */
 function parseEnd(text: string): Date {
   const now = new Date()
   const isDuration = /^\d+(\.\d+)?[a-z]+$/i.test(text)

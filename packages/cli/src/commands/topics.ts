@@ -144,7 +144,7 @@ function configText({ config }: Topic): string {
 }
 
 function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
-  // At the end, and only where a topic has such a setting, so that scripts find the other columns.
+  // Optional columns come last and only when needed, so that scripts find the other columns in fixed positions.
   const hasMore = topics.some(({ config }) => config!.keys === true || config!.cleanupPolicy !== undefined)
   const hasKeep = topics.some(({ config }) => config!.keep !== undefined)
   const columns = [
@@ -165,7 +165,7 @@ function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
   for (const line of tableLines(columns, rows)) terminal.print(line)
 }
 
-/** Without spaces, so that scripts find the next column. */
+/** Formats the retention without spaces, so that scripts can split the columns. */
 function retentionText({ config }: Topic): string {
   const { retention } = topicSettings(config!)
   const { retentionMs, retentionBytes } = retentionLimits(config!)
@@ -217,8 +217,8 @@ function recordsOf(topic: Topic): number {
 }
 
 /**
- * A topic as `--json` prints it. `leader` and `logStart` are older names of `leaderNode` and `logStartOffset`, and settings
- * beside `config` an older place for them.
+ * A topic as `--json` prints it. For compatibility, `leader` and `logStart` duplicate `leaderNode` and
+ * `logStartOffset`, and top-level settings duplicate `config`.
  */
 function topicJson({ name, config, partitions }: Topic): object {
   const settings = topicSettings(config!)

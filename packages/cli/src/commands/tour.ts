@@ -1,4 +1,4 @@
-/** `millrace tour`: its command line. */
+/** Defines the options of `millrace tour`. */
 import { Command } from 'commander'
 import { jsonOption } from '../options/common-options.ts'
 import { PACKAGE_FILE } from '../process/entry-point.ts'
@@ -15,7 +15,7 @@ interface TourFlags {
   readonly json?: boolean
 }
 
-/** Fewer would be over before a leader can be killed among them. */
+/** With fewer lines, the appends would finish before the tour can kill the leader. */
 const LINES_MIN = 5000
 const LINES_MAX = 5_000_000
 

@@ -32,7 +32,7 @@ export function unsetCommand(terminal: Terminal): Command {
 
 const NO_STREAM: readonly ErrorCode[] = ['INVALID_NAME', 'UNKNOWN_STREAM', 'STREAM_GONE', 'UNSUPPORTED']
 
-/** A tombstone would leave a stream readable. */
+/** Whether the key names a stream, which a tombstone would leave readable. */
 async function isStream<T>(topic: Topic<T>, key: string, signal: AbortSignal): Promise<boolean> {
   try {
     await topic.stream(key).describe({ signal })

@@ -1,17 +1,17 @@
-/** What `dev` says once the cluster serves: where everything is, and commands to paste. */
+/** The banner that `millrace dev` prints when the cluster is ready: addresses and example commands. */
 import type { NodeLayout } from '../local-cluster/node-layout.ts'
 import { formatCounted } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** The port at which commands look when they are not told. */
+/** The client port that commands use by default. */
 export const DEFAULT_PORT = 7070
 
 export interface BannerFacts {
   readonly layouts: readonly NodeLayout[]
   readonly folder: string
   readonly topic: string
-  /** How the reader starts millrace, such as `pnpm millrace`. */
+  /** The command with which the user runs millrace, such as `pnpm millrace`. */
   readonly command: string
   /** Whether this run founded the cluster or found it in the folder. */
   readonly founded: boolean
@@ -56,7 +56,7 @@ export function printBanner(terminal: Terminal, facts: BannerFacts): void {
   terminal.print(terminal.paint('dim', `Ctrl-C stops all nodes. Logs: ${folder}/node-*/node.log`))
 }
 
-/** Sets up a shell for commands and for Node.js programs. */
+/** Returns the shell exports that point commands and Node.js applications at the dev cluster. */
 function exportLines({ clientUrl, tls }: NodeLayout, tokenFile: string): readonly string[] {
   const quoted = (path: string): string => `'${path.replaceAll("'", "'\\''")}'`
   return [

@@ -1,6 +1,6 @@
 /**
- * The folder of `millrace dev`. A marker file says that `dev` made it; nothing in a folder without one is ever written
- * or deleted. One process at a time uses it.
+ * The data folder of `millrace dev`, used by one process at a time. A marker file proves that `dev` created it; a
+ * non-empty folder without the marker is never modified.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net'
@@ -13,19 +13,19 @@ const MARKER = 'millrace-dev.json'
 const FORMAT = 1
 const MARKER_BYTES = 256
 
-/** What the marker remembers of the cluster in the folder. */
+/** Contents of the marker file. */
 interface DevMarker {
   readonly format: number
   readonly nodes: number
-  /** The cluster has been founded: from here on only `--fresh` starts another one. */
+  /** True once the cluster is founded. After that, only `--fresh` creates a new one. */
   readonly founded: boolean
-  /** Nodes may run: set before the first starts, cleared when the last has stopped. */
+  /** True from before the first node starts until the last node has stopped. */
   readonly running: boolean
 }
 
 export interface DevFolder {
   readonly path: string
-  /** Undefined in a new folder. */
+  /** Undefined if the folder holds no founded cluster yet. */
   readonly marker: DevMarker | undefined
   writeMarker(marker: Omit<DevMarker, 'format'>): void
   /** Lets other processes use the folder. */
@@ -33,10 +33,10 @@ export interface DevFolder {
 }
 
 /**
- * Takes the folder for this process.
+ * Locks the dev folder for this process.
  *
- * @param fresh empty it first
- * @throws CliError when another `dev` uses it, or when it holds something and was not made by `dev`
+ * @param fresh whether to empty the folder first
+ * @throws CliError if another `dev` uses the folder, or if it is not empty and was not created by `dev`
  */
 export async function openDevFolder(dir: string, { fresh }: { readonly fresh: boolean }): Promise<DevFolder> {
   const path = resolve(dir)
@@ -49,11 +49,11 @@ export async function openDevFolder(dir: string, { fresh }: { readonly fresh: bo
         `${dir} is not empty and was not made by millrace dev; choose another folder with --dir`,
         EXIT.usage,
       )
-    // An interrupted founding starts again: nothing was stored there yet.
+    // An interrupted founding is restarted, since the cluster has stored nothing yet.
     const isNew = fresh || marker?.founded !== true
     if (isNew) {
       emptyFolder(path)
-      // The marker makes the folder ours, also if the founding fails.
+      // Write the marker first, so that the folder is recognised as ours even if the founding fails.
       writeMarker(path, { nodes: 0, founded: false, running: false })
     }
     return {
@@ -77,13 +77,13 @@ function makeFolder(path: string): void {
   }
 }
 
-/** Deletes what `dev` made. The marker goes last, so that an interrupted deletion can be repeated. */
+/** Empties the dev folder. The marker is deleted last, so that an interrupted deletion can be retried. */
 function emptyFolder(path: string): void {
   for (const name of readdirSync(path)) if (name !== MARKER) rmSync(join(path, name), { recursive: true })
   rmSync(join(path, MARKER), { force: true })
 }
 
-/** Writes over a marker that is there, so that a full disk does not stop a cluster from starting. */
+/** Overwrites an existing marker in place, so that a cluster can start on a full disk. */
 function writeMarker(path: string, content: Omit<DevMarker, 'format'>): void {
   const marker: DevMarker = { format: FORMAT, ...content }
   const text = `${JSON.stringify(marker, undefined, 2).padEnd(MARKER_BYTES - 1)}\n`
@@ -111,8 +111,8 @@ function readMarker(path: string): DevMarker | undefined {
 }
 
 /**
- * A lock that ends with the process, however it ends: a listening socket whose name is derived from the folder's device
- * and inode. Linux and Windows drop the name themselves; elsewhere it is a file, which is stale when nobody answers.
+ * Locks a folder until the process exits, by listening on a socket named after the folder's device and inode. Linux and
+ * Windows release the name automatically. Elsewhere the socket is a file, which is stale if it refuses connections.
  */
 async function lockFolder(path: string, shown: string): Promise<Server> {
   const { dev, ino } = statSync(path)

@@ -11,7 +11,7 @@ import type { DevFolder } from './dev-folder.ts'
 const VALID_DAYS = 730
 
 /**
- * @returns undefined without authentication. A cluster that has it keeps it, also without `auth`
+ * @returns undefined without authentication. A cluster founded with authentication keeps it even if `auth` is false
  * @throws CliError if `auth` is set for a cluster that was founded without it
  */
 export async function devSecurity(folder: DevFolder, nodes: number, auth: boolean): Promise<LocalSecurity | undefined> {

@@ -1,6 +1,6 @@
 /**
- * `millrace dev`: a cluster of real node processes on loopback, for the time of one terminal. Owns the order of events:
- * folder, ports, founding, start, topic, supervision, stop. No node is left running, also after an error.
+ * `millrace dev`: runs a cluster of node processes on loopback, in the foreground. The steps are: lock the folder,
+ * check ports, found, start, create the demo topic, supervise, stop. No node is left running, even after an error.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,24 +24,24 @@ import { followCluster } from './live-line.ts'
 export interface DevOptions {
   readonly dir: string
   readonly port: number
-  /** Undefined: thirty above `port`. */
+  /** First Kafka port. Defaults to `port` + 30. */
   readonly kafkaPort: number | undefined
   readonly nodes: number
-  /** Given on the command line: an existing cluster of another size is then an error. */
+  /** Whether `--nodes` was given explicitly. If so, an existing cluster of another size is an error. */
   readonly nodesAsked: boolean
   readonly fresh: boolean
   /** Whether a new cluster gets TLS and authentication. */
   readonly auth: boolean
-  /** Of web pages that may call the nodes. */
+  /** Origins of the web pages that may call the nodes (CORS). */
   readonly allowedOrigins: readonly string[]
 }
 
-/** From Ctrl-C to SIGKILL; with the exit of killed processes it stays below five seconds. */
+/** Time from Ctrl-C to SIGKILL, chosen so that the whole shutdown takes less than five seconds. */
 const STOP_GRACE_MS = 4000
-/** All nodes stop at once here: no node is left to take over leaderships, so waiting has no use. */
+/** A short shutdown timeout: all nodes stop together, so none could take over leadership. */
 const SETTINGS = { shutdownMs: '3s' } as const
 const DEMO_TOPIC = { name: 'demo', partitions: 3 } as const
-/** Nodes of a killed `dev` need a moment until they notice. */
+/** How long to wait for the nodes of a killed `millrace dev` to exit and free their ports. */
 const LEFT_OVER_MS = 6000
 
 /** Runs until Ctrl-C or SIGTERM. */

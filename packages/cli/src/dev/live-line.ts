@@ -1,6 +1,6 @@
 /**
- * The line that follows a running cluster: nodes, leaders, records a second, disk. On a terminal it is replaced in
- * place; elsewhere a line is printed when nodes or leaders change.
+ * The status line of `millrace dev`: nodes, leaders, throughput and disk use. A terminal updates it in place; otherwise
+ * it is printed whenever nodes or leaders change.
  */
 import { sleep } from '@millrace/record/real-timers'
 import { type ClusterSummary, leadersPerNode } from '../cluster/cluster-summary.ts'
@@ -10,7 +10,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 
 const INTERVAL_MS = 1000
 
-/** Shows the cluster until the signal. */
+/** Shows the cluster's status line until the signal aborts. */
 export async function followCluster(
   terminal: Terminal,
   summary: () => Promise<ClusterSummary>,
@@ -32,7 +32,7 @@ export async function followCluster(
   terminal.live('')
 }
 
-/** Nodes up and the partitions that each leads: `nodes 3/3 · leaders 1:1 2:1 3:1`. */
+/** Formats the running nodes and the number of partitions that each leads: `nodes 3/3 · leaders 1:1 2:1 3:1`. */
 export function stateText(summary: ClusterSummary): string {
   const up = summary.nodes.filter(node => node.status !== undefined).length
   const leaders = [...leadersPerNode(summary)].map(([node, count]) => `${node}:${count}`).join(' ')
@@ -41,7 +41,7 @@ export function stateText(summary: ClusterSummary): string {
   return `nodes ${up}/${summary.nodes.length} · leaders ${leaders}${missing}`
 }
 
-/** `1,200 records · 350/s · disk 1.2 MiB, 80 GiB free` */
+/** Formats throughput and disk use: `1,200 records · 350/s · disk 1.2 MiB, 80 GiB free`. */
 export function trafficText({ records, usedBytes, freeBytes }: ClusterSummary, rate: number): string {
   const disk = `disk ${formatBytes(usedBytes)}, ${formatBytes(freeBytes)} free`
   return `${formatCount(records)} records · ${formatCount(Math.round(rate))}/s · ${disk}`

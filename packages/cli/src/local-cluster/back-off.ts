@@ -1,14 +1,14 @@
-/** How long to wait before starting a process again: doubling, and forgiven after a long enough run. Pure. */
+/** Exponential backoff for restarting a process. A long enough run resets it. */
 
 const FIRST_MS = 500
 const LAST_MS = 30_000
-/** A run of this length counts as healthy: the next wait is the first one again. */
+/** A process that ran this long counts as healthy, and resets the backoff. */
 const HEALTHY_RUN_MS = 60_000
 
 export class BackOff {
   private failures = 0
 
-  /** The wait in ms after a run of `ranMs` that ended unasked. */
+  /** Returns the restart delay in ms for a process that exited unexpectedly after `ranMs`. */
   next(ranMs: number): number {
     this.failures = ranMs >= HEALTHY_RUN_MS ? 1 : this.failures + 1
     return Math.min(LAST_MS, FIRST_MS * 2 ** (this.failures - 1))

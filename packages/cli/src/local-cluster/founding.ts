@@ -2,11 +2,11 @@
 import type { NodeLayout } from './node-layout.ts'
 
 /**
- * @returns the token of the first administrator, where authentication is on
- * @throws StartError FOLDER_NOT_EMPTY and others; a folder that was made already stays
+ * @returns the first administrator's token, if authentication is on
+ * @throws StartError FOLDER_NOT_EMPTY and others; folders that were already initialised are kept
  */
 export async function foundCluster(layouts: readonly NodeLayout[]): Promise<string | undefined> {
-  // Loaded only where a cluster is founded: other commands start without the broker.
+  // Imported lazily, so that other commands start faster.
   const { initCluster, loadConfig } = await import('@millrace/broker')
   const { adminToken } = await initCluster(layouts.map(({ configFile }) => loadConfig({ file: configFile })))
   return adminToken

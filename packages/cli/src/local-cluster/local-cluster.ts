@@ -1,6 +1,6 @@
 /**
- * A cluster of node processes on this machine, over one folder: what `dev`, `tour` and the testkit start. It is founded
- * once, over empty folders; every later start finds it there. Ends only processes that it started.
+ * A cluster of local node processes, used by `dev`, `tour` and the testkit. It is founded once and can be restarted
+ * from its folder. It only ever stops processes that it started.
  */
 
 import { type ClusterSummary, summarize } from '../cluster/cluster-summary.ts'
@@ -12,20 +12,20 @@ import { layOutNodes, writeNodeConfigs } from './node-layout.ts'
 import { NodeProcess } from './node-process.ts'
 
 export interface LocalClusterOptions {
-  /** Below it each node has a folder of its own. */
+  /** Parent of the nodes' folders. */
   readonly folder: string
-  /** One per node. */
+  /** The ports of each node, in order of node id. */
   readonly ports: readonly NodePorts[]
   readonly settings?: ExtraSettings
-  /** Default: plain connections, and no authentication. */
+  /** TLS and authentication settings. By default, both are off. */
   readonly security?: LocalSecurity
 }
 
 export class LocalCluster {
   readonly layouts: readonly NodeLayout[]
-  /** By node number, from 1. */
+  /** The node processes. Index 0 is node 1. */
   readonly nodes: readonly NodeProcess[]
-  /** To call it from this process. */
+  /** Addresses and credentials for calling the cluster from this process. */
   readonly target: ClusterTarget<string>
   private readonly settings: ExtraSettings
   protected readonly security: LocalSecurity | undefined
@@ -40,20 +40,19 @@ export class LocalCluster {
     this.security = security
   }
 
-  /** Client URLs. */
   get urls(): string[] {
     return this.nodes.map(node => node.url)
   }
 
-  /** Writes the config files: at every start, since addresses may differ from the last one's. */
+  /** Writes the nodes' config files. Call it before every start, since the addresses may have changed. */
   configure(): void {
     writeNodeConfigs(this.layouts, this.settings, this.security)
   }
 
   /**
-   * Founds the cluster over empty data folders. No node may run.
+   * Founds the cluster in empty data folders. No node may be running.
    *
-   * @returns the token of the first administrator, where authentication is on
+   * @returns the first administrator's token, if authentication is on
    */
   async found(): Promise<string | undefined> {
     return await foundCluster(this.layouts)
@@ -71,18 +70,18 @@ export class LocalCluster {
     await Promise.all(this.nodes.map(node => node.ready(signal)))
   }
 
-  /** SIGTERM to all at once, SIGKILL after `graceMs`; resolves when all are gone. */
+  /** Sends SIGTERM to all nodes, and SIGKILL after `graceMs`. Resolves when all have exited. */
   async stop(graceMs: number = 10_000): Promise<void> {
     await Promise.all(this.nodes.map(node => node.stop(graceMs)))
   }
 
-  /** SIGKILL to all at once. */
+  /** Sends SIGKILL to all nodes simultaneously. */
   async crash(): Promise<void> {
     for (const node of this.nodes) node.kill('SIGKILL')
     await Promise.all(this.nodes.map(node => node.crash()))
   }
 
-  /** What the running nodes report. */
+  /** Fetches and summarises the statuses of the running nodes. */
   async summary(): Promise<ClusterSummary> {
     return summarize(
       await Promise.all(

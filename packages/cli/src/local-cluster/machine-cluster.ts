@@ -10,21 +10,21 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { BackOff } from './back-off.ts'
 
 export interface MachineOptions {
-  /** The configuration file that all of them have, if there is one. */
+  /** The configuration file that all nodes share, if any. */
   readonly config: string | undefined
   /** Settings from the command line. */
   readonly set: Readonly<Record<string, string>>
   /** How long a node may take to stop. */
   readonly graceMs: number
   readonly signal: AbortSignal
-  /** One line for people. */
+  /** Prints a one-line message for the user. */
   readonly report: (line: string) => void
 }
 
 /**
- * Runs the nodes until the signal, and starts one that ends again, after a pause that doubles.
+ * Runs the nodes until the signal aborts, and restarts any that exit, with exponential backoff.
  *
- * @throws CliError when one of them needs a person: its settings are wrong, or its folder is not prepared
+ * @throws CliError if a node has invalid settings or an uninitialised data folder
  */
 export async function runMachineNodes(nodes: readonly MachineNode[], options: MachineOptions): Promise<void> {
   const failed = new AbortController()
@@ -60,7 +60,7 @@ async function keepRunning({ node, settings }: MachineNode, options: MachineOpti
   }
 }
 
-/** Stops the process when the signal comes. */
+/** Waits for a child process to exit, and stops it if the signal aborts. */
 async function endOf(child: Child, signal: AbortSignal, graceMs: number): ReturnType<Child['stop']> {
   const stop = (): void => void child.stop(graceMs)
   signal.addEventListener('abort', stop, { once: true })

@@ -1,4 +1,4 @@
-/** Where the nodes of a cluster on this machine live: ports, folders and the config file of each. */
+/** Ports, folders and config files of a local cluster's nodes. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterAccess } from '../cluster/cluster-target.ts'
@@ -7,21 +7,21 @@ export interface NodePorts {
   readonly client: number
   readonly peer: number
   readonly admin: number
-  /** Absent: no Kafka clients. */
+  /** If absent, the node has no Kafka listener. */
   readonly kafka?: number
 }
 
 /** TLS and authentication for the nodes of a cluster on this machine. All certificates are PEM text. */
 export interface LocalSecurity {
-  /** Of the CA that signs for the nodes and clients. */
+  /** Certificate of the CA that signs node and client certificates. */
   readonly ca: string
-  /** Of nodes 1, 2, …, valid for 127.0.0.1. */
+  /** Certificates and keys of nodes 1, 2, …, valid for 127.0.0.1. */
   readonly nodes: readonly { readonly cert: string; readonly key: string }[]
-  /** What this process calls the nodes with. Default: the certificate of the first node, which may do everything. */
+  /** Credentials for calling the nodes. Defaults to the first node's certificate, which has all permissions. */
   readonly access?: ClusterAccess
 }
 
-/** Paths in the folder of a node. */
+/** Paths of a node's TLS files. */
 export interface NodeTlsFiles {
   readonly ca: string
   readonly cert: string
@@ -37,26 +37,26 @@ export interface NodeLayout {
   readonly logFile: string
   readonly clientUrl: string
   readonly adminUrl: string
-  /** Used only with {@link LocalSecurity}. */
+  /** These TLS files exist only if the cluster has {@link LocalSecurity}. */
   readonly tls: NodeTlsFiles
 }
 
-/** Nodes that `dev` can start: each range of ports has room for ten. */
+/** Maximum number of nodes for `millrace dev`, whose port ranges are ten apart. */
 export const NODES_MAX = 9
 
-/** Ports for Kafka clients are thirty above the first one, or ten below it where there are none. */
+/** The first Kafka port is `base` + 30, or `base` - 10 if the ports would exceed 65,535. */
 function kafkaPort(base: number): number {
   return base + 30 + NODES_MAX <= 65_535 ? base + 30 : base - 10
 }
 
-/** Ports of `dev` from a base: clients at base, base + 1 …, peers ten further on, admin twenty further on. */
+/** Assigns consecutive client ports from `base`, peer ports from `base` + 10, and admin ports from `base` + 20. */
 export function portsFrom(base: number, nodes: number, kafka: number = kafkaPort(base)): NodePorts[] {
   return Array.from({ length: nodes }, (_, at) => {
     return { client: base + at, peer: base + 10 + at, admin: base + 20 + at, kafka: kafka + at }
   })
 }
 
-/** The layout of nodes 1, 2, … below `folder`; touches nothing. */
+/** Computes the paths and URLs of nodes 1, 2, … below `folder`, without I/O. */
 export function layOutNodes(
   folder: string,
   ports: readonly NodePorts[],
@@ -78,10 +78,10 @@ export function layOutNodes(
   })
 }
 
-/** Settings that all nodes get beside their addresses, by dotted name. */
+/** Additional settings for all nodes, keyed by dotted name. */
 export type ExtraSettings = Readonly<Record<string, unknown>>
 
-/** Makes the folders and writes the config files, and those with certificates. */
+/** Creates the nodes' folders, and writes their config and certificate files. */
 export function writeNodeConfigs(
   nodes: readonly NodeLayout[],
   settings: ExtraSettings = {},
@@ -111,12 +111,12 @@ export function writeNodeConfigs(
     }
     for (const [name, value] of Object.entries(settings)) setByName(config, name, value)
     const text = `${JSON.stringify(config, undefined, 2)}\n`
-    // A full disk must not stop a cluster whose configuration is the same as before.
+    // Skip an unchanged config file, so that the cluster can start on a full disk.
     if (!existsSync(configFile) || readFileSync(configFile, 'utf8') !== text) writeFileSync(configFile, text)
   }
 }
 
-/** Writes the certificates of a node, over those that it has. */
+/** Writes a node's TLS files, replacing existing ones. */
 export function writeTlsFiles({ node, tls }: NodeLayout, security: LocalSecurity): void {
   const own = security.nodes[node - 1]
   if (own === undefined) throw new Error(`there is no certificate for ${tls.cert}`)

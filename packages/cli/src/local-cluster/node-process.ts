@@ -1,6 +1,6 @@
 /**
- * One node of a cluster on this machine: a `millrace serve` process on a lifeline, that can be killed and started again
- * on the same folder and ports.
+ * One node of a local cluster: a `millrace serve` child process that exits with its parent. It can be killed and
+ * restarted with the same folder and ports.
  */
 
 import { Credentials } from '@millrace/credentials'
@@ -12,7 +12,7 @@ import { waitFor } from '../process/wait-for.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import type { NodeLayout } from './node-layout.ts'
 
-/** How long a node may take from its start until it serves; replaying a long log takes its time. */
+/** Timeout for a node to become ready. Replaying a long log can be slow. */
 const READY_TIMEOUT_MS = 60_000
 
 export class NodeProcess {
@@ -20,7 +20,7 @@ export class NodeProcess {
   private child: Child | undefined
   private readonly credentials: Credentials
 
-  /** @param credentials to ask whether it serves; default: none */
+  /** @param credentials used for the readiness probe; none by default */
   constructor(layout: NodeLayout, credentials: Credentials = new Credentials()) {
     this.layout = layout
     this.credentials = credentials
@@ -39,12 +39,12 @@ export class NodeProcess {
     return this.child?.running === true
   }
 
-  /** Settles when the newest run ends. */
+  /** Resolves when the most recently started process exits. */
   get exited(): Promise<Exit | undefined> {
     return this.child?.exited ?? Promise.resolve(undefined)
   }
 
-  /** Process id of the newest run; 0 before the first. */
+  /** Id of the most recently started process; 0 before the first start. */
   get pid(): number {
     return this.child?.pid ?? 0
   }
@@ -58,9 +58,9 @@ export class NodeProcess {
   }
 
   /**
-   * Resolves when the node serves.
+   * Resolves when the node is ready.
    *
-   * @throws CliError with the node's own last words when it ends instead
+   * @throws CliError with the node's last output line if it exits instead
    */
   async ready(signal?: AbortSignal): Promise<void> {
     const { child, layout } = this
@@ -77,24 +77,24 @@ export class NodeProcess {
     return this.child?.kill(signal) ?? false
   }
 
-  /** SIGKILL; resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async crash(): Promise<void> {
     this.child?.kill('SIGKILL')
     await this.child?.exited
   }
 
-  /** SIGTERM, SIGKILL after `graceMs`; resolves when the process is gone. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has exited. */
   async stop(graceMs: number = 10_000): Promise<Exit | undefined> {
     return await this.child?.stop(graceMs)
   }
 
-  /** Starts it again where it has ended, and waits until it serves. */
+  /** Restarts a stopped node, and waits until it is ready. */
   async restart(): Promise<void> {
     await this.start()
     await this.ready()
   }
 
-  /** Why the process is no longer there, in one line. */
+  /** Describes in one line why the process exited. */
   async describeEnd(): Promise<string> {
     const { child } = this
     if (child === undefined) return `node ${this.node} was not started`
@@ -104,7 +104,7 @@ export class NodeProcess {
   }
 }
 
-/** Variables of the caller must not change the settings that a config file of ours makes. */
+/** Removes the MILLRACE_* variables, which would override the generated config file. */
 function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('MILLRACE_')))
 }

@@ -1,6 +1,6 @@
 /**
- * Keeps the nodes of `dev` running: a node that ends unasked is reported and started again after a pause that doubles.
- * Nothing is started once the stop has begun.
+ * Supervises the nodes of `millrace dev`: reports a node that exits unexpectedly, and restarts it with exponential
+ * backoff. Nothing is restarted once shutdown has begun.
  */
 import { sleep } from '@millrace/record/real-timers'
 import { describeError } from '../terminal/cli-error.ts'
@@ -8,13 +8,13 @@ import { BackOff } from './back-off.ts'
 import type { NodeProcess } from './node-process.ts'
 
 export interface SupervisorOptions {
-  /** Ends the supervision; the nodes are then the caller's to stop. */
+  /** Ends the supervision. The caller must then stop the nodes. */
   readonly signal: AbortSignal
-  /** One line for people. */
+  /** Prints a one-line message for the user. */
   readonly report: (line: string) => void
 }
 
-/** Supervises running nodes until the signal; resolves when no restart is under way any more. */
+/** Supervises nodes until the signal aborts. Resolves when no restart is in progress. */
 export async function supervise(nodes: readonly NodeProcess[], options: SupervisorOptions): Promise<void> {
   await Promise.all(nodes.map(node => superviseNode(node, options)))
 }
@@ -35,13 +35,13 @@ async function superviseNode(node: NodeProcess, { signal, report }: SupervisorOp
       await node.ready(signal)
       report(`node ${node.node} serves again`)
     } catch (error) {
-      // An end is reported by the next turn of this loop.
+      // If the node has exited, the next iteration reports that.
       if (!signal.aborted && node.running) report(describeError(error))
     }
   }
 }
 
-/** Resolves when the process has ended or the signal came. */
+/** Resolves when the process exits or the signal aborts. */
 async function ended(node: NodeProcess, signal: AbortSignal): Promise<void> {
   const aborted = Promise.withResolvers<void>()
   signal.addEventListener('abort', () => aborted.resolve(), { once: true })

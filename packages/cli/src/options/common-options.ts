@@ -17,20 +17,18 @@ import { tokenFrom } from './token-option.ts'
 /** The client addresses of `millrace dev`. */
 const DEFAULT_URLS: readonly string[] = [0, 1, 2].map(at => `http://127.0.0.1:${DEFAULT_PORT + at}`)
 
-/** What {@link addAddressOptions} adds. */
 export interface AddressFlags {
   readonly url?: string
   readonly ca?: string
 }
 
-/** What {@link addClusterOptions} adds. */
 export interface ClusterFlags extends AddressFlags {
   readonly cert?: string
   readonly certKey?: string
   readonly token?: string
 }
 
-/** For the commands that are about the login at a cluster, and take no other identity. */
+/** Adds `--url` and `--ca`. The login commands use only these, since they accept no other credentials. */
 export function addAddressOptions(command: Command): Command {
   return addToClusterGroup(command, [
     new Option('--url <URLS>', 'client addresses of nodes, separated by commas (default: those of millrace dev)').env(
@@ -43,8 +41,8 @@ export function addAddressOptions(command: Command): Command {
 }
 
 /**
- * For every command that calls a cluster. The key is not called `--key`, which is that of records for `append`, as
- * MILLRACE_KEY is for the commands of `consume`.
+ * Adds the address and credential options. The private key is `--cert-key`, because `--key` and MILLRACE_KEY mean a
+ * record's key.
  */
 export function addClusterOptions(command: Command): Command {
   return addToClusterGroup(addAddressOptions(command), [
@@ -58,12 +56,11 @@ export function addClusterOptions(command: Command): Command {
 }
 
 function addToClusterGroup(command: Command, options: readonly Option[]): Command {
-  // Most of them come from variables.
+  // These options are usually set through environment variables.
   for (const option of options) command.addOption(option.argParser(text => variableText(text)).helpGroup('Cluster:'))
   return command
 }
 
-/** What {@link clusterCommand} takes. */
 export interface JsonFlags extends ClusterFlags {
   readonly json?: boolean
 }
@@ -74,9 +71,9 @@ export function clusterCommand(name: string, description: string): Command {
 }
 
 /**
- * A token or a client certificate that is given counts instead of the user's login.
+ * Builds the cluster target from the flags. An explicit token or client certificate overrides the user's login.
  *
- * @throws CliError, which shows neither a token nor a key
+ * @throws CliError, whose message never contains a token or key
  */
 export function clusterOf(flags: ClusterFlags): ClusterTarget {
   const { urls, tls } = addressOf(flags)
@@ -86,7 +83,10 @@ export function clusterOf(flags: ClusterFlags): ClusterTarget {
   return clusterTarget(urls, { ...access, ...(login && { token: refusal => login.token(refusal?.refused) }) })
 }
 
-/** Where the cluster is, and the files for connections to it. @throws CliError */
+/**
+ * Returns the cluster's URLs and TLS files.
+ * @throws CliError if they are invalid
+ */
 export function addressOf({ url, ca, cert, certKey }: ClusterFlags): {
   readonly urls: readonly string[]
   readonly tls: TlsSources | undefined
@@ -95,14 +95,20 @@ export function addressOf({ url, ca, cert, certKey }: ClusterFlags): {
   return { urls: urlsFrom(url, '--url', tls === undefined ? 'http' : 'https'), tls }
 }
 
-/** @returns undefined if the user has not logged in there. @throws CliError */
+/**
+ * Opens the stored login for these URLs.
+ * @returns undefined if the user has not logged in to them
+ */
 export function openLoginFor(urls: readonly string[]): OpenLogin | undefined {
   const folder = loginFolder()
   const login = folder === undefined ? undefined : loginFor(folder, urls)
   return login && new OpenLogin(login)
 }
 
-/** @returns undefined if there are none; an empty variable counts as none */
+/**
+ * Validates the TLS files.
+ * @returns undefined if none is given; an empty variable counts as unset
+ */
 function checkedSources(
   given: Readonly<Record<'--ca' | '--cert' | '--cert-key', string | undefined>>,
 ): TlsSources | undefined {
@@ -117,7 +123,6 @@ function checkedSources(
   }
 }
 
-/** The number of a node. */
 export function parseNode(text: string): number {
   return parseCount(text, 'NODE', 1, 65_535)
 }
@@ -126,7 +131,7 @@ export function jsonOption(what: string = 'print JSON'): Option {
   return new Option('--json', what)
 }
 
-/** Where a consumer group begins that does not exist yet. */
+/** The `--start` option: the start position of a new consumer group. */
 export function startOption(): Option {
   return new Option(
     '--start <POSITION>',
@@ -140,16 +145,16 @@ export function orderOption(): Option {
   return new Option('--order <WHAT>', text).choices(choices)
 }
 
-/** @throws CliError for an offset, which counts within one partition */
+/** @throws CliError for an offset, which is only meaningful within one partition */
 export function groupStart(start: From): GroupStart {
   if (typeof start === 'string' || 'time' in start) return start
   throw new CliError('--start: an offset counts within one partition: use millrace groups seek', EXIT.usage)
 }
 
 /**
- * The addresses to use. Any node will do: the others are found through it.
+ * Parses a comma-separated list of node addresses. One node suffices to discover the others.
  *
- * @param scheme of an address without one, such as `localhost:7070`
+ * @param scheme default scheme for an address such as `localhost:7070`
  */
 export function urlsFrom(
   option: string | undefined,
@@ -158,7 +163,7 @@ export function urlsFrom(
 ): readonly string[] {
   if (option === undefined) return DEFAULT_URLS
   const urls = option.split(',').map(part => {
-    // Messages show addresses, so the user and password that some have are left out. They count nowhere.
+    // Strip user and password: they are never used, and URLs appear in error messages.
     const text = part
       .trim()
       .replace(/\/+$/, '')
@@ -173,7 +178,7 @@ export function urlsFrom(
   return urls
 }
 
-/** @param what is converted to UTF-8 */
+/** @param what names the text to be converted, for the help */
 export function encodingOption(what: string): Option {
   return new Option(
     '--encoding <NAME>',
@@ -181,7 +186,7 @@ export function encodingOption(what: string): Option {
   ).argParser(parseEncoding)
 }
 
-/** @throws CliError with names that are known */
+/** @throws CliError for an unknown encoding, with examples of valid names */
 function parseEncoding(name: string): string {
   const encoding = encodingNamed(name)
   if (encoding !== undefined) return encoding

@@ -1,4 +1,7 @@
-/** Options for the fields of a table: `--retention-bytes <SIZE>` sets `retentionBytes`, `--attempts <N>` `attemptsMax`. */
+/**
+ * Derives command-line options from a settings table: `--retention-bytes` sets `retentionBytes`, and `--attempts` sets
+ * `attemptsMax`.
+ */
 import type { Fields, ValueOf } from '@millrace/record'
 import type { Command } from 'commander'
 import { formatQuantity, parseQuantity } from '../terminal/quantities.ts'
@@ -6,10 +9,10 @@ import { formatQuantity, parseQuantity } from '../terminal/quantities.ts'
 const VALUES = { number: '<N>', size: '<SIZE>', duration: '<DURATION>' } as const
 
 /**
- * Adds an option for each number and text. Where the option of a number has the name of another field, it takes the choices
- * of that as well: `--retention` is for `retentionMs` and `retention`.
+ * Adds an option for each numeric or text field. If a numeric option's name equals another field's, it also accepts
+ * that field's choices: `--retention` sets `retentionMs` or `retention`.
  *
- * @param withDefaults whether what is not named has its default, instead of staying as it is
+ * @param withDefaults whether the help shows defaults; false if omitted settings stay unchanged
  */
 export function addFieldOptions(
   command: Command,
@@ -33,7 +36,7 @@ export function addFieldOptions(
   return command
 }
 
-/** The fields that options name. */
+/** Returns the settings that were given on the command line. */
 export function namedFields<F extends Fields>(
   fields: F,
   options: object,
@@ -46,7 +49,7 @@ export function namedFields<F extends Fields>(
   return Object.fromEntries(named) as ReturnType<typeof namedFields<F>>
 }
 
-/** What commander calls the option of a field. */
+/** Returns the name under which Commander stores a field's option. */
 function optionOf(name: string): string {
   return name.replace(/(Ms|Max)$/, '')
 }

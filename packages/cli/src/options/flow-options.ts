@@ -11,7 +11,7 @@ import { Option } from 'commander'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-/** @param what is part of the flow */
+/** @param what the noun that the help text uses for the flow's jobs */
 export function partOfOption(what: 'records' | 'results'): Option {
   return new Option(
     '--part-of <TOPIC/ID>',

@@ -1,4 +1,4 @@
-/** Grants as people write them: `append:orders.*`, `consume:orders/billing`, `stream:chats/*`, `monitor`. */
+/** Parses and formats permission grants: `append:orders.*`, `consume:orders/billing`, `stream:chats/*`, `monitor`. */
 import { type Grant, Permission } from '@millrace/proto'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -14,12 +14,12 @@ const FOR_TOPICS = {
 const FOR_CLUSTER = { monitor: Permission.MONITOR, administer: Permission.ADMINISTER } as const
 const PERMISSIONS: Readonly<Record<string, Permission>> = { ...FOR_TOPICS, ...FOR_CLUSTER }
 
-/** @throws CliError with the permissions that there are, and the nearest one */
+/** @throws CliError for an invalid grant; for an unknown permission, it suggests the closest name */
 export async function parseGrant(text: string): Promise<Pick<Grant, 'permission' | 'topics'>> {
   const [name = '', ...rest] = text.split(':')
   const permission = Object.hasOwn(PERMISSIONS, name) ? PERMISSIONS[name] : undefined
   if (permission === undefined) {
-    // Loaded only for this message: the command starts without the broker.
+    // The broker is imported only for this error message, to keep startup fast.
     const { nearestName } = await import('@millrace/broker')
     const nearest = nearestName(name, Object.keys(PERMISSIONS))
     const hint = nearest === undefined ? '' : `; did you mean ${nearest}?`
@@ -31,7 +31,7 @@ export async function parseGrant(text: string): Promise<Pick<Grant, 'permission'
     return { permission, topics: '' }
   }
   if (permission === Permission.STREAM) {
-    // The cluster has the rules for the names of streams.
+    // The cluster validates the stream names.
     if (topics.includes('/')) return { permission, topics }
     throw refused(text, 'say for which topic and streams, such as stream:chats/* or stream:chats/user-7/*')
   }

@@ -1,4 +1,4 @@
-/** Names of identities, which a token or a client certificate stands for, and of accounts. */
+/** Validates the names of identities (token or certificate holders) and of OpenID accounts. */
 import { withoutTokens } from '@millrace/credentials/secret-text'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -13,7 +13,7 @@ export function parseIdentityName(text: string): string {
   throw new CliError(`NAME: "${text}" is not a name of an identity: ${NAME_RULE}`, EXIT.usage)
 }
 
-/** Whether a name is meant for an account. The node checks its parts. */
+/** Whether a name has an account's form, ISSUER#SUB. The node validates the two parts. */
 export function namesAccount(text: string): boolean {
   return text.includes('#')
 }

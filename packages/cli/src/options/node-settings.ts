@@ -23,7 +23,10 @@ export function addSettingOptions(command: Command): Command {
     )
 }
 
-/** For several nodes on one machine. @param what the command does with them */
+/**
+ * The `--nodes` option, for several nodes on one machine.
+ * @param what the verb for the help text
+ */
 export function nodesOption(what: string): Option {
   const description = `${what} so many nodes, with consecutive numbers and ports, and a folder each in dataDir`
   return new Option('--nodes <N>', description).argParser(text => parseCount(text, '--nodes', 1, NODES_MAX))

@@ -1,4 +1,4 @@
-/** Options of `consume` that make results of what its command prints. */
+/** Options of `millrace consume` that turn the handler command's output into result records. */
 import type { FlowName } from '@millrace/record'
 import { type Command, Option } from 'commander'
 import type { ResultForm } from '../records/command-results.ts'
@@ -41,9 +41,9 @@ export function addResultOptions(command: Command): Command {
 }
 
 /**
- * @param note is called once at most
+ * @param note prints a warning; called at most once
  * @returns undefined without `--append`
- * @throws CliError
+ * @throws CliError if another result option is given without `--append`
  */
 export function resultTargetOf(flags: ResultFlags, note: (line: string) => void): ResultTarget | undefined {
   const { append: topic, appendJson, appendKey, partOf, null: nul, encoding } = flags

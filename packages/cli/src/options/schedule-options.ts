@@ -1,4 +1,4 @@
-/** Options that say when a record comes. */
+/** Options of `millrace append` that schedule records. */
 import { parseTime } from '@millrace/broker/text'
 import type { ScheduleInput } from '@millrace/client'
 import { isInRange, rangeText } from '@millrace/record'
@@ -48,7 +48,10 @@ export function addScheduleOptions(command: Command): Command {
   return command
 }
 
-/** @returns undefined: the records are to be appended now. @throws CliError */
+/**
+ * @returns the schedule, or undefined to append immediately
+ * @throws CliError for conflicting options
+ */
 export function whenOf(flags: ScheduleFlags): When | undefined {
   const { delay, at, cron, timeZone, every, until, times, overlap, atLatest } = flags
   const given = Object.entries({ delay, at, cron, every }).flatMap(([name, value]) =>

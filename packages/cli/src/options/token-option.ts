@@ -1,11 +1,10 @@
-/** What `--token` and MILLRACE_TOKEN mean. No message shows their value. */
+/** Parses `--token` and MILLRACE_TOKEN. Error messages never contain their value. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { plainToken, tokenProblem } from '@millrace/credentials'
 import type { TokenSource } from '../cluster/cluster-target.ts'
 import { CliError, errorCodeOf } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-/** @throws CliError */
 export function tokenFrom(option: string): TokenSource {
   const given = plainToken(option)
   if (given.startsWith('@')) return followedFile(given.slice(1))
@@ -14,7 +13,7 @@ export function tokenFrom(option: string): TokenSource {
   return checked(given, 'token')
 }
 
-/** The file is read for each call, since that of a pod is replaced before its token ends. */
+/** Rereads the token file before each call, since Kubernetes rotates a pod's token before it expires. */
 function followedFile(file: string): TokenSource {
   let token = readToken(file)
   // A pipe, as in `@<(command)`, can be read only once.
@@ -23,7 +22,7 @@ function followedFile(file: string): TokenSource {
     try {
       token = readToken(file)
     } catch (error) {
-      // It is missing or empty while it is being written. The cluster says when the last token counts no more.
+      // The file may be missing or empty during rotation. Keep the previous token until the cluster rejects it.
       if (!(error instanceof CliError)) throw error
     }
     return token

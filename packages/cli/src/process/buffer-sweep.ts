@@ -1,14 +1,14 @@
 /**
- * Collects the young generation whenever buffers have grown by 24 MiB. V8 waits for about 64, and the allocator never
- * returns that memory: docs/decisions/0015-young-buffers.md. Only for a process that runs nothing but a node.
+ * Forces a minor GC whenever buffer memory has grown by 24 MiB. V8 would wait for about 64 MiB, which the allocator
+ * never returns (docs/decisions/0015-young-buffers.md). Use it only in a process dedicated to a node.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { setTimeout } from '@millrace/record/real-timers'
 
-/** With less, the buffers of appends in flight would survive two collections and become old. */
+/** With a lower threshold, buffers of in-flight appends would survive two minor GCs and be promoted. */
 const GROWTH_BYTES_MAX = 24 * 1_048_576
-/** Checks become rarer while buffers hardly grow. */
+/** The polling interval backs off while buffer memory hardly changes. */
 const INTERVAL_MS = { min: 10, max: 320 }
 
 export function sweepYoungBuffers(): void {

@@ -1,7 +1,6 @@
 /**
- * A child process on a lifeline. It has a process group of its own, so that Ctrl-C reaches only the command that started
- * it, which then decides what its children do. Signals go to exactly this process, and only while it is known to run:
- * a process id is never used after its exit was seen.
+ * A child process that exits with its parent (see lifeline.ts). It has its own process group, so that Ctrl-C reaches
+ * only the parent. It is never signalled after its exit was seen, since the process id may be reused.
  */
 
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
@@ -9,16 +8,16 @@ import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from '
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { EntryPoint } from './entry-point.ts'
 
-/** Log files above this size are set aside (`.1`, one kept) before a child starts. */
+/** A log file above this size is rotated to `.1` before a child starts. */
 const LOG_BYTES_MAX = 16 * 2 ** 20
 
 export interface ChildOptions {
   readonly entry: EntryPoint
-  /** stdout and stderr of the child are appended to this file. Default: it writes to those of this process. */
+  /** File to which the child's stdout and stderr are appended. By default the child inherits both streams. */
   readonly logFile?: string
   readonly cwd?: string
   readonly env?: NodeJS.ProcessEnv
-  /** Receives the messages of a child that has an IPC channel; giving one makes the channel. */
+  /** Receives the child's IPC messages. The IPC channel is only created if this is set. */
   readonly onMessage?: (message: unknown) => void
 }
 
@@ -31,11 +30,11 @@ export class Child {
   readonly pid: number
   /** Settles when the process has ended, however it did. */
   readonly exited: Promise<Exit>
-  /** '' where it has none. */
+  /** Empty if the child has no log file. */
   readonly logFile: string
   private readonly process: ChildProcess
   private exit: Exit | undefined
-  /** Where this run's output begins in the log file. */
+  /** Byte offset of this process's output in the log file. */
   private readonly logStart: number
 
   constructor(process: ChildProcess, logFile: string, logStart: number) {
@@ -65,7 +64,7 @@ export class Child {
     if (this.exit === undefined && this.process.connected) this.process.send(message, ignoreClosedChannel)
   }
 
-  /** SIGTERM, then SIGKILL after `graceMs`. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has exited. */
   async stop(graceMs: number): Promise<Exit> {
     this.kill('SIGTERM')
     const timer = setTimeout(() => this.kill('SIGKILL'), graceMs)
@@ -76,14 +75,14 @@ export class Child {
     }
   }
 
-  /** The last line of text that this run wrote; structured log lines do not count. */
+  /** Returns the child's last plain-text output line, ignoring JSON log lines. */
   lastWords(): string {
     const lines = readFrom(this.logFile, this.logStart).split('\n')
     return lines.findLast(line => line.trim() !== '' && !line.startsWith('{'))?.trim() ?? ''
   }
 }
 
-// The child has gone: its exit tells more than a failed message would.
+// A send fails only if the child has exited, which `exited` reports.
 function ignoreClosedChannel(): void {}
 
 /** Starts a child; rejects when the program cannot be run at all. */
@@ -95,7 +94,7 @@ export async function startChild(options: ChildOptions): Promise<Child> {
     const stdio: StdioOptions = ['ignore', output, output, 'pipe']
     if (onMessage !== undefined) stdio.push('ipc')
     const child = spawn(entry.file, [...entry.args], { cwd, stdio, detached: true, windowsHide: true, env })
-    // Nobody writes to the lifeline; an error on it is the child's end, which `exited` reports.
+    // Nothing is written to the lifeline pipe, so an error means that the child exited, which `exited` reports.
     child.stdio[3]?.on('error', () => undefined)
     if (onMessage !== undefined) child.on('message', onMessage)
     const started = new Child(child, logFile, log === undefined ? 0 : fstatSync(log).size)
@@ -124,7 +123,7 @@ function readFrom(file: string, start: number): string {
   }
 }
 
-/** `exit code 1` or `SIGKILL`, for messages. */
+/** Formats an exit status, such as `exit code 1` or `SIGKILL`. */
 export function describeExit(exit: Exit): string {
   return exit.signal ?? `exit code ${exit.code ?? 'unknown'}`
 }

@@ -1,16 +1,18 @@
-/** How the person at this terminal starts the command again: what examples must begin with to be pasted. */
+/** Determines how the user invokes `millrace`, so that printed examples can be pasted. */
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { FROM_SOURCES } from './entry-point.ts'
 
-/** In a clone with pnpm, and where there is none; in a project, and where the command is installed for all projects. */
+/**
+ * Returns a pnpm invocation in a source checkout, `millrace` for a global installation, and `npx millrace` otherwise.
+ */
 export function commandName(env: NodeJS.ProcessEnv = process.env, fromSources: boolean = FROM_SOURCES): string {
   const path = env.PATH ?? ''
   if (fromSources) return isOnPath('pnpm', path) ? 'pnpm millrace' : 'npx -y pnpm@12 millrace'
   return isOnPath('millrace', path) ? 'millrace' : 'npx millrace'
 }
 
-/** Folders that npx and package scripts put in front of PATH are not there in another terminal. */
+/** Searches PATH, ignoring the folders that npx and package scripts add, which another terminal would lack. */
 function isOnPath(program: string, path: string): boolean {
   const own = path.split(delimiter).filter(folder => !/[\\/](_npx|node_modules|node-gyp-bin)([\\/]|$)/.test(folder))
   return own.some(folder => existsSync(join(folder, process.platform === 'win32' ? `${program}.cmd` : program)))

@@ -1,19 +1,19 @@
 /**
- * How this installation starts its own processes. From a checkout the sources run as they are, under the
- * `millrace-source` condition; from a published package the bundled programs do. This file decides, nobody else.
+ * Builds the command lines of this package's child processes. A checkout runs the sources under the `millrace-source`
+ * condition; a published package runs the bundles.
  */
 import { extname } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
 const EXTENSION = extname(import.meta.url)
 
-/** Whether the sources are running. */
+/** Whether this process runs from TypeScript sources instead of the bundle. */
 export const FROM_SOURCES: boolean = EXTENSION === '.ts'
 
 /** Path of this package's `package.json`, which every installation has. The bundle keeps this module two folders below it. */
 export const PACKAGE_FILE: string = fileURLToPath(new URL('../../package.json', import.meta.url))
 
-/** Of the programs: `bundle.ts` makes the second. */
+/** Folder of the entry points. `bundle.ts` creates `program`. */
 const FOLDER = FROM_SOURCES ? 'src' : 'program'
 
 export interface EntryPoint {

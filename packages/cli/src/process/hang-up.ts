@@ -1,6 +1,6 @@
 /**
- * Whether this process is to outlive its terminal, as nohup(1) has it: that ignores SIGHUP and becomes the program. Node
- * gives all signals their default meaning back when it starts, so the answer has to come from what else nohup leaves behind.
+ * Detects whether this process was started with nohup(1). Node.js resets all signal dispositions at startup, so an
+ * ignored SIGHUP must be inferred from nohup's other effects.
  */
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -9,11 +9,11 @@ import { isatty } from 'node:tty'
 export interface StartTraces {
   /** The variable `_`: the program that the shell started. nohup does not change it. */
   readonly startedAs: string | undefined
-  /** Whether a standard stream is a terminal: nohup replaces those that are. */
+  /** Whether any standard stream is a terminal. nohup redirects all such streams. */
   readonly hasTerminal: boolean
-  /** Linux: `/proc/self/fdinfo/0`. nohup of GNU replaces a terminal as standard input by one that can only be written. */
+  /** Contents of `/proc/self/fdinfo/0` on Linux. GNU nohup replaces a terminal stdin with a write-only descriptor. */
   readonly stdinInfo: string
-  /** Linux: `/proc/PID/status` of the parent. What a shell ignores, its commands ignore too. */
+  /** Contents of the parent's `/proc/PID/status` on Linux. Commands inherit the signals that their shell ignores. */
   readonly parentStatus: string
 }
 
@@ -33,12 +33,11 @@ export function ignoresHangUp(traces: StartTraces = startTraces()): boolean {
   )
 }
 
-/** Has SIGHUP ignored where that was so at the start. */
+/** Ignores SIGHUP if the process was started with it ignored. */
 export function respectNohup(): void {
   if (ignoresHangUp()) process.on('SIGHUP', () => undefined)
 }
 
-/** What this process finds of its own start. */
 function startTraces(): StartTraces {
   return {
     startedAs: process.env._,
@@ -48,7 +47,7 @@ function startTraces(): StartTraces {
   }
 }
 
-/** Empty where the system has no such file. */
+/** Returns an empty string if the file cannot be read. */
 function textOf(file: string): string {
   try {
     return readFileSync(file, 'utf8')

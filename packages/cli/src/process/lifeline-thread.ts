@@ -1,4 +1,4 @@
-/** The thread behind lifeline.ts: waits for the end of the pipe, then stops its own process. */
+/** The worker thread of lifeline.ts: stops this process when the pipe to its parent closes. */
 
 import { Socket } from 'node:net'
 import { workerData } from 'node:worker_threads'
@@ -16,7 +16,7 @@ function endProcess(): void {
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), graceMs)
 }
 
-// A reset instead of an orderly end says the same: the other side is gone.
+// A pipe error, like an orderly close, means that the parent has exited.
 new Socket({ fd, readable: true, writable: false })
   .on('end', endProcess)
   .on('close', endProcess)

@@ -1,29 +1,28 @@
 /**
- * The tie between a process and the one that started it: a pipe that nobody writes to. However the parent ends, SIGKILL
- * included, the kernel closes its end, and the child stops. The child watches from a thread of its own, so that a busy
- * event loop cannot make it outlive its parent: it is asked to stop by SIGTERM and killed when it does not.
+ * A lifeline is an unused pipe that makes a child exit with its parent: the kernel closes it however the parent ends,
+ * even by SIGKILL. The child watches it from a worker thread, which a busy event loop cannot block, and sends itself
+ * SIGTERM, then SIGKILL.
  *
- * Process ids are not used for this: they are reused, and the parent of an orphan differs between systems.
+ * Process ids would not work: they are reused, and systems reparent orphans differently.
  */
 import { Worker } from 'node:worker_threads'
 import { moduleUrl } from './entry-point.ts'
 
-/** File descriptor of the pipe in children that are started with one. */
+/** File descriptor of the lifeline pipe in the child process. */
 export const LIFELINE_FD = 3
 
 /** Time from the parent's end to SIGKILL, for a child that does not stop on SIGTERM. */
 export const LIFELINE_GRACE_MS = 3000
 
-/** What the watching thread is told. */
 export interface LifelineOptions {
   readonly fd: number
   readonly graceMs: number
 }
 
 /**
- * Ties this process to the holder of the other end of `fd`. Does not keep the process alive.
+ * Stops this process when the other end of `fd` closes. Does not keep the process alive.
  *
- * @throws if `fd` is not a pipe or socket: as an uncaught exception, since a child that cannot watch must not run.
+ * @throws an uncaught exception if `fd` is not a pipe or socket, since the child must not run unsupervised
  */
 export function watchLifeline(fd: number, graceMs: number = LIFELINE_GRACE_MS): void {
   const workerData: LifelineOptions = { fd, graceMs }

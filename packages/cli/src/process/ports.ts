@@ -2,19 +2,19 @@
 import { randomInt } from 'node:crypto'
 import { createServer } from 'node:net'
 
-/** Below the ranges that Linux, macOS and Windows hand out for outgoing connections. */
+/** This port range lies below the ephemeral ranges of Linux, macOS and Windows. */
 const FREE_PORT_MIN = 20_000
 const FREE_PORT_MAX = 32_000
 
 const handedOut = new Set<number>()
 
-/** Those of the given ports that are in use. */
+/** Returns the given ports that are in use. */
 export async function takenPorts(ports: readonly number[], host: string = '127.0.0.1'): Promise<number[]> {
   const free = await Promise.all(ports.map(port => isFree(port, host)))
   return ports.filter((_, at) => !free[at])
 }
 
-/** Different free ports, none given to an earlier caller in this process. */
+/** Returns distinct free ports. Never returns the same port twice in one process. */
 export async function freePorts(count: number, host: string = '127.0.0.1'): Promise<number[]> {
   const ports: number[] = []
   for (let tries = 0; ports.length < count; tries++) {

@@ -1,6 +1,6 @@
 /**
- * Ctrl-C, SIGTERM and the end of the terminal as an AbortSignal. A second one ends the process at once. Under nohup the end
- * of the terminal means nothing.
+ * Turns SIGINT, SIGTERM and SIGHUP into an AbortSignal. A second signal exits immediately. SIGHUP is ignored under
+ * nohup.
  */
 import { EXIT } from '../terminal/exit-code.ts'
 import { ignoresHangUp } from './hang-up.ts'
@@ -8,7 +8,7 @@ import { ignoresHangUp } from './hang-up.ts'
 export interface StopSignal {
   /** Aborts at the first signal; its reason is the signal's name. */
   readonly signal: AbortSignal
-  /** Gives the signals back their usual meaning. */
+  /** Removes the signal handlers. */
   [Symbol.dispose](): void
 }
 

@@ -1,9 +1,9 @@
-/** Waiting for something that only asking again can tell. */
+/** Polls a condition with a timeout. */
 import { sleep } from '@millrace/record/real-timers'
 import { CliError } from '../terminal/cli-error.ts'
 
 export interface WaitOptions {
-  /** What is waited for, as the end of the sentence "timed out waiting for …". */
+  /** Completes the error message "timed out waiting for …". */
   readonly what: string
   readonly timeoutMs: number
   readonly everyMs?: number
@@ -11,9 +11,9 @@ export interface WaitOptions {
 }
 
 /**
- * Asks until the answer is neither undefined nor false, and returns it. An answer that throws counts as not yet.
+ * Polls `ask` until it returns something other than undefined or false, and returns that. Errors are retried.
  *
- * @throws CliError when the time is over, with the last failure; AbortError when `signal` aborts.
+ * @throws CliError with the last error on timeout; AbortError if `signal` aborts
  */
 export async function waitFor<T>(
   ask: () => Promise<T | undefined | false> | T | undefined | false,

@@ -1,6 +1,6 @@
 /**
- * Appends a stream of records with many batches in flight and bounded memory: reading stops while the window is full.
- * The first failure ends the reading; what is in flight is waited for, so that the counts are the whole truth.
+ * Appends a stream of records with a bounded window of batches in flight. The first failure stops the reading; batches
+ * in flight are awaited, so that the counts are complete.
  */
 import type { Outcome } from '@millrace/record'
 import type { BatchResult } from './batch-result.ts'
@@ -8,22 +8,21 @@ import type { InputRecord, ParseRecord } from './record-input.ts'
 
 export interface AppendCounts {
   readonly appended: number
-  /** Records per partition, by partition. */
+  /** Number of appended records by partition. */
   readonly partitions: ReadonlyMap<number, number>
-  /** Records whose append failed, by what is known about them. */
+  /** Number of failed records by outcome. */
   readonly failed: Readonly<Record<Outcome, number>>
   readonly bytes: number
-  /** The first failure: of an append, of the input, or of a record in it. */
+  /** The first error, whether from appending, reading or parsing. */
   readonly error: unknown
 }
 
 export interface AppendStreamOptions {
   readonly parse: ParseRecord
-  /** Resolves when the outcome is known as far as it can be. */
+  /** Appends one batch, and resolves with its outcome even if it failed. */
   readonly append: (records: readonly InputRecord[]) => Promise<BatchResult>
-  /** Ends the reading early; not an error. */
+  /** Aborting stops reading the input, and is not reported as an error. */
   readonly signal?: AbortSignal
-  /** Called after each answer. */
   readonly onProgress?: (appended: number, bytes: number) => void
 }
 
@@ -48,7 +47,7 @@ export async function appendStream(
       if (run.error !== undefined || options.signal?.aborted === true) break
     }
   } catch (caught) {
-    // A signal ends the input in the middle of a read.
+    // An abort destroys the input stream during a read; ignore the resulting error.
     if (options.signal?.aborted !== true) error = caught
   }
   await run.settled()
@@ -70,7 +69,7 @@ class AppendRun {
     this.options = options
   }
 
-  /** Batches of the lines of one chunk. Those before a bad line come out before its error. */
+  /** Parses lines into batches. Records before an invalid line are yielded before its error is thrown. */
   *parse(lines: readonly Uint8Array[]): Generator<InputRecord[], void, undefined> {
     let batch: InputRecord[] = []
     let bytes = 0

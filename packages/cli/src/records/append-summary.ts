@@ -1,4 +1,4 @@
-/** What `append` says at its end. */
+/** The summary that `millrace append` prints when it ends. */
 import type { Flow } from '@millrace/client'
 import { describeError } from '../terminal/cli-error.ts'
 import { printable } from '../terminal/printable.ts'
@@ -10,19 +10,19 @@ export interface AppendSummary {
   readonly topic: string
   readonly counts: AppendCounts
   readonly seconds: number
-  /** Something that the reader should know about the input. */
+  /** A hint for the user about the input's format. */
   readonly hint: string | undefined
-  /** When the first record comes, milliseconds since 1970; undefined: they were appended at once. */
+  /** Due time of the first scheduled record, in Unix milliseconds. Undefined for a plain append. */
   readonly due?: number | undefined
-  /** The key of all records, where the command line gives it. */
+  /** The key of all records, if `--key` gave a literal one. */
   readonly key?: string | undefined
-  /** Of the last record that was stored under a condition. */
+  /** Position of the last record, if a conditional append succeeded. */
   readonly place?: RecordPlace | undefined
-  /** Of which the record is the last one. */
+  /** The flow whose last record was scheduled. */
   readonly flow?: Flow | undefined
 }
 
-/** For people. */
+/** Formats the append summary as text. */
 export function summaryText({ topic, counts, seconds, hint, due, key, place, flow }: AppendSummary): string {
   if (flow !== undefined) return flowText(flow)
   const { appended, partitions, bytes } = counts
@@ -49,7 +49,7 @@ function dueText(due: number, records: number): string {
   return `${records === 1 ? 'it' : 'the first'} comes at ${new Date(due).toISOString()}`
 }
 
-/** For programs: one line. */
+/** Formats the append summary as one line of JSON. */
 export function summaryJson({ topic, counts, seconds, hint, due, place, flow }: AppendSummary): string {
   const { appended, partitions, failed, bytes, error } = counts
   const stored = due === undefined ? { appended } : { scheduled: appended, due: Number.isFinite(due) ? due : null }
@@ -68,7 +68,7 @@ export function summaryJson({ topic, counts, seconds, hint, due, place, flow }: 
   })
 }
 
-/** What became of the records that are not counted as appended; the reason follows. */
+/** Returns an error message prefix that counts the failed records by outcome. */
 export function failureText({ not_stored: notStored, unknown }: AppendCounts['failed']): string {
   if (notStored + unknown === 0) return 'stopped: '
   return `${formatCount(notStored)} not stored, ${formatCount(unknown)} unknown: `

@@ -1,4 +1,4 @@
-/** What became of the records of a batch. */
+/** The outcome of appending one batch. */
 import type { Appended } from '@millrace/client'
 import { MillraceError, type Outcome } from '@millrace/record'
 import { failedBatch } from './failed-batch.ts'
@@ -8,17 +8,17 @@ export interface BatchResult {
   readonly stored: number
   /** Stored records per partition. */
   readonly partitions: ReadonlyMap<number, number>
-  /** Of the values that are stored. */
+  /** Total size of the stored values. */
   readonly bytes: number
-  /** The other records, by what is known about them. */
+  /** Number of failed records by outcome. */
   readonly failed: Readonly<Record<Outcome, number>>
   readonly error: unknown
 }
 
 /**
- * Appends a batch. Does not reject: a batch may fail in part.
+ * Appends a batch. Never rejects, because a batch may fail in part.
  *
- * @param append as `appendMany` of a topic, whose error says in `results` what became of each record
+ * @param append calls `appendMany`, whose error has each record's outcome in `results`
  */
 export async function appendBatch(
   records: readonly InputRecord[],

@@ -1,4 +1,4 @@
-/** Turns what the command of `consume --append` has printed into records, as `append` does with its input. */
+/** Parses the handler output of `consume --append` into records, in the same way as the input of `append`. */
 import { Readable } from 'node:stream'
 import { type FlowName, LIMITS } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
@@ -11,7 +11,7 @@ import { type InputForm, readRecords } from './record-stream.ts'
 export interface ResultForm extends InputForm {
   readonly parse: ParseRecord
   readonly partOf?: FlowName | undefined
-  /** For lines that are not UTF-8. */
+  /** Prints a warning about lines that are not UTF-8. */
   readonly note: (line: string) => void
 }
 
@@ -23,8 +23,8 @@ export interface CommandResult {
 }
 
 /**
- * @param jobKey for results without a key of their own
- * @throws CommandFailed naming the line that is wrong
+ * @param jobKey default key for results without their own
+ * @throws CommandFailed naming the invalid line
  */
 export async function resultsOf(
   output: readonly Buffer[],
@@ -53,7 +53,7 @@ export async function resultsOf(
   return results
 }
 
-/** The readers speak of the input of `append`. To the command, that would be its stdin. */
+/** Adapts a parser message, whose "input" is here the handler command's output. */
 function ofOutput(message: string): string {
   return message.replace('the input', 'the output')
 }

@@ -11,21 +11,21 @@ import { collectBatch, nothingSent } from './whole-input.ts'
 
 export interface ConditionalAppendOptions {
   readonly topic: Topic<Uint8Array>
-  /** How many the topic has. */
+  /** The topic's partition count. */
   readonly partitions: number
   readonly expected: Expected
   readonly parse: ParseRecord
-  /** Ends the reading; not an error. */
+  /** Aborting stops reading the input, and is not reported as an error. */
   readonly signal: AbortSignal
 }
 
 export interface ConditionalResult {
   readonly counts: AppendCounts
-  /** Of the last record, where they are stored. */
+  /** Position of the last record, if a conditional append succeeded. */
   readonly place?: RecordPlace | undefined
 }
 
-/** Does not reject: the counts have the error, which is a ConditionFailed where a record is in the way. */
+/** Never rejects: errors are returned in the counts, as a ConditionFailed if the key has a conflicting record. */
 export async function appendUnderCondition(
   input: AsyncIterable<readonly Uint8Array[]>,
   options: ConditionalAppendOptions,
@@ -38,7 +38,7 @@ export async function appendUnderCondition(
     const partition = expected.partition ?? partitionOf(keyHash(Buffer.from(key)), partitions)
     if (partition >= partitions)
       throw new CliError(`--expect: ${topic.name} has partitions 0 to ${partitions - 1}`, EXIT.usage)
-    // A node asks other partitions only if this one has no record of the key.
+    // Check other partitions here: the node does so only if the target partition has no record of the key.
     const newest = partitions === 1 ? undefined : await newestIfAllowed(topic, key, signal)
     if (newest !== undefined && newest.partition !== partition) {
       const isBare = expected.partition === undefined && expected.offset !== 'none'
@@ -52,7 +52,7 @@ export async function appendUnderCondition(
   }
 }
 
-/** @throws CliError unless there are records, of one key, that may fit into a batch */
+/** @throws CliError if the input is empty, has several keys, or exceeds one batch */
 async function collect(
   input: AsyncIterable<readonly Uint8Array[]>,
   parse: ParseRecord,
@@ -67,7 +67,7 @@ async function collect(
   if (records.length === 0) throw new CliError('--expect needs a record, and the input has none', EXIT.usage)
 }
 
-/** A condition needs no permission to read. */
+/** Returns the key's newest record. Tolerates a missing read permission, which a conditional append does not need. */
 async function newestIfAllowed(
   topic: Topic<Uint8Array>,
   key: string,

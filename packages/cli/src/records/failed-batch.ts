@@ -1,12 +1,12 @@
-/** What is known about the records of a batch whose append failed. */
+/** Derives record outcomes from the error of a failed append. */
 import { MillraceError, type Outcome } from '@millrace/record'
 
-/** Records of a batch that failed, by what became of them. */
+/** Record counts of a failed batch, by outcome. */
 export interface FailedBatch extends Readonly<Record<Outcome, number>> {
   readonly stored: number
 }
 
-/** A batch may fail in part: the error counts its records. */
+/** Reads the outcome counts from the error's details, since a batch may fail in part. */
 export function failedBatch(error: unknown, count: number): FailedBatch {
   const none = { stored: 0, not_stored: 0, unknown: 0 }
   if (!(error instanceof MillraceError)) return { ...none, unknown: count }

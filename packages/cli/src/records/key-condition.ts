@@ -1,20 +1,19 @@
-/** The condition of `append --expect`: how it is written, and what the command says when it does not hold. */
+/** Parses the condition of `append --expect`, and defines the error for a failed condition. */
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-/** Where a record is. */
 export interface RecordPlace {
   readonly partition: number
   readonly offset: number
 }
 
-/** The newest record of a key as the caller knows it. Without a partition, it is in the key's own. */
+/** The expected position of a key's newest record. The partition defaults to the one that the key hashes to. */
 export interface Expected {
   readonly partition?: number
   readonly offset: number | 'none'
 }
 
-/** `none`, an offset such as 41, or a partition and an offset such as 2:41. @throws CliError */
+/** Parses `none`, an offset such as 41, or a partition and offset such as 2:41. */
 export function parseExpected(text: string): Expected {
   if (text === 'none') return { offset: text }
   const [, partition, offset] = /^(?:(\d{1,4}):)?(\d+)$/.exec(text) ?? []
@@ -24,12 +23,12 @@ export function parseExpected(text: string): Expected {
   throw new CliError(`--expect: "${text}" is not ${forms}`, EXIT.usage)
 }
 
-/** As `--expect` takes it. */
+/** Formats a record position in the syntax of `--expect`. */
 export function placeText(place: RecordPlace | undefined): string {
   return place === undefined ? 'none' : `${place.partition}:${place.offset}`
 }
 
-/** A record of the key is in the way, so nothing was stored. */
+/** A conditional append stored nothing, because the key has a conflicting record. */
 export class ConditionFailed extends CliError {
   readonly obstacle: RecordPlace
 

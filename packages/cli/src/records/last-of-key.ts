@@ -1,17 +1,17 @@
-/** The newest records of a key. Offsets do not count those, so the key's whole history is read. */
+/** Finds a key's newest N records. Their offsets cannot be computed, so the key's whole history is read. */
 import type { ReadBatch, ReadFrom } from '@millrace/client'
 import type { ShownRecord } from './record-text.ts'
 
 export interface LastLines {
-  /** The oldest first. */
+  /** The formatted records, oldest first. */
   readonly lines: readonly Uint8Array[]
-  /** Where a read goes on behind them. */
+  /** The position from which to follow the key's later records. */
   readonly from: ReadFrom
 }
 
 /**
- * @param history a read by key from the earliest record on, which brings its records in order of time
- * @param lineOf must copy: a record keeps its whole batch in memory
+ * @param history all records of the key, in time order
+ * @param lineOf formats a record. It must copy the bytes, since a record keeps its whole batch in memory
  */
 export async function lastOfKey(
   history: AsyncIterable<ReadBatch<Uint8Array>>,

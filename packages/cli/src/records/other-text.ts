@@ -1,4 +1,4 @@
-/** Tells people once that the lines they append are not UTF-8: readers that expect text get bytes. */
+/** Warns once if appended lines are not UTF-8, since readers that expect text would get bytes. */
 import { isAscii, isUtf8 } from 'node:buffer'
 import { describeOtherText, likelyEncoding } from '@millrace/broker/text'
 import { encodingAdvice } from './input-error.ts'

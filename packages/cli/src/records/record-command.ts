@@ -1,6 +1,6 @@
 /**
- * Runs a command for one record. It has a process group of its own: a terminal sends Ctrl-C to all processes of the group
- * in the foreground, and a command that runs is to be finished.
+ * Runs the handler command of `millrace consume` for one record. The command has its own process group, so that Ctrl-C
+ * does not reach it and it can finish.
  */
 import { isUtf8 } from 'node:buffer'
 import { type ChildProcess, type ChildProcessByStdio, spawn } from 'node:child_process'
@@ -23,36 +23,37 @@ interface CommandDelivery {
 
 type CommandProcess = ChildProcessByStdio<Writable, Readable | null, Readable>
 
-/** The command ran and did not end with exit code 0, or too late, or its output is of no use. */
+/** The handler command exited with an error, timed out, or printed invalid output. */
 export class CommandFailed extends Error {}
 
-/** How long a command that has reached its time limit may go on after SIGTERM. */
+/** Time from SIGTERM to SIGKILL for a command that has timed out. */
 const KILL_MS = 5_000
-/** Of what the command says about its failure. */
+/** Maximum length of the stderr excerpt that becomes the failure reason. */
 const REASON_CHARACTERS_MAX = 200
 
 const running = new Set<ChildProcess>()
-/** Those of them that have reached their time limit, or that of their output. */
+/** Running commands that have exceeded their time or output limit. */
 const overdue = new Set<ChildProcess>()
-// Whoever ends this process at once, as a second Ctrl-C does, means the commands as well.
+// A forced exit, such as by a second Ctrl-C, also terminates the running commands.
 process.on('exit', () => {
   for (const child of running) endGroup(child)
 })
 
-/** Resolves when no command runs on after its time limit. A worker that is stopped does not wait for them. */
+/** Waits for all timed-out commands to exit, which `worker.stop()` does not do. */
 export async function overdueCommandsEnded(): Promise<void> {
   await Promise.all([...overdue].map(child => new Promise(resolve => child.once('close', resolve))))
 }
 
 /**
- * Resolves when the command has ended with exit code 0.
+ * Runs the command for one record, and resolves if it exits with code 0.
  *
- * When the signal fires, the command gets SIGTERM, and SIGKILL after a while if its time limit was the reason.
+ * When the signal aborts, the command gets SIGTERM. After a timeout, SIGKILL follows.
  *
- * @param input for its stdin
- * @param outputBytesMax its stdout is kept and returned; with more than this it is ended like one that is too late, and has
- *   failed. Default: its stdout is that of this process
- * @throws CommandFailed with the last line that it wrote to stderr, or if the record does not fit into variables; the system's error when it cannot be started
+ * @param input written to the command's stdin
+ * @param outputBytesMax captures and returns stdout up to this size; more output kills the command. By default stdout
+ * is inherited
+ * @throws CommandFailed with the last stderr line, or if the environment is too large; a system error if the command
+ * cannot start
  */
 export async function runForRecord(
   [program = '', ...args]: readonly string[],
@@ -77,10 +78,10 @@ export async function runForRecord(
     endGroup(child)
     overdue.add(child)
     child.once('close', () => overdue.delete(child))
-    // Its output is open then, so processes of the group are left, and its number is theirs.
+    // The timer only fires while the output is open, so the process group still exists and its id is not reused.
     if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
-  // Somebody else has the record now, or will have it.
+  // An abort means that this worker has lost the record.
   const end = (): void => (isTimeLimit(signal) ? endFirmly() : endGroup(child))
   signal.addEventListener('abort', end, { once: true })
   if (signal.aborted) end()
@@ -96,7 +97,7 @@ export async function runForRecord(
     process.stderr.write(chunk)
     said = (said + chunk.toString()).slice(-2 * REASON_CHARACTERS_MAX)
   })
-  // A command may end without having read everything.
+  // Ignore EPIPE: the command may exit without reading all of its stdin.
   child.stdin.on('error', () => undefined)
   child.stdin.end(input)
   try {
@@ -123,11 +124,11 @@ function isTimeLimit({ aborted, reason }: AbortSignal): boolean {
 }
 
 function endGroup(child: ChildProcess): void {
-  // Its number may belong to another process after that.
+  // After the exit, the process id may belong to another process.
   if (child.exitCode === null && child.signalCode === null) signalGroup(child, 'SIGTERM')
 }
 
-/** Windows cannot signal a group, and a detached process there loses the console. */
+/** Windows cannot signal a process group, and a detached process there loses its console. */
 function hasProcessGroups(): boolean {
   return process.platform !== 'win32'
 }
@@ -137,7 +138,7 @@ function signalGroup({ pid }: ChildProcess, signal: 'SIGTERM' | 'SIGKILL'): void
   try {
     process.kill(hasProcessGroups() ? -pid : pid, signal)
   } catch (error) {
-    // It has ended a moment ago.
+    // ESRCH means that the process has just exited.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
   }
 }
@@ -160,7 +161,7 @@ function started(
   }
 }
 
-/** A variable holds text without zero bytes. Other keys are in base64, as in JSON. */
+/** Passes a record key in environment variables. Keys with NUL bytes or invalid UTF-8 are base64-encoded. */
 function keyVariables(key: Uint8Array | null): NodeJS.ProcessEnv {
   if (key === null) return { MILLRACE_KEY: undefined, MILLRACE_KEY_ENCODING: undefined }
   const isText = isUtf8(key) && !key.includes(0)

@@ -1,4 +1,4 @@
-/** Turns the bytes of a record on the command line into what is appended: value and key. */
+/** Parses one input record of `millrace append` into a value and a key. */
 import { parseJson, TextError } from '@millrace/broker/text'
 import type { FlowName } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
@@ -15,15 +15,15 @@ export interface InputRecord {
 
 export type ParseRecord = (bytes: Uint8Array, number: number) => InputRecord | undefined
 
-/** Every record as it is. */
+/** Uses the input bytes unchanged as the record's value. */
 export const plainRecord: ParseRecord = value => ({ value })
 
 /**
- * Records that must be JSON. Blank ones are left out; the bytes of the others stay as they are.
+ * Returns a parser that validates JSON records without changing their bytes, and skips blank ones.
  *
- * @param keyPath where the key is, as `.user.id`: a string, number or boolean
- * @param option that has given the path, for messages
- * @throws CliError from the returned function, naming the number of the record
+ * @param keyPath path of the key field, such as `.user.id`; its value must be a string, number or boolean
+ * @param option name of the option, for error messages
+ * @throws CliError from the returned function, with the record's number
  */
 export function jsonRecord(keyPath: string | undefined, option = '--key'): ParseRecord {
   const path = keyPath === undefined ? undefined : parseKeyPath(keyPath, option)
@@ -37,8 +37,8 @@ export function jsonRecord(keyPath: string | undefined, option = '--key'): Parse
 /**
  * Gives all records the same key.
  *
- * @param isLiteral false: the key may be a path whose first dot was forgotten
- * @throws CliError from the returned function, if it may be that and the first record has such a field
+ * @param isLiteral skips the check for a field path that lacks its leading dot
+ * @throws CliError from the returned function, if the first record has a field named like the key
  */
 export function withKey(parse: ParseRecord, key: string, isLiteral: boolean): ParseRecord {
   let isChecked = isLiteral
@@ -54,7 +54,7 @@ export function withKey(parse: ParseRecord, key: string, isLiteral: boolean): Pa
   }
 }
 
-/** What is not JSON has no fields. */
+/** Whether the value is a JSON object with a field at `path`. */
 function hasField(value: Uint8Array, path: readonly string[]): boolean {
   try {
     const json = parseJson(value)
@@ -65,7 +65,7 @@ function hasField(value: Uint8Array, path: readonly string[]): boolean {
   }
 }
 
-/** Field names of `.user.id`. */
+/** Splits a path such as `.user.id` into field names. */
 function parseKeyPath(path: string, option: string): readonly string[] {
   if (!/^(\.[^.\s]+)+$/.test(path))
     throw new CliError(`${option}: "${path}" is not a path to a field such as .user.id`, EXIT.usage)
@@ -101,13 +101,13 @@ function fieldOf(json: unknown, path: readonly string[]): unknown {
   return at
 }
 
-/** With the third argument of a reviver, which the types do not know yet: the text that a value was made of. */
+/** `JSON.parse` typed with the reviver's source-text argument, which TypeScript's library lacks. */
 const parseWithSource = JSON.parse as (
   text: string,
   reviver: (name: string, value: unknown, context: { readonly source?: string }) => unknown,
 ) => unknown
 
-/** The value with whole numbers beyond 2^53 as texts: rounded, several ids would become one key. */
+/** Parses JSON with integers beyond 2^53 kept as strings, since rounding would merge distinct ids into one key. */
 function withLongIds(value: Uint8Array): unknown {
   return parseWithSource(Buffer.from(value).toString(), (_name, item, { source = '' }) =>
     typeof item === 'number' && !Number.isSafeInteger(item) && /^-?\d+$/.test(source) ? source : item,

@@ -1,6 +1,6 @@
 /**
- * The records of a file or of standard input, as they come: text in any encoding that Node knows, cut at line ends, at NUL
- * bytes or between the items of JSON. Input of any length passes through: what is held is one record and one piece.
+ * Splits a file or stdin into records at line ends, NUL bytes or JSON items, in any encoding that Node.js supports.
+ * Only one record and one chunk are buffered.
  */
 import { JsonSplitter, LineSplitter, TextError, Utf8Input } from '@millrace/broker/text'
 import { LIMITS } from '@millrace/record'
@@ -9,20 +9,20 @@ import { inputError } from './input-error.ts'
 export interface InputForm {
   /** Records end with a NUL byte instead of a line end. */
   readonly nul?: boolean
-  /** One JSON value a line, or JSON over several lines. */
+  /** Records are JSON values, which may span several lines. */
   readonly json?: boolean
-  /** The items of a JSON array are the records, also where it is on one line. */
+  /** The items of a JSON array are the records, even if the array is on one line. */
   readonly items?: boolean
-  /** As `encodingNamed` gives it. Default: UTF-8, or what the byte-order mark says. */
+  /** An encoding name from `encodingNamed`. Defaults to the byte-order mark's encoding, or UTF-8. */
   readonly encoding?: string | undefined
-  /** Bytes of one record. Default: what a broker takes. */
+  /** Maximum record size. Defaults to the broker's limit. */
   readonly recordBytesMax?: number
 }
 
 /**
- * Yields the records that each piece of the input completes, never an empty list.
+ * Yields the records that each input chunk completes, never an empty list.
  *
- * @throws CliError naming the record that is wrong, after those before it
+ * @throws CliError for an invalid record, after yielding the records before it
  */
 export async function* readRecords(
   input: AsyncIterable<Uint8Array>,

@@ -1,15 +1,15 @@
 /** Records as `tail` prints them. */
 import { renderRecord } from '@millrace/broker/text'
 
-/** A record of the SDK, or anything like it. Bytes are views: they are written at once. */
+/** The fields of an SDK record that are printed. The byte arrays are views into a batch, and are not retained. */
 export interface ShownRecord {
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** Milliseconds since 1970. */
+  /** The record's timestamp in Unix milliseconds. */
   readonly timestamp: number
   readonly keyBytes: Uint8Array | null
-  /** Null: a tombstone. */
+  /** Null for a tombstone. */
   readonly valueBytes: Uint8Array | null
   readonly contentType: string
   readonly headers: readonly { readonly name: string; readonly value: Uint8Array }[]
@@ -24,9 +24,9 @@ export function plainLine({ valueBytes }: ShownRecord): Uint8Array {
   return Buffer.concat([valueBytes ?? new Uint8Array(), NEWLINE])
 }
 
-/** One line of JSON, the same as the HTTP routes give. */
+/** Formats a record as one line of JSON, in the same form as the HTTP API. */
 export function jsonLine(record: ShownRecord): string {
-  // One by one: a record of the SDK has getters, which a spread would leave out.
+  // Copy the fields explicitly: an SDK record has getters, which a spread would omit.
   const { topic, partition, offset, timestamp, keyBytes: key, valueBytes: value, contentType, headers } = record
   const due = record.scheduledFor === undefined ? {} : { scheduledFor: record.scheduledFor }
   const data = { key, value, contentType, headers, ...due, ...(record.isControl && { isControl: true as const }) }

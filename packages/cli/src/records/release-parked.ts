@@ -1,4 +1,4 @@
-/** What `millrace groups retry` and `drop` do. With a reason, they first say which records that selects. */
+/** Implements `millrace groups retry` and `drop`. With `--reason`, they first show which parked records match. */
 import type { Client, OpenRecord } from '@millrace/client'
 import { reasonMatcher, reasonOf } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
@@ -20,7 +20,7 @@ export interface ParkedRelease {
   }
 }
 
-/** Records that one call lists or releases. */
+/** Maximum records per list or release request. */
 const PORTION = 1_000
 
 /** @returns how many records were released, or would be */
@@ -32,7 +32,7 @@ export async function releaseParked({ groups }: Client, terminal: Terminal, rele
   const records = await findParked(groups, terminal, release)
   noteReasons(terminal, records)
   if (dryRun) return records.length
-  // By offsets, so that exactly what was shown is released, also by older nodes, for which no number of a reason counts.
+  // Select by offset, so that exactly the listed records are released. Older nodes ignore all numbers in a reason.
   let released = 0
   for (const [partition, ofPartition] of Map.groupBy(records, record => record.partition)) {
     for (let at = 0; at < ofPartition.length; at += PORTION)
@@ -41,7 +41,7 @@ export async function releaseParked({ groups }: Client, terminal: Terminal, rele
   return released
 }
 
-/** @throws CliError where a leader does not answer */
+/** @throws CliError if a partition's leader does not respond */
 async function findParked(
   groups: Client['groups'],
   terminal: Terminal,

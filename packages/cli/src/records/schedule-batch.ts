@@ -1,15 +1,14 @@
-/** Schedules the records of a batch. */
 import type { Scheduled } from '@millrace/client'
 import { MillraceError, type Outcome } from '@millrace/record'
 import type { BatchResult } from './batch-result.ts'
 import type { InputRecord } from './record-input.ts'
 
-/** When the first one of many records comes. */
+/** The earliest due time of the records scheduled so far. */
 export interface FirstDue {
   timeMs: number
 }
 
-/** Does not reject: a batch may fail in part. */
+/** Schedules each record of a batch. Never rejects, because a batch may fail in part. */
 export async function scheduleBatch(
   records: readonly InputRecord[],
   schedule: (record: InputRecord) => Promise<Scheduled>,

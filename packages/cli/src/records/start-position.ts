@@ -1,21 +1,21 @@
-/** Where reading begins, as `--from` says it. */
+/** Parses the read positions of `--from` and `--until`. */
 import { parseTime } from '@millrace/broker/text'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { parseDuration } from '../terminal/quantities.ts'
 
-/** What `--from` says; an offset needs a partition beside it. */
+/** A parsed `--from` value. An offset also needs `--partition`. */
 export type From = 'earliest' | 'latest' | { readonly offset: number } | { readonly time: Date }
 
 const DAY_MS = 86_400_000
 
 /**
- * `earliest`, `latest`, an offset such as 1200, a time such as 2026-11-21T08:00:00Z (UTC where it names no zone), or an age such as 90m.
- * Also as the console writes them: 07:40, the last time that it was so late in UTC or in the zone behind it, and 10 min.
+ * Parses `earliest`, `latest`, an offset, a time such as 2026-11-21T08:00:00Z, or an age such as 90m. Also accepts the
+ * console's forms: `10 min`, and `07:40` for the latest occurrence of that time of day. Times without a zone are UTC.
  *
- * @param now for ages
- * @param option for errors
- * @throws CliError with the forms that are allowed
+ * @param now reference time for ages
+ * @param option name of the option, for error messages
+ * @throws CliError listing the valid forms
  */
 export function parseFrom(text: string, now: Date = new Date(), option = '--from'): From {
   if (text === 'earliest' || text === 'latest') return text
@@ -30,7 +30,7 @@ export function parseFrom(text: string, now: Date = new Date(), option = '--from
   throw new CliError(`${option}: "${text}" is none of ${forms}`, EXIT.usage)
 }
 
-/** A time or an age, as in {@link parseFrom}. @throws CliError */
+/** Parses a time or an age, in the syntax of {@link parseFrom}. */
 export function parseUntil(text: string, now: Date = new Date(), option = '--until'): Date {
   const timeMs = timeOf(text, now)
   if (timeMs !== undefined) return new Date(timeMs)

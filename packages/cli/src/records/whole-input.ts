@@ -15,7 +15,7 @@ type Lines = AsyncIterable<readonly Uint8Array[]>
 interface WholeInputOptions {
   readonly topic: Topic<Uint8Array>
   readonly parse: ParseRecord
-  /** Ends the reading; not an error. */
+  /** Aborting stops reading the input, and is not reported as an error. */
   readonly signal: AbortSignal
 }
 
@@ -27,7 +27,7 @@ export interface LastRecordOptions
   extends WholeInputOptions,
     Pick<FlowInput<Uint8Array>, 'id' | 'after' | 'onParked'> {}
 
-/** Appends all records or none. Does not reject: the counts have the error. */
+/** Appends all records or none. Never rejects: errors are returned in the counts. */
 export function appendAtomically(input: Lines, options: AtomicOptions): Promise<AppendCounts> {
   const { client, topic } = options
   return storeWhole(input, options, '--atomic', records => {
@@ -36,7 +36,7 @@ export function appendAtomically(input: Lines, options: AtomicOptions): Promise<
   })
 }
 
-/** Schedules the one record of the input as the last one of a flow. Does not reject: the counts have the error. */
+/** Schedules the input's single record as a flow's last record. Never rejects: errors are returned in the counts. */
 export async function scheduleLastRecord(
   input: Lines,
   options: LastRecordOptions,
@@ -100,7 +100,7 @@ export async function collectBatch(
   }
 }
 
-/** The counts where these records were read, and none was sent. */
+/** Returns the counts for records that were read but never sent. */
 export function nothingSent(records: readonly InputRecord[], error: unknown): AppendCounts {
   return { appended: 0, partitions: new Map(), failed: { not_stored: records.length, unknown: 0 }, bytes: 0, error }
 }

@@ -1,4 +1,4 @@
-/** What the backup commands show: progress while they work, then what there is. */
+/** Progress and result output of the backup commands. */
 import type { BackupManifest, BackupReport } from '@millrace/broker'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
@@ -8,7 +8,7 @@ import { mismatchLines } from './result-mismatches.ts'
 const LIVE_INTERVAL_MS = 100
 const NOTE_INTERVAL_MS = 5_000
 
-/** A line that changes in place on a terminal, and one on stderr now and then elsewhere. */
+/** Shows progress in place on a terminal, and as occasional lines on stderr otherwise. */
 export class ProgressLine {
   readonly #terminal: Terminal
   #shownMs = performance.now()
@@ -31,7 +31,7 @@ export class ProgressLine {
   }
 }
 
-/** How much there is, in one line. */
+/** Summarises a backup in one line: partitions, topics, records and bytes. */
 export function extentOf({ groups }: BackupManifest): string {
   const partitions = groups.filter(({ topic }) => topic !== '')
   const topics = new Set(partitions.map(({ topic }) => topic)).size
@@ -44,7 +44,7 @@ export function extentOf({ groups }: BackupManifest): string {
   return `${of}, ${formatCounted(records, 'record')}, ${formatBytes(bytes)}`
 }
 
-/** The log may still hold records that the kept files replace. */
+/** Counts a partition's records, excluding those in the log that kept files have replaced. */
 function recordsOf({
   point,
   frames,
@@ -57,7 +57,7 @@ function offsetRange(first: number, next: number): string {
   return next === first ? '-' : `${first} to ${next - 1}`
 }
 
-/** The point of every group: where the backup ends. */
+/** Formats a table of the position at which each Raft group's backup ends. */
 export function pointLines({ groups }: BackupManifest): string[] {
   return tableLines(
     [...left('partition'), ...right('records'), ...left('offsets'), ...right('up to entry'), ...left('newest entry')],

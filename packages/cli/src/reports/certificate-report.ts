@@ -1,19 +1,19 @@
-/** What a certificate says: whose it is, under which names its owner is reached, who signed it, and how long it is valid. */
+/** Describes a certificate: owner, host names, issuer and validity. */
 import type { X509Certificate } from 'node:crypto'
 import { certifiedClient, certifiedCluster, certifiedNode } from '@millrace/credentials'
 import { formatCounted } from '../terminal/quantities.ts'
 
 export interface CertificateFacts {
-  /** `node 3 of cluster orders`, `client billing`, `CA of cluster orders` */
+  /** The certificate's owner, such as `node 3 of cluster orders`, `client billing` or `CA of cluster orders`. */
   readonly owner: string
   readonly clusterId: string | null
-  /** Number of the node that it belongs to. */
+  /** The node id, for a node certificate. */
   readonly node: number | null
-  /** Name of the identity that it belongs to. */
+  /** The identity's name, for a client certificate. */
   readonly client: string | null
   /** Host names and IP addresses. */
   readonly hosts: readonly string[]
-  /** Common name of the CA that signed it. */
+  /** Common name of the issuing CA. */
   readonly issuer: string
   readonly validFrom: string
   readonly validUntil: string
@@ -53,7 +53,7 @@ export function certificateLines(name: string, facts: CertificateFacts, nowMs: n
   ]
 }
 
-/** `2027-12-21` */
+/** Returns the date part of an ISO timestamp. */
 export function dayOf(time: string): string {
   return time.slice(0, 10)
 }
@@ -65,7 +65,7 @@ function validityText(fromMs: number, untilMs: number, nowMs: number): string {
   return ` (${formatCounted(days, 'day')})`
 }
 
-/** Of a name as Node prints it, one part a line. */
+/** Extracts the common name from a distinguished name in Node's format, which has one attribute per line. */
 function commonName(name: string | undefined): string {
   const lines = name?.split('\n') ?? []
   return lines.find(line => line.startsWith('CN='))?.slice(3) ?? (lines.join(', ') || 'without a name')

@@ -1,4 +1,4 @@
-/** What `millrace cluster status` shows: who leads, who is behind and by how much, how the disks are, and what is wrong. */
+/** The report of `millrace cluster status`: leaders, replica lag, disks and problems. */
 import {
   ClusterService,
   type MemberNode,
@@ -24,11 +24,11 @@ import { growthHints } from './growing-topics.ts'
 export interface ClusterStatus {
   readonly clusterId: string
   readonly summary: ClusterSummary
-  /** What operators have set of each node. */
+  /** Each node's addresses and rack, by node id. */
   readonly settings: ReadonlyMap<number, ValuesOf<typeof NODE_FIELDS>>
   readonly problems: readonly string[]
   readonly warnings: readonly string[]
-  /** What somebody may want to change, though nothing is wrong. */
+  /** Suggestions that do not make the cluster unhealthy. */
   readonly hints: readonly string[]
 }
 
@@ -84,7 +84,10 @@ function drainedHints(nodes: readonly MemberNode[]): readonly string[] {
   )
 }
 
-/** Topics of the first release do not say whether few replicas were meant, so they do not grow with the cluster. */
+/**
+ * Suggests more replicas for first-release topics. These do not record whether low replication was intended, so it is
+ * not raised automatically.
+ */
 export function replicationHints(topics: readonly Topic[], nodes: number): readonly string[] {
   const usual = Math.min(TOPIC_FIELDS.replication.fallback, nodes)
   return topics.flatMap(({ name, config }) => {
@@ -179,7 +182,7 @@ export function statusJson(status: ClusterStatus): object {
       topic: partition.topic === '' ? null : partition.topic,
       partition: partition.partition,
       leaderNode: partition.leader,
-      // Its older name.
+      // The older name of `leaderNode`, kept for scripts.
       leader: partition.leader === 0 ? null : partition.leader,
       term: partition.term,
       replicas: partition.replicas,

@@ -1,4 +1,7 @@
-/** What damage costs, and what to do about it, by the kind of file. docs/operate/troubleshooting.md#verify-a-data-folder says the same in a table. */
+/**
+ * The consequence and remedy for each kind of damaged file. Keep in sync with
+ * docs/operate/troubleshooting.md#verify-a-data-folder.
+ */
 import type { Damage } from '@millrace/log-store/offline'
 
 const MADE_DURABLE = 'is known to have been durable'
@@ -6,7 +9,7 @@ const MADE_DURABLE = 'is known to have been durable'
 const REPAIR =
   'start the node: it fetches these entries from other replicas. Where there is no other, it serves all records but these'
 
-/** First match counts. */
+/** Advice by kind of damage. The first matching rule applies. */
 const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: string])[] = [
   [
     ({ what }) => what.includes(MADE_DURABLE),
@@ -32,7 +35,7 @@ const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: 
   ],
 ]
 
-/** @param node whose folder it is; undefined where that cannot be read */
+/** @param node id of the data folder's node; undefined if it cannot be read */
 export function adviceFor(damage: Damage, node: number | undefined): string {
   return ADVICE.find(([matches]) => matches(damage))?.[1] ?? replaceAdvice(node)
 }

@@ -1,27 +1,27 @@
-/** What `millrace log dump` shows: one line per entry, for people or as JSON. Waits for the reader of its output. */
+/** The output of `millrace log dump`: one line per entry, as text or JSON. Respects backpressure from stdout. */
 
 import type { DumpedFrame, DumpItem, DumpOptions } from '@millrace/log-store/offline'
 import type { KeptItem } from '@millrace/topics/offline'
 import type { Terminal } from '../terminal/terminal.ts'
 
 const CHUNK_CHARACTERS = 65_536
-/** The last moment that a date can be. */
+/** The largest timestamp that a Date can represent. */
 const DATE_MS_MAX = 8.64e15
 
 export interface DumpForm {
-  /** Segments and rounds too. */
+  /** Whether to print segment and round headers too. */
   readonly rounds: boolean
   readonly json: boolean
 }
 
-/** @returns whether nothing that was met is damaged */
+/** @returns true if no damage was found */
 export async function printDump(
   terminal: Terminal,
   dir: string,
   options: DumpOptions,
   { rounds, json }: DumpForm,
 ): Promise<boolean> {
-  // Loaded only here: the other commands start without it.
+  // Imported lazily, so that other commands start faster.
   const { markText } = await import('@millrace/topics/offline')
   let isWhole = true
   let chunk = json ? '' : `${TITLES}\n`
@@ -44,11 +44,11 @@ async function* itemsOf(dir: string, options: DumpOptions): AsyncGenerator<DumpI
   const { dumpLog } = await import('@millrace/log-store/offline')
   const { dumpKept } = await import('@millrace/topics/offline')
   yield* dumpLog(dir, options)
-  // Kept files have no entries that an index could select.
+  // Kept files have no entry indexes, so --from excludes them.
   if (options.from === undefined) yield* dumpKept(dir, options.group)
 }
 
-/** @param mark of a frame of results, which stands in place of its producer */
+/** @param mark the transfer mark of a frame of results, shown instead of its producer */
 type Cell = (frame: DumpedFrame, mark: string | undefined) => string
 
 const COLUMNS: readonly (readonly [title: string, width: number, cell: Cell])[] = [
@@ -104,7 +104,7 @@ function itemJson(item: DumpItem | KeptItem): object {
     case 'segment': {
       const { type, file, header } = item
       const { salt, base, configurations, ...rest } = header
-      // The last segment of a log goes on: null.
+      // The last segment of a log has no limit, which is printed as null.
       const limit = Number.isFinite(item.limit) ? item.limit : null
       const from = { ...base, chain: hex(base.chain) }
       const indexes = configurations.map(frame => frame.header.index)
@@ -127,7 +127,7 @@ function pad(cell: string, width: number): string {
   return width < 0 ? cell.padEnd(-width) : cell.padStart(width)
 }
 
-/** The offsets that a frame takes, first to last. */
+/** Formats the offset range of a frame's records. */
 function offsets({ header }: DumpedFrame): string {
   const { baseOffset, recordCount } = header
   if (recordCount === 0) return '-'

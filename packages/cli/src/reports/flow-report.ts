@@ -1,10 +1,10 @@
-/** Flows for people: how far they are, and what is missing. Pure. */
+/** Formats a flow's progress and outstanding jobs as text. */
 import type { ConsumerGroup, Flow, FlowProgress } from '@millrace/client'
 import { printable } from '../terminal/printable.ts'
 import { formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 
-/** The consumer groups of topics. Of a topic that is absent, they are not known. */
+/** Consumer groups by topic. A topic is absent if its consumer groups could not be listed. */
 export type GroupsByTopic = ReadonlyMap<string, readonly ConsumerGroup[]>
 
 export function flowListLines(flows: readonly Flow[]): readonly string[] {
@@ -78,7 +78,10 @@ function missingJobs(progress: FlowProgress, known: GroupsByTopic): readonly str
   ]
 }
 
-/** Why nobody can work on the jobs in a topic. A flow may name a group before it exists, so a wrong name is no error. */
+/**
+ * Explains that a flow's consumer group is paused or missing. A misspelt name causes no error, since the group may be
+ * created later.
+ */
 function idleGroupLines(topic: string, name: string, groups: readonly ConsumerGroup[] | undefined): readonly string[] {
   if (groups === undefined) return []
   const group = groups.find(each => each.group === name)
@@ -88,14 +91,17 @@ function idleGroupLines(topic: string, name: string, groups: readonly ConsumerGr
   return [`  ${topic} has no group ${name}${others}`]
 }
 
-/** `31,204 of 50,000, 3 parked`. Without a last record, the goal is the jobs that there are. */
+/**
+ * Formats progress such as `31,204 of 50,000, 3 parked`. Without a last record, the total is the number of appended
+ * jobs.
+ */
 function progressText({ startTime }: Flow, { ended, needed, appended, parked, failed }: FlowProgress): string {
   const goal = startTime === undefined ? appended : needed
   const word = failed > 0 ? 'failed' : 'parked'
   return `${formatCount(ended)} of ${formatCount(goal)}${parked > 0 ? `, ${formatCount(parked)} ${word}` : ''}`
 }
 
-/** As `--after` takes it. */
+/** Formats a consumer group in the syntax of `--after`. */
 function groupText({ topic, group }: Pick<FlowProgress, 'topic' | 'group'>): string {
   return topic === undefined ? group : `${topic}/${group}`
 }
@@ -104,7 +110,7 @@ function timeText(timeMs: number | undefined): string {
   return timeMs === undefined ? '' : new Date(timeMs).toISOString()
 }
 
-/** For a command that somebody copies. */
+/** Quotes an argument of a suggested shell command. */
 function shellWord(text: string): string {
   return /^[\w./:-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", `'\\''`)}'`
 }

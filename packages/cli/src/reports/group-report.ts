@@ -1,4 +1,4 @@
-/** Consumer groups as people read them. */
+/** Formats consumer groups as text. */
 import type {
   ConsumerGroup,
   FoundRecord,
@@ -15,7 +15,7 @@ import { formatCount, formatCounted, formatDuration, formatQuantity } from '../t
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Both waits are in one column, and few groups have limits. */
+/** Settings with their own column. Both backoff bounds share one, and the rarely used limits have none. */
 const NUMBERS = Object.entries(numbersOf(GROUP_FIELDS)).filter(
   ([name]) => !['backoffMaxMs', 'ratePerSecond', 'keyConcurrency', 'keyRatePerSecond'].includes(name),
 )
@@ -41,7 +41,7 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
   for (const line of tableLines(columns, rows)) terminal.print(line)
 }
 
-/** @param nowMs for the age of the oldest record */
+/** @param nowMs reference time for the ages of records */
 export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: number = Date.now()): void {
   printGroups(terminal, [group])
   terminal.print('')
@@ -89,7 +89,7 @@ function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltRea
     )
 }
 
-/** Who works, in all partitions together. */
+/** Prints a consumer group's members, merged across partitions. */
 function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDescription, nowMs: number): void {
   const byId = new Map(kafkaMembers.map(member => [member.member, member]))
   const ofKafka = new Set(byId.keys())
@@ -102,7 +102,7 @@ function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDes
       connected: member.connected || known?.connected === true,
       handedOut: named.handedOut + (other?.handedOut ?? 0),
       heldSince: since.length === 0 ? undefined : Math.min(...since),
-      // Each partition has those of all.
+      // Each partition reports the member's total, so do not add the counts.
       overdueHandlers: Math.max(member.overdueHandlers, known?.overdueHandlers ?? 0),
     })
   }
@@ -165,7 +165,7 @@ function recordLine({ partition, offset, state, since, member, report, ...failed
   return `${place}: ${count}, ${next}: ${printable(error)}${ago && ` (${ago} ago)`}`
 }
 
-/** `: 40%, row 400 (2s ago)` */
+/** Formats a job's progress report: `: 40%, row 400 (2s ago)`. */
 function reportText(report: OpenRecord['report'], nowMs: number): string {
   if (report === undefined) return ''
   const { percent, note, time } = report
@@ -206,7 +206,7 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
   else terminal.print(found.outcome ?? PLACES[found.state])
 }
 
-/** `5s`, `3m`, `2h`, `4d`: one unit is enough to see how bad it is. */
+/** Formats an age in its largest unit: `5s`, `3m`, `2h`, `4d`. */
 function age(ms: number): string {
   const [unit, size] = (
     [

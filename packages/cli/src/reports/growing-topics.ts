@@ -1,4 +1,7 @@
-/** Topics whose cleanup policy says `compact`, and that keep every record. Only a limit that counts bounds their size. */
+/**
+ * Finds topics that grow without bound: their cleanup policy is `compact`, but they keep every record and no retention
+ * limit applies.
+ */
 import type { Topic } from '@millrace/proto'
 import { retentionLimits } from '@millrace/record'
 

@@ -1,8 +1,8 @@
-/** What a restore cannot make up for where the copies of partitions are of different moments, in words. */
+/** Describes the inconsistencies that a restore cannot repair when partitions were copied at different times. */
 import type { BackupReport, ResultMismatch } from '@millrace/broker'
 import { formatCounted } from '../terminal/quantities.ts'
 
-/** Of each kind; `--json` has all. */
+/** Maximum lines for each kind of mismatch. `--json` lists all. */
 const LINES_MAX = 20
 
 export function mismatchLines(

@@ -7,14 +7,14 @@ import type { Terminal } from '../terminal/terminal.ts'
 import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
 
 const LOOK_AGAIN_MS = 500
-/** Some problems contain a number that changes all the time. */
+/** Minimum time between progress notes, since some problem texts contain ever-changing numbers. */
 const NOTE_EVERY_MS = 5_000
 
 /**
- * Asks until the cluster has no problem, and says what it waits for.
+ * Polls until the cluster has no problems, and prints the remaining ones meanwhile.
  *
- * @returns the last status, which has problems if the time was not enough
- * @throws MillraceError at once for what no waiting changes, such as a wrong token; others after the time
+ * @returns the last status, which has problems after a timeout
+ * @throws MillraceError immediately if it is not retryable, such as for a wrong token; otherwise at the timeout
  */
 export async function settledStatus(target: ClusterTarget, terminal: Terminal, waitMs: number): Promise<ClusterStatus> {
   const deadline = performance.now() + waitMs

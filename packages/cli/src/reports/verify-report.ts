@@ -1,4 +1,4 @@
-/** What `millrace log verify` shows: a live line while it reads, then damage, remarks and one line that sums up. */
+/** The output of `millrace log verify`: live progress, then damage, notes and a summary. */
 import type { BesideCheck, Damage, Remark, VerifyReport } from '@millrace/log-store/offline'
 import type { StateReport } from '@millrace/topics/offline'
 import { formatBytes, formatCount } from '../terminal/quantities.ts'
@@ -12,7 +12,7 @@ interface FullReport extends Omit<VerifyReport, 'damage' | 'counts'> {
   readonly counts: VerifyReport['counts'] & StateReport['counts']
 }
 
-/** @returns whether everything that was checked is whole */
+/** @returns true if no damage was found */
 export async function verifyAndReport(terminal: Terminal, dir: string, json: boolean): Promise<boolean> {
   let shownMs = 0
   const onProgress = (read: number, total: number): void => {
@@ -35,7 +35,7 @@ export async function verifyAndReport(terminal: Terminal, dir: string, json: boo
 
 /** Everything that a node keeps in its data folder, in one report: the log, snapshots, checkpoints and kept files. */
 async function verifyAll(dir: string, onProgress: (read: number, total: number) => void): Promise<FullReport> {
-  // Loaded only here: the other commands start without them.
+  // Imported lazily, so that other commands start faster.
   const { verifyDataFolder } = await import('@millrace/log-store/offline')
   const { ExpectedKept, KEPT_FOLDER, STATE_FOLDER, verifyKept, verifyState } = await import('@millrace/topics/offline')
   const state = { checkpoints: 0, values: 0, valueBytes: 0 }

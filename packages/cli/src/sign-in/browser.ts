@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, win32 } from 'node:path'
 
-/** A program and its arguments. The address replaces `%s`, or comes last. */
+/** A browser executable and its arguments. The URL replaces `%s`, or is appended. */
 export type BrowserCommand = readonly string[]
 
-/** The programs to try, in order; none where the user would not see a browser. */
+/** Returns the browser commands to try, in order. Empty if the user would not see a browser, as over SSH. */
 export function browserCommands(
   env: NodeJS.ProcessEnv = process.env,
   platform: NodeJS.Platform = process.platform,
@@ -39,7 +39,7 @@ export async function openBrowser(
   for (const [program = '', ...words] of commands) {
     const hasPlace = words.some(word => word.includes('%s'))
     const args = hasPlace ? words.map(word => word.replaceAll('%s', () => href)) : [...words, href]
-    // Detached, so that Ctrl-C does not close it.
+    // Detach the browser, so that Ctrl-C does not close it.
     const child = spawn(program, args, { stdio: 'ignore', detached: true })
     child.unref()
     child.once('exit', code => {

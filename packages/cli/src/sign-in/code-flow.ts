@@ -1,6 +1,6 @@
 /**
- * Login with a browser on this machine: the authorization code flow with PKCE, whose answer comes to a loopback port (RFC 8252).
- * Any page or program can call that port, so only a request with the state of this login has an effect.
+ * Login with a local browser: the OAuth authorization code flow with PKCE and a loopback redirect (RFC 8252). Any web
+ * page or process can call that port, so requests without this login's `state` are rejected.
  */
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
@@ -13,23 +13,26 @@ import { explained, newProofKey, type ProviderClient } from './provider-client.t
 import { providerUrl } from './provider-http.ts'
 
 const DEFAULT_REDIRECT_URI = 'http://127.0.0.1/callback'
-/** The cluster names the address, and must not make the command listen beyond this machine. */
+/** The cluster supplies the redirect URI, and must not be able to make the command listen beyond loopback. */
 const LOOPBACK_URI = /^http:\/\/(127\.0\.0\.1|localhost|\[::1\])(?::(\d{1,5}))?(\/[\w./~-]*)?$/
 
 export interface CodeFlowOptions {
   readonly scope: string
-  /** Further ones for the provider. */
+  /** Additional parameters of the authorization request. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
-  /** As it is registered at the provider. Without a port, a free one is chosen. */
+  /** The redirect URI registered with the provider. If it has no port, a free one is chosen. */
   readonly redirectUri?: string | undefined
   /** Replaces the port of `redirectUri`. */
   readonly port?: number | undefined
   readonly signal: AbortSignal
-  /** Leads the user to the provider's page. Resolves with false to give up this flow. */
+  /** Directs the user to the provider's login page. Resolves with false to abandon the browser login. */
   readonly show: (page: URL) => Promise<boolean>
 }
 
-/** @returns undefined if `show` has given up. @throws CliError; the reason of `signal` */
+/**
+ * @returns undefined if `show` abandoned the login
+ * @throws CliError, or the abort reason of `signal`
+ */
 export async function codeFlow(
   provider: ProviderClient,
   { scope, parameters, redirectUri = DEFAULT_REDIRECT_URI, port, signal, show }: CodeFlowOptions,
@@ -64,11 +67,10 @@ export async function codeFlow(
 
 interface Callback extends Disposable {
   readonly url: string
-  /** The parameters with which the provider has sent the browser back. */
+  /** The query parameters of the provider's redirect. */
   readonly answer: Promise<URLSearchParams>
 }
 
-/** @throws CliError */
 async function listenForCallback(
   state: string,
   redirectUri: string,

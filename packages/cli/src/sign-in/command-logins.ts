@@ -1,4 +1,4 @@
-/** The logins that the command of this process uses. Apart from `OpenLogin`, so that commands without a cluster load nothing. */
+/** Tracks this process's open logins. Separate from `OpenLogin`, so that offline commands do not load that. */
 
 interface ClosableLogin {
   readonly problem: string | undefined
@@ -7,12 +7,15 @@ interface ClosableLogin {
 
 export const commandLogins: Set<ClosableLogin> = new Set()
 
-/** Before the process exits. @returns why a token has ended without a successor; undefined: none has */
+/**
+ * Closes all logins before the process exits.
+ * @returns the refresh error of an expired token, if any
+ */
 export async function closeLogins(): Promise<string | undefined> {
   const logins = [...commandLogins]
   const problem = logins.find(login => login.problem !== undefined)?.problem
   await Promise.all(logins.map(login => login.close()))
-  // Only now, so that a second caller waits, too.
+  // Remove the logins only after they have closed, so that a concurrent caller also waits.
   for (const login of logins) commandLogins.delete(login)
   return problem
 }

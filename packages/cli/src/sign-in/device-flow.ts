@@ -6,19 +6,19 @@ import type { Tokens } from './login-file.ts'
 import { explained, newProofKey, type ProviderClient, ProviderRefusal } from './provider-client.ts'
 import { ProviderAway, providerUrl } from './provider-http.ts'
 
-/** The pause between two polls where the provider names none, and what `slow_down` adds to it. */
+/** The default polling interval, and the increment after a `slow_down` response. */
 const PAUSE_MS = 5_000
 const WHAT = 'a login with a code'
 
 export interface DeviceFlowOptions {
   readonly scope: string
-  /** Further ones for the provider. */
+  /** Additional parameters of the authorization request. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   readonly signal: AbortSignal
   readonly show: (page: URL, code: string) => void
-  /** Gets each failure after which the polling goes on. */
+  /** Called for each transient failure; polling continues. */
   readonly onProblem: (problem: string) => void
-  /** Default: waits so long. */
+  /** Sleeps between polls. Tests replace it. */
   readonly pause?: (ms: number, signal: AbortSignal) => Promise<void>
 }
 
@@ -26,7 +26,7 @@ export function offersDeviceFlow({ server }: ProviderClient): boolean {
   return server.device_authorization_endpoint !== undefined
 }
 
-/** @throws CliError; the reason of `signal` */
+/** @throws CliError if the login fails, or the abort reason of `signal` */
 export async function deviceFlow(
   provider: ProviderClient,
   { scope, parameters, signal, show, onProblem, pause = sleep }: DeviceFlowOptions,
@@ -34,7 +34,7 @@ export async function deviceFlow(
   const { server, client, options } = provider
   if (!offersDeviceFlow(provider))
     throw new CliError(`the provider ${server.issuer} does not offer ${WHAT}: leave out --device`)
-  // PKCE is not part of this flow, but some providers demand it. The others have to ignore unknown parameters.
+  // PKCE is not part of the device flow, but some providers demand it. The others must ignore unknown parameters.
   const { challenge, verifier } = await newProofKey()
   const device = await explained(WHAT, async () => {
     const response = await oauth.deviceAuthorizationRequest(

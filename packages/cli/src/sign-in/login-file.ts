@@ -1,6 +1,6 @@
 /**
- * Where logins are kept: one file for each cluster, which only its user can read. A file is replaced as a whole, so it can be
- * read without its lock. Every command loads this module, so it must not import the code that talks to a provider.
+ * Stores logins in one private file per cluster. Files are replaced atomically, so reading needs no lock. Every command
+ * loads this module, so it must not import the OAuth client.
  */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -9,32 +9,32 @@ import { isAbsolute, join, resolve } from 'node:path'
 import { CliError, describeError, errorCodeOf } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-/** What the user trusts when the command calls a provider. */
+/** TLS trust settings for requests to an OpenID provider. */
 export interface ProviderTrust {
-  /** In PEM. Counts in addition to the CAs that Node trusts. */
+  /** A CA certificate in PEM, trusted in addition to Node's default CAs. */
   readonly ca?: string | undefined
   /** Whether http:// is allowed beyond this machine. */
   readonly plaintext: boolean
 }
 
-/** All that is needed to renew and revoke tokens. */
+/** The provider settings needed to refresh and revoke tokens. */
 export interface Provider extends ProviderTrust {
   readonly issuer: string
   readonly clientId: string
   readonly tokenUrl: string
   readonly revocationUrl?: string | undefined
-  /** The parameter of RFC 8707, which each request for tokens repeats. */
+  /** The `resource` parameter (RFC 8707), sent with every token request. */
   readonly resource?: string | undefined
 }
 
-/** The times are those of this machine's clock. */
+/** A login's OAuth tokens. Times are on this machine's clock. */
 export interface Tokens {
   readonly accessToken: string
-  /** Absent if the provider gave none, or has ended the session. */
+  /** Absent if the provider issued no refresh token, or has ended the session. */
   readonly refreshToken?: string | undefined
   /** When the access token should be renewed. */
   readonly renewTimeMs: number
-  /** From when on it is too close to its expiry to begin a call. */
+  /** Time from which the access token is too close to expiry to start a call. */
   readonly endTimeMs: number
 }
 
@@ -51,7 +51,7 @@ export interface StoredLogin extends Login {
 
 const FORMAT = 1
 
-/** @returns undefined if the environment names no folder of the user */
+/** @returns undefined if the environment names no home or configuration folder */
 export function loginFolder(
   env: NodeJS.ProcessEnv = process.env,
   platform: NodeJS.Platform = process.platform,
@@ -66,16 +66,16 @@ export function loginFolder(
   return join(home, platform === 'darwin' ? 'Library/Application Support' : '.config', ours)
 }
 
-/** One spelling for each address. Scheme, host, port and path all count. */
+/** Normalises a URL for comparison. Scheme, host, port and path are all significant. */
 export function canonicalUrl(url: string): string {
   return new URL(url).href.replace(/\/+$/, '')
 }
 
 /**
- * The files of the logins that are for at least one of these addresses. A file that cannot be read is among them only if it is
- * named after exactly these, so that it does not stop the commands for other clusters.
+ * Returns the login files that cover at least one of these URLs. An unreadable file is included only if its name
+ * matches exactly these URLs, so that it cannot break commands for other clusters.
  *
- * @throws the error of a folder that exists and cannot be read
+ * @throws if the folder exists but cannot be read
  */
 export function loginFilesAt(folder: string, urls: readonly string[]): string[] {
   const isWanted = (file: string): boolean => {
@@ -103,7 +103,7 @@ export function loginFor(folder: string, urls: readonly string[]): StoredLogin |
   try {
     file = loginFilesAt(folder, urls)[0]
   } catch (error) {
-    // Most users never log in, and must not depend on a home folder that is somebody else's, or on a mount that fails.
+    // Ignore file system errors: most users never log in, and their home folder may be inaccessible.
     if (errorCodeOf(error) === undefined) throw error
   }
   const login = file === undefined ? undefined : readLogin(file)
@@ -114,10 +114,13 @@ export function loginFor(folder: string, urls: readonly string[]): StoredLogin |
   throw new CliError(`--url: ${problem}: run millrace login with all of these addresses`, EXIT.usage)
 }
 
-/** The file for a login at these addresses, in a folder that exists from now on. @throws CliError */
+/**
+ * Creates the login folder, and returns the path of the login file for these URLs.
+ * @throws CliError if the folder is unusable
+ */
 export async function prepareLoginFile(folder: string, urls: readonly string[]): Promise<string> {
   try {
-    // One that exists keeps its mode, since it may serve others, too.
+    // An existing folder keeps its permissions, since it may be shared.
     await mkdir(folder, { recursive: true, mode: 0o700 })
     await access(folder, constants.R_OK | constants.W_OK)
   } catch (cause) {
@@ -132,7 +135,7 @@ function fileOf(folder: string, urls: readonly string[]): string {
   return join(folder, `login-${hash.slice(0, 16)}.json`)
 }
 
-/** The caller holds the lock of the file. */
+/** Replaces a login file atomically. The caller must hold the file's lock. */
 export async function writeLogin({ file, urls, provider, tokens }: StoredLogin): Promise<void> {
   const next = `${file}.next`
   await rm(next, { force: true })
@@ -144,12 +147,15 @@ export async function writeLogin({ file, urls, provider, tokens }: StoredLogin):
   await rename(next, file)
 }
 
-/** The caller holds the lock of the file. */
+/** Deletes a login file. The caller must hold the file's lock. */
 export async function removeLogin(file: string): Promise<void> {
   for (const path of [`${file}.next`, file]) await rm(path, { force: true })
 }
 
-/** @returns undefined if there is no such file. @throws CliError */
+/**
+ * @returns undefined if the file does not exist
+ * @throws CliError if it is unreadable or damaged
+ */
 export function readLogin(file: string): StoredLogin | undefined {
   try {
     const { format, urls, provider, tokens } = JSON.parse(readFileSync(file, 'utf8')) as Login & { format: unknown }
@@ -159,7 +165,7 @@ export function readLogin(file: string): StoredLogin | undefined {
   } catch (error) {
     const code = errorCodeOf(error)
     if (code === 'ENOENT') return undefined
-    // The message of a syntax error quotes the file, which has tokens.
+    // Drop the original error: a JSON syntax error would quote the file's tokens.
     throw unreadable(file, code ?? 'it is damaged')
   }
   throw unreadable(file, 'it is damaged, or of a newer version')

@@ -1,9 +1,8 @@
 /**
- * Lets one process at a time change a login. A provider may accept each refresh token once, and end the session when it sees
- * one again.
+ * An inter-process lock on a login. A provider may accept each refresh token only once, and end the session on reuse.
  *
- * A process writes a claim, a file with a name of its own, and then looks for other claims. Of two that do so at once, at least
- * one sees the other and withdraws. No name is used twice, so removing an abandoned claim never removes a newer one.
+ * A process writes a uniquely named claim file, then checks for other claims. Of two concurrent processes, at least one
+ * sees the other and withdraws. Names are never reused, so removing a stale claim cannot remove a newer one.
  */
 import { createHash, randomUUID } from 'node:crypto'
 import { readdir, rm, stat, writeFile } from 'node:fs/promises'
@@ -12,9 +11,9 @@ import { basename, dirname, join } from 'node:path'
 import { sleep, wallMs } from '@millrace/record/real-timers'
 import { errorCodeOf } from '../terminal/cli-error.ts'
 
-/** Three times as long as the one call to the provider that a holder makes. */
+/** Age at which a lock claim is stale: three times the timeout of the holder's one request to the provider. */
 const CLAIM_AGE_MAX_MS = 30_000
-/** Machines and containers may share a home folder, and a process id means something on one of them only. */
+/** Identifies this host in lock claims. Hosts may share a home folder, and process ids are local to each. */
 const MACHINE = createHash('sha256').update(hostname()).digest('hex').slice(0, 8)
 
 /** Waits for the lock of a file. @throws the reason of `signal` */

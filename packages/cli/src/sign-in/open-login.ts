@@ -1,18 +1,20 @@
 /**
- * The token of a login while a command runs. It is renewed in the background from the middle of its life on. A renewal that
- * fails is no error yet: the cluster decides whether the old token still counts, and the failure explains its refusal.
+ * Supplies a login's access token while a command runs, and refreshes it in the background after half its lifetime. A
+ * failed refresh is not an error by itself; it is reported if the command fails with the expired token.
  */
 import { clearTimeout, setTimeout, sleep, wallMs } from '@millrace/record/real-timers'
 import { describeError } from '../terminal/cli-error.ts'
 import { commandLogins } from './command-logins.ts'
 import type { StoredLogin, Tokens } from './login-file.ts'
 
-/** How long a command waits for the provider while it has a token that holds. */
+/** How long a call waits for a token refresh while the current token is still valid. */
 const PATIENCE_MS = 1_000
 /** Timers stand still while the machine sleeps, so the clock is read again this often. */
 const CHECK_EVERY_MS = 30_000
 const RETRY_MIN_MS = 1_000
-/** A cluster that refuses every token, as for a wrong audience, causes one renewal in this time. */
+/**
+ * Minimum time between refreshes caused by rejected tokens. A cluster may reject every token, as for a wrong audience.
+ */
 const REPLACE_EVERY_MS = 10_000
 
 export class OpenLogin {
@@ -24,7 +26,7 @@ export class OpenLogin {
   #timer: NodeJS.Timeout | undefined
   #replacedMs = Number.NEGATIVE_INFINITY
 
-  /** It is closed when the command ends. */
+  /** Registers the login, so that it is closed when the command ends. */
   constructor({ file, tokens }: StoredLogin) {
     this.#file = file
     this.#tokens = tokens
@@ -32,12 +34,15 @@ export class OpenLogin {
     this.#schedule()
   }
 
-  /** Why the token has ended without a successor; undefined while it holds. */
+  /** Why the expired token could not be refreshed. Undefined while the token is valid. */
   get problem(): string | undefined {
     return this.#hasEnded() ? this.#failure?.reason : undefined
   }
 
-  /** The best access token that there is. Never rejects. @param refused one that a node has just refused */
+  /**
+   * Returns the freshest available access token. Never rejects.
+   * @param refused a token that a node has just refused
+   */
   async token(refused?: string): Promise<string> {
     const isRefused = refused === this.#tokens.accessToken
     if (isRefused) this.#replace(refused)
@@ -47,7 +52,7 @@ export class OpenLogin {
     return this.#tokens.accessToken
   }
 
-  /** Waits for a renewal that the provider has got, so that its answer is stored. */
+  /** Stops refreshing. Waits for a refresh request that was already sent, so that its new tokens are stored. */
   async close(): Promise<void> {
     clearTimeout(this.#timer)
     this.#closing.abort()
@@ -62,7 +67,7 @@ export class OpenLogin {
     return this.#failure?.retryTimeMs ?? this.#tokens.renewTimeMs
   }
 
-  /** @returns whether it has started a renewal */
+  /** @returns whether a token refresh was started */
   #renewIfDue(): boolean {
     return wallMs() >= this.#dueTimeMs() && this.#startRenewal()
   }
@@ -72,7 +77,7 @@ export class OpenLogin {
     if (this.#startRenewal(refused)) this.#replacedMs = wallMs()
   }
 
-  /** @returns false if one is running, or the login is closed */
+  /** @returns false if a refresh is already running, or the login is closed */
   #startRenewal(refused?: string): boolean {
     if (this.#renewal !== undefined || this.#closing.signal.aborted) return false
     this.#renewal = this.#renew(refused).finally(() => {
@@ -84,7 +89,7 @@ export class OpenLogin {
 
   async #renew(refused: string | undefined): Promise<void> {
     try {
-      // Most commands end without a renewal, and without the code for it.
+      // Imported lazily, since most commands end without refreshing a token.
       const { renewLogin } = await import('./renewal.ts')
       this.#tokens = await renewLogin(this.#file, this.#closing.signal, refused)
       this.#failure = undefined
@@ -106,7 +111,7 @@ export class OpenLogin {
     const check = (): void => {
       if (!this.#renewIfDue() && this.#renewal === undefined) this.#schedule()
     }
-    // A renewal that is due at the start is left to the first call, which waits for it.
+    // The minimum delay leaves an already due refresh to the first call, which waits for it.
     const delayMs = Math.max(RETRY_MIN_MS, Math.min(CHECK_EVERY_MS, this.#dueTimeMs() - wallMs()))
     this.#timer = setTimeout(check, delayMs).unref()
   }

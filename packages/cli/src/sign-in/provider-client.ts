@@ -1,4 +1,4 @@
-/** What all exchanges with a provider share: discovery, tokens, and errors in words. The protocol is that of oauth4webapi. */
+/** The OpenID provider client, built on oauth4webapi: discovery, token requests and readable errors. */
 import { wallMs } from '@millrace/record/real-timers'
 import * as oauth from 'oauth4webapi'
 import { CliError, describeError } from '../terminal/cli-error.ts'
@@ -7,9 +7,9 @@ import type { Provider, ProviderTrust, Tokens } from './login-file.ts'
 import { type Cancellation, callProvider, type ProviderRequest } from './provider-http.ts'
 import { tokenTimes } from './token-times.ts'
 
-/** An error of OAuth, with which the provider has answered. */
+/** An OAuth error response from the provider. */
 export class ProviderRefusal extends CliError {
-  /** Such as `invalid_grant`. */
+  /** The OAuth error code, such as `invalid_grant`. */
   readonly reason: string
 
   constructor(what: string, reason: string, description: string | undefined) {
@@ -29,7 +29,7 @@ export class ProviderClient {
   readonly client: oauth.Client
   readonly options: RequestOptions
 
-  /** @param server default: the endpoints that a login keeps */
+  /** @param server provider metadata; defaults to the endpoints in the stored login */
   constructor(
     provider: Provider,
     cancellation: Cancellation = {},
@@ -41,7 +41,6 @@ export class ProviderClient {
     this.options = requestOptions(provider, cancellation)
   }
 
-  /** @throws CliError */
   static async discover(
     { issuer, clientId, resource }: Pick<Provider, 'issuer' | 'clientId' | 'resource'>,
     trust: ProviderTrust,
@@ -57,16 +56,19 @@ export class ProviderClient {
     return new ProviderClient({ ...trust, issuer, clientId, tokenUrl, revocationUrl, resource }, { signal }, server)
   }
 
-  /** The options of a request for tokens. @param parameters further ones of the grant */
+  /**
+   * Returns the options of a token request.
+   * @param parameters additional parameters of the grant
+   */
   tokenOptions(parameters: Readonly<Record<string, string>> = {}): oauth.TokenEndpointRequestOptions {
     const { resource } = this.provider
     return { ...this.options, additionalParameters: { ...parameters, ...(resource !== undefined && { resource }) } }
   }
 
   /**
-   * Reads the answer to a request for tokens.
+   * Sends a token request, and parses the response.
    *
-   * @param what the provider may refuse, for messages
+   * @param what describes the request in error messages
    * @throws ProviderRefusal, ProviderAway, CliError
    */
   tokens(what: string, request: () => Promise<Response>): Promise<Tokens> {
@@ -79,7 +81,6 @@ export class ProviderClient {
     })
   }
 
-  /** @throws as {@link tokens} */
   async refresh(refreshToken: string): Promise<Tokens> {
     const tokens = await this.tokens('to renew the login', () =>
       oauth.refreshTokenGrantRequest(this.server, this.client, oauth.None(), refreshToken, this.tokenOptions()),
@@ -87,7 +88,7 @@ export class ProviderClient {
     return { ...tokens, refreshToken: tokens.refreshToken ?? refreshToken }
   }
 
-  /** Revokes the refresh token, or the access token where there is none. @throws as {@link tokens} */
+  /** Revokes the refresh token, or the access token if there is no refresh token. */
   revoke({ accessToken, refreshToken }: Tokens): Promise<void> {
     const additionalParameters = { token_type_hint: refreshToken === undefined ? 'access_token' : 'refresh_token' }
     const options = { ...this.options, additionalParameters }
@@ -99,7 +100,7 @@ export class ProviderClient {
   }
 }
 
-/** The two halves of PKCE: the parameters of the first request, and the secret for the request for tokens. */
+/** Generates a PKCE pair: the challenge for the authorization request, and the verifier for the token request. */
 export async function newProofKey(): Promise<{
   readonly challenge: Readonly<Record<string, string>>
   readonly verifier: string
@@ -109,7 +110,7 @@ export async function newProofKey(): Promise<{
   return { challenge: { code_challenge: challenge, code_challenge_method: 'S256' }, verifier }
 }
 
-/** Turns the errors of the library into ones for people. It drops their causes, which may hold tokens. */
+/** Converts oauth4webapi errors into readable ones. Drops their causes, which may contain tokens. */
 export async function explained<T>(what: string, exchange: () => Promise<T> | T): Promise<T> {
   try {
     return await exchange()
@@ -142,12 +143,12 @@ function requestOptions(trust: ProviderTrust, cancellation: Cancellation): Reque
 }
 
 /**
- * The command never uses an ID token. The library would check one against the clock of this machine, and drop the whole answer,
- * with a refresh token that cannot be had again, if that clock is wrong.
+ * Strips the unused ID token from a response. oauth4webapi would validate it against the local clock, and on clock skew
+ * discard the response with its irreplaceable refresh token.
  */
 async function withoutIdToken(response: Response): Promise<Response> {
   if (response.status !== 200) return response
-  // What is not JSON is left for the library to report.
+  // Leave a body that is not JSON for oauth4webapi to report.
   const [body] = await Promise.allSettled([response.clone().json() as Promise<object>])
   return body.status === 'fulfilled' ? Response.json({ ...body.value, id_token: undefined }) : response
 }

@@ -1,6 +1,6 @@
 /**
- * Requests to a provider. `fetch` takes no CA. They follow no redirect, and carry neither the certificate nor a token that is
- * meant for the cluster.
+ * HTTP requests to an OpenID provider; `fetch` is not used because it accepts no custom CA. They follow no redirects,
+ * and never carry the cluster's credentials.
  */
 import { type IncomingMessage, request as plainRequest } from 'node:http'
 import { request as secureRequest } from 'node:https'
@@ -25,16 +25,16 @@ export interface ProviderRequest {
 }
 
 export interface Cancellation {
-  /** Ends the request at any time. */
+  /** Aborts the request at any time. */
   readonly signal?: AbortSignal | undefined
-  /** Ends it only while it is not sent, so that no answer is lost. */
+  /** Aborts the request only if it has not been sent, so that no response is lost. */
   readonly unlessSent?: AbortSignal | undefined
 }
 
 /**
- * An address that the cluster or the provider has named, if it may be called or opened.
+ * Parses a URL supplied by the cluster or provider.
  *
- * @throws CliError
+ * @throws CliError if the URL is not safe to call or open
  */
 export function providerUrl(text: string, trust: ProviderTrust): URL {
   const url = URL.parse(text)
@@ -105,7 +105,7 @@ async function wholeResponse(response: IncomingMessage): Promise<Response> {
 
 function reasonOf(error: unknown): string {
   const problem = dialProblem(error)?.replace('tls.ca, --ca', 'millrace login --provider-ca FILE')
-  // The other advice there is for the addresses of nodes.
+  // Use only the advice about CAs; the other advice of dialProblem is about node addresses.
   if (problem?.includes('--provider-ca')) return problem
   // A host with several addresses fails with a code and no message.
   return error instanceof AggregateError ? String(errorCodeOf(error)) : describeError(error)

@@ -1,6 +1,6 @@
 /**
- * One attempt to renew a login. Invariant: a refresh token is read, used and replaced under the lock of its file, so of several
- * commands one asks the provider, and the others find its result.
+ * One attempt to refresh a login. Invariant: a refresh token is read, used and replaced under the file's lock, so only
+ * one of several concurrent commands calls the provider, and the others read its result.
  */
 import { wallMs } from '@millrace/record/real-timers'
 import { type StopSignal, stopSignal } from '../process/stop-signal.ts'
@@ -12,14 +12,14 @@ import { ProviderClient, ProviderRefusal } from './provider-client.ts'
 const ENDED = 'your login has ended: run millrace login'
 
 /**
- * @param closing gives up while the provider has not got the request
- * @param refused an access token that is to be replaced before its time
- * @returns the tokens to go on with
- * @throws CliError with what to do
+ * @param closing aborts the refresh unless the request has been sent
+ * @param refused an access token to replace even though its refresh is not due
+ * @returns the current tokens
+ * @throws CliError with advice for the user
  */
 export async function renewLogin(file: string, closing: AbortSignal, refused?: string): Promise<Tokens> {
   const holds = ({ renewTimeMs, accessToken }: Tokens): boolean => wallMs() < renewTimeMs && accessToken !== refused
-  // Without the lock, which a command cannot take where the folder is mounted read-only and renewed from outside.
+  // Check without the lock first: the folder may be mounted read-only and refreshed externally.
   const stored = readLogin(file)?.tokens
   if (stored !== undefined && holds(stored)) return stored
   using stop = deferStop()
@@ -30,7 +30,7 @@ export async function renewLogin(file: string, closing: AbortSignal, refused?: s
   const { provider, tokens } = login
   if (holds(tokens)) return tokens
   if (tokens.refreshToken === undefined) throw new CliError(ENDED)
-  // Whoever cannot store the next refresh token must not use up this one.
+  // This write also proves that the next refresh token can be stored, before the current one is spent.
   await postponeRenewal(login)
   try {
     const renewed = await new ProviderClient(provider, { unlessSent }).refresh(tokens.refreshToken)
@@ -44,14 +44,14 @@ export async function renewLogin(file: string, closing: AbortSignal, refused?: s
   }
 }
 
-/** If this attempt fails, the commands that follow do not each wait for a provider that is away. */
+/** Postpones the stored refresh time, so that later commands do not each wait for an unreachable provider. */
 function postponeRenewal(login: StoredLogin): Promise<void> {
   const { tokens } = login
   const renewTimeMs = Math.min(tokens.endTimeMs, (wallMs() + tokens.endTimeMs) / 2)
   return writeLogin({ ...login, tokens: { ...tokens, renewTimeMs } })
 }
 
-/** Delays a signal that would end the process at once, since the answer with the next refresh token would be lost. */
+/** Defers a terminating signal, so that the response with the next refresh token is not lost. */
 function deferStop(): StopSignal {
   const deferred = new AbortController()
   const stop = stopSignal(() => {
@@ -62,7 +62,7 @@ function deferStop(): StopSignal {
     if (deferred.signal.aborted) process.kill(process.pid, stop.signal.reason as NodeJS.Signals)
   }
   stop.signal.addEventListener('abort', () => {
-    // A command that listens, too, ends in its own way, and waits for the renewal then.
+    // If the command has its own signal handler, it shuts down itself and waits for the refresh.
     if (process.listenerCount(stop.signal.reason as NodeJS.Signals) === 1) deferred.abort()
   })
   return { signal: deferred.signal, [Symbol.dispose]: raise }

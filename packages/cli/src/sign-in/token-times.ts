@@ -4,9 +4,9 @@
  */
 import type { Tokens } from './login-file.ts'
 
-/** For a token whose end neither the provider's answer nor the token itself tells. */
+/** Assumed lifetime of a token if neither the provider's response nor its claims state one. */
 const LIFETIME_GUESS_S = 300
-/** The time that a call has to arrive before its token expires. */
+/** Maximum safety margin before a token's expiry, to let a request reach the node. */
 const MARGIN_MAX_MS = 10_000
 
 /** The claims of a JWT, which are not verified; undefined for any other token. */
@@ -22,7 +22,10 @@ export function claimsOf(token: string): Readonly<Record<string, unknown>> | und
   }
 }
 
-/** @param expiresInS as the provider has answered to the request of `askedMs` */
+/**
+ * @param expiresInS the `expires_in` of the token response
+ * @param askedMs when the token was requested
+ */
 export function tokenTimes(
   accessToken: string,
   expiresInS: number | undefined,
@@ -30,7 +33,7 @@ export function tokenTimes(
 ): Pick<Tokens, 'renewTimeMs' | 'endTimeMs'> {
   const { exp, iat = askedMs / 1000 } = claimsOf(accessToken) ?? {}
   const byClaims = typeof exp === 'number' && typeof iat === 'number' ? exp - iat : LIFETIME_GUESS_S
-  // A token's end is rounded down to a second.
+  // Subtract a second, because a token's expiry is rounded down to whole seconds.
   const lifetimeMs = Math.max(1, (expiresInS ?? byClaims) - 1) * 1000
   return {
     renewTimeMs: askedMs + lifetimeMs / 2,

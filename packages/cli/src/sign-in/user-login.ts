@@ -12,15 +12,15 @@ export type UserLogin = Pick<Login, 'provider' | 'tokens'>
 
 export interface UserLoginOptions {
   readonly trust: ProviderTrust
-  /** Whether to show a code. Undefined: where no browser can be opened. */
+  /** Whether to use the device flow. By default it is used if no browser can be opened. */
   readonly device: boolean | undefined
-  /** For the provider's answer to a login with a browser. Undefined: as the cluster says. */
+  /** Port for the provider's redirect. Defaults to the one in the cluster's redirect URI. */
   readonly port: number | undefined
   readonly signal: AbortSignal
   readonly note: (line: string) => void
 }
 
-/** @throws CliError; the reason of `signal` */
+/** @throws CliError if the login fails, or the abort reason of `signal` */
 export async function logInUser(
   { issuer, clientId, scopes, redirectUri, parameters }: SignInOffer,
   { trust, device, port, signal, note }: UserLoginOptions,

@@ -1,13 +1,13 @@
 /**
- * How commands fail: by throwing. A CliError carries its exit code; everything else is given one here. Users see
- * one line on stderr for any error, so nothing in this file may let a stack or a line break through.
+ * Maps thrown errors to exit codes and messages. Users see each error as one line on stderr, so messages must contain
+ * no stack trace or line break.
  */
 import type { StartErrorCode } from '@millrace/broker'
 import { withoutTokens } from '@millrace/credentials/secret-text'
 import { isErrorCode, MillraceError } from '@millrace/record'
 import { EXIT, type ExitCode } from './exit-code.ts'
 
-/** A failure whose message is complete as it stands: it names the value, the rule and, where there is one, the way out. */
+/** An error with a complete user-facing message: the offending value, the rule, and any remedy. */
 export class CliError extends Error {
   readonly exitCode: ExitCode
 
@@ -55,9 +55,9 @@ export function exitCodeOf(error: unknown): ExitCode {
   return EXIT.failed
 }
 
-/** One line of plain text for a thrown value, with its code where it has one of the public table. */
+/** Formats a thrown value as one line, with its Millrace error code if it has one. */
 export function describeError(error: unknown): string {
-  // A mistyped option is quoted with its value.
+  // Redact tokens: the error for a mistyped option quotes its value.
   const message = withoutTokens(oneLine(error instanceof Error ? error.message : String(error)))
   const code = errorCodeOf(error)
   return code !== undefined && isErrorCode(code) && !message.includes(code) ? `${message} (${code})` : message
@@ -70,7 +70,7 @@ export function errorCodeOf(error: unknown): string | undefined {
   return undefined
 }
 
-/** Known by its name: loading the broker for an instanceof would make every command slower. */
+/** Recognises a StartError by name, since loading the broker for `instanceof` would slow every command. */
 function isStartError(error: unknown, code: string): code is StartErrorCode {
   return error instanceof Error && error.name === 'StartError' && Object.hasOwn(START_EXIT, code)
 }

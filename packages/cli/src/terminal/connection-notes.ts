@@ -1,6 +1,5 @@
 /**
- * Tells people when a command waits for the cluster, and when it goes on. Short gaps, such as an election, are not worth
- * a line. Decides nothing.
+ * Tells the user when a command loses and regains its connection. Short outages, such as an election, are not reported.
  */
 
 import type { ClientStatus } from '@millrace/client'

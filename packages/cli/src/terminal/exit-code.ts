@@ -1,8 +1,8 @@
-/** What the exit code of every command means. docs/reference/cli.md has the same table and is checked against this. */
+/** Exit codes of all commands. A test checks the table in docs/reference/cli.md against them. */
 export const EXIT = {
-  /** Everything that was asked for is done. */
+  /** The command succeeded. */
   done: 0,
-  /** It ran and failed, wholly or in part; stderr says what. */
+  /** The command failed, wholly or in part; stderr has the details. */
   failed: 1,
   /** The command line, a setting or the input is wrong; nothing was changed because of it. */
   usage: 2,
@@ -14,15 +14,15 @@ export const EXIT = {
   unknownKey: 5,
   /** `get`: the newest record of the key is a tombstone. */
   tombstone: 6,
-  /** `append --expect`: a record of the key is in the way; nothing was stored. */
+  /** `append --expect`: the key has a conflicting record; nothing was stored. */
   conditionFailed: 7,
-  /** Stopped by Ctrl-C before its end. */
+  /** The command was interrupted by Ctrl-C. */
   interrupted: 130,
 } as const
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT]
 
-/** One line per code, for people. */
+/** The help text of each exit code. */
 export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   0: 'Everything that was asked for is done.',
   1: 'It ran and failed, wholly or in part; stderr says what.',

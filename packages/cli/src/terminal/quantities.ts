@@ -1,19 +1,19 @@
-/** Sizes, durations, counts and times as people write and read them. Parsing refuses what it does not know by name. */
+/** Parses and formats sizes, durations and counts. Unknown units are rejected. */
 import { formatDuration as exactDuration, formatSize, type QuantityRange, readQuantity } from '@millrace/broker/text'
 import { CliError } from './cli-error.ts'
 import { EXIT } from './exit-code.ts'
 
-/** Bytes of `128MiB`, `1GB`, `4096`. */
+/** Parses a size such as `128MiB`, `1GB` or `4096` into bytes. */
 export function parseSize(text: string): number {
   return parseQuantity(text, { kind: 'size' })
 }
 
-/** Milliseconds of `7d`, `12h`, `500ms`; a bare number counts milliseconds. */
+/** Parses a duration such as `7d` or `500ms` into milliseconds, which are also the default unit. */
 export function parseDuration(text: string): number {
   return parseQuantity(text, { kind: 'duration' })
 }
 
-/** A whole number within bounds, for option `name`. */
+/** Parses an integer within bounds. `name` identifies the option in error messages. */
 export function parseCount(text: string, name: string, min: number, max?: number): number {
   return parseQuantity(text, { kind: 'number', min, max }, name)
 }
@@ -24,7 +24,7 @@ export function parseQuantity(text: string, range: QuantityRange, name?: string)
   throw new CliError(`${name === undefined ? '' : `${name}: `}"${text}" is not ${value}`, EXIT.usage)
 }
 
-/** `14.2 MiB` */
+/** Formats a size, such as `14.2 MiB`. */
 export function formatBytes(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
   let value = bytes
@@ -36,17 +36,17 @@ export function formatBytes(bytes: number): string {
   return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
 }
 
-/** `1,234,567` */
+/** Formats a number with thousands separators. */
 export function formatCount(count: number): string {
   return count.toLocaleString('en-US')
 }
 
-/** `1 record`, `1,234 records` */
+/** Formats a count with its noun: `1 record`, `1,234 records`. */
 export function formatCounted(count: number, noun: string, nouns = `${noun}s`): string {
   return `${formatCount(count)} ${count === 1 ? noun : nouns}`
 }
 
-/** `7d`, `90m`, `1.5s`: the largest unit that keeps it short. */
+/** Formats a duration in the largest fitting unit: `7d`, `90m`, `1.5s`. */
 export function formatDuration(ms: number): string {
   const exact = exactDuration(ms)
   if (!exact.endsWith('ms')) return exact

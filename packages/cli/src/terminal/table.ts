@@ -1,4 +1,4 @@
-/** Tables for people: columns as wide as their widest cell, numbers to the right, no borders, so that awk can read them. */
+/** Formats aligned text tables. They have no borders, so that awk can read them. */
 import { stripVTControlCharacters } from 'node:util'
 
 export interface Column {
@@ -6,12 +6,10 @@ export interface Column {
   readonly align?: 'left' | 'right'
 }
 
-/** Columns of text. */
 export function left(...titles: readonly string[]): Column[] {
   return titles.map(title => ({ title }))
 }
 
-/** Columns of numbers. */
 export function right(...titles: readonly string[]): Column[] {
   return titles.map(title => ({ title, align: 'right' }))
 }

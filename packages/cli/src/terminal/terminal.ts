@@ -1,8 +1,7 @@
 /**
- * The only place that writes to the standard streams. Results go to stdout; progress, summaries and errors to stderr.
- * Colours appear only where the stream is a terminal (and NO_COLOR is respected). A reader that closes stdout early,
- * such as `head`, ends the process quietly. A terminal gets no control characters from the text that is written, since records
- * and names are the text of others; files and pipes get everything as it is.
+ * The only module that writes to the standard streams: results to stdout; progress, summaries and errors to stderr.
+ * Colours need a terminal, and respect NO_COLOR. If a reader such as `head` closes stdout, the process exits quietly.
+ * Records and names are untrusted, so control characters are escaped on a terminal; files and pipes get them unchanged.
  */
 import { styleText } from 'node:util'
 import { EXIT } from './exit-code.ts'
@@ -11,15 +10,15 @@ import { withoutControls, withoutControlsButStyles } from './printable.ts'
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
 
 export interface Terminal {
-  /** Whether stdout is a terminal: decides between following and ending, live lines and plain ones. */
+  /** Whether stdout is a terminal, where commands follow by default and show live status lines. */
   readonly interactive: boolean
   /** Columns of stdout; 100 where it is not a terminal. */
   readonly columns: number
-  /** One line of result. */
+  /** Prints one line of the result to stdout. */
   print(line: string): void
-  /** One line for people, on stderr. */
+  /** Prints one line for the user to stderr. */
   note(line: string): void
-  /** Whole lines of results, without colours; resolves when the reader has room for more. */
+  /** Writes uncoloured output to stdout. Resolves when the stream can accept more. */
   write(chunk: string | Uint8Array): Promise<void>
   /** Text for stdout, coloured where stdout shows colours. */
   paint(style: Style | readonly Style[], text: string): string
@@ -30,9 +29,9 @@ export interface Terminal {
 }
 
 /**
- * The terminal of this process. Call once: it takes over the streams' error events.
+ * Creates this process's terminal. Call it only once: it handles the streams' error events.
  *
- * @param beforeExit what has to be completed before a failed output ends the process
+ * @param beforeExit cleanup to await before a write error ends the process
  */
 export function processTerminal(beforeExit: () => Promise<unknown> = async () => {}): Terminal {
   let hasFailed = false
@@ -40,14 +39,14 @@ export function processTerminal(beforeExit: () => Promise<unknown> = async () =>
     if (hasFailed) return
     hasFailed = true
     const isClosed = error.code === 'EPIPE'
-    // As where the output goes to a file on a full disk.
+    // A write can fail, for example, if the output goes to a file on a full disk.
     if (!isClosed) process.stderr.write(`millrace: cannot write the output: ${error.message}\n`)
     void beforeExit().finally(() => process.exit(isClosed ? EXIT.done : EXIT.failed))
   }
   for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
   const terminal = streamTerminal(process.stdout, process.stderr)
   const { write } = terminal
-  // Meanwhile nothing may count as written: `consume` would acknowledge it.
+  // After a write error, writes never resolve: otherwise `consume` would acknowledge unprinted records.
   terminal.write = chunk => (hasFailed ? new Promise(() => {}) : write(chunk))
   return terminal
 }

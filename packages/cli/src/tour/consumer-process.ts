@@ -1,4 +1,4 @@
-/** The consumer of the tour, a process of its own: reads every partition from its start to its end and writes it down. */
+/** The tour's consumer process: reads every partition from start to end, and logs each record in a ledger file. */
 import { bytes, connect } from '@millrace/client'
 import { sequenceOf } from './corpus.ts'
 import { digestOf, writeLedger } from './ledger.ts'

@@ -1,13 +1,12 @@
 /**
- * The lines of the tour: those of a file, repeated from the top until there are enough. Each carries its number in
- * front, so that no two are alike and a reader can tell which one it has.
+ * The lines that the tour appends: a file's lines, repeated as needed. Each is prefixed with a unique sequence number.
  */
 import { readFileSync } from 'node:fs'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
 export interface Corpus {
-  /** Lines in the file. */
+  /** Number of lines in the input file. */
   readonly fileLines: number
   readonly length: number
   /** Bytes of line `sequence` as they are appended. */
@@ -27,7 +26,7 @@ export function loadCorpus(file: string, linesMin: number): Corpus {
   }
 }
 
-/** The number in front of a line; -1 where there is none. */
+/** Returns a line's sequence number, or -1 if it has none. */
 export function sequenceOf(line: Uint8Array): number {
   const tab = line.indexOf(0x09)
   const digits = Buffer.from(line.buffer, line.byteOffset, Math.max(0, tab)).toString('latin1')

@@ -1,6 +1,6 @@
 /**
- * Kills a leader while it has unacknowledged batches. The process is held for an instant (SIGSTOP), so that what
- * is unacknowledged cannot be answered between looking and killing; then SIGKILL ends it as it stands.
+ * Kills a leader while it has unacknowledged batches. SIGSTOP freezes it first, so that it cannot acknowledge them
+ * between the check and the SIGKILL.
  */
 import { sleep } from '@millrace/record/real-timers'
 import type { NodeProcess } from '../local-cluster/node-process.ts'
@@ -9,7 +9,10 @@ import { monotonicMs } from './timeline.ts'
 import type { FromProducer } from './tour-messages.ts'
 import type { TourProcess } from './tour-process.ts'
 
-/** Well below an election timeout: the others must not notice before the kill. */
+/**
+ * Maximum time for which the leader is frozen. It is well below the election timeout, so that followers do not react
+ * before the kill.
+ */
 const HOLD_MS_MAX = 1000
 
 /**
@@ -22,7 +25,7 @@ export async function killLeader(
   led: ReadonlySet<number>,
   signal: AbortSignal,
 ): Promise<number> {
-  // Windows cannot hold a process: there the node may have answered when it is killed.
+  // Windows has no SIGSTOP, so there the node may acknowledge the batches before it is killed.
   if (process.platform !== 'win32') victim.kill('SIGSTOP')
   producer.child.send({ type: 'continue' })
   const deadline = monotonicMs() + HOLD_MS_MAX

@@ -1,20 +1,19 @@
 /**
- * What happened to each line, as the process that saw it wrote it down: the producer one entry per acknowledged line,
- * the consumer one per record it read. A ledger is a text file, one entry a line, so that a person can look at it too.
- * It keeps a digest of each line, not the line, and is flushed before the process that writes it ends.
+ * A ledger is a text file in which the tour's producer logs each acknowledged line, or its consumer each record read.
+ * It holds digests instead of contents, and is flushed before its writer exits.
  */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 
-/** One line, stored or read. */
+/** One record that was acknowledged or read. */
 export interface LedgerEntry {
-  /** Number of the line, from 0; -1 where a record that was read carries none. */
+  /** The line's sequence number, from 0; -1 if the record has none. */
   readonly sequence: number
   readonly partition: number
   readonly offset: number
-  /** Of the record's bytes, see digestOf. */
+  /** Digest of the record's bytes, from {@link digestOf}. */
   readonly digest: string
 }
 

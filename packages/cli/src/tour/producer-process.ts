@@ -1,6 +1,6 @@
 /**
- * The producer of the tour, a process of its own: deals the lines to the partitions in turn, keeps several batches in
- * flight to each, and writes down every acknowledgement. A line counts as acknowledged when the SDK has resolved its append.
+ * The tour's producer process: appends the lines round-robin to the partitions, with several batches in flight, and
+ * logs every acknowledgement in a ledger file.
  */
 import { bytes, connect, type Topic } from '@millrace/client'
 import { describeError } from '../terminal/cli-error.ts'
@@ -11,7 +11,7 @@ import { sendToTour, type ToProducer, type TourJob } from './tour-messages.ts'
 import { runTourWorker } from './tour-worker.ts'
 
 const BATCH_LINES = 50
-/** Below the number that brokers allow, so that none waits inside the SDK. */
+/** Batches in flight per partition. This is below the broker's limit, so that no batch queues inside the SDK. */
 const BATCHES_IN_FLIGHT = 4
 
 class TourProducer {

@@ -1,4 +1,4 @@
-/** When each batch of the producer was sent and acknowledged, and what that says about the moment of the kill. Pure. */
+/** Analyses the send and acknowledgement times of the tour's batches around the moment when the leader was killed. */
 
 /** Times are milliseconds of the machine's monotonic clock, which all of its processes share. */
 export interface SentBatch {
@@ -8,7 +8,7 @@ export interface SentBatch {
   readonly acknowledgedAt: number
 }
 
-/** Now, on the clock that the processes of this machine share. */
+/** The current time on the monotonic clock that all local processes share. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000
 }
@@ -18,7 +18,7 @@ export interface Unacknowledged {
   readonly records: number
 }
 
-/** What had been sent to these partitions and not been acknowledged at a moment. */
+/** Counts the batches and records that were in flight to these partitions at time `at`. */
 export function unacknowledgedAt(
   batches: readonly SentBatch[],
   at: number,
@@ -31,8 +31,8 @@ export function unacknowledgedAt(
 }
 
 /**
- * The longest time in ms, of those that reach beyond a moment, in which one of these partitions acknowledged nothing.
- * Undefined where a partition acknowledged nothing after it: then the gap never ended.
+ * Returns the longest gap in ms between a partition's acknowledgements that ends after `at`. Undefined if some
+ * partition acknowledged nothing after `at`.
  */
 export function gapAround(
   batches: readonly SentBatch[],

@@ -1,33 +1,33 @@
-/** What the tour and its processes tell each other over IPC. */
+/** IPC messages between the tour and its child processes. */
 import type { SentBatch } from './timeline.ts'
 
-/** What a process of the tour works on; its first argument, as JSON. */
+/** Parameters of a tour child process, passed as JSON in its first argument. */
 export interface TourJob {
   readonly urls: readonly string[]
   readonly topic: string
   readonly partitions: number
   readonly input: string
   readonly lines: number
-  /** File to which it writes its ledger. */
+  /** Path of the process's ledger file. */
   readonly ledger: string
 }
 
 export type ToProducer =
-  /** Do not stop at the half any longer. */
+  /** Lets the producer continue past the halfway point. */
   | { readonly type: 'continue' }
-  /** Say what is unacknowledged. */
+  /** Asks the producer for its unacknowledged batch counts. */
   | { readonly type: 'report' }
 
 export type FromProducer =
-  /** A third is acknowledged; appending goes on up to the half, and further when told. */
+  /** A third of the lines are acknowledged. The producer will pause halfway until it gets `continue`. */
   | { readonly type: 'underway' }
   | { readonly type: 'inflight'; readonly batches: readonly number[] }
-  /** The ledger is complete. */
+  /** The producer has finished and flushed its ledger file. */
   | { readonly type: 'done'; readonly batches: readonly SentBatch[]; readonly failures: readonly string[] }
 
 export type FromConsumer = { readonly type: 'done'; readonly records: number }
 
-/** Tells the tour; resolves when the message has left. */
+/** Sends an IPC message to the tour's parent process. */
 export function sendToTour(message: FromProducer | FromConsumer): Promise<void> {
   return new Promise((resolve, reject) => {
     if (process.send === undefined) return reject(new Error('this module is started by `millrace tour`'))

@@ -1,4 +1,4 @@
-/** A process of the tour as the tour sees it: a child that is given a job and says when it is done. */
+/** The parent's handle on the tour's producer or consumer process. */
 import { join } from 'node:path'
 import { type Child, describeExit, startChild } from '../process/child.ts'
 import { program } from '../process/entry-point.ts'
@@ -8,16 +8,19 @@ import type { TourJob } from './tour-messages.ts'
 export interface TourProcess<Incoming extends { readonly type: string }> {
   readonly child: Child
   /**
-   * The first message of a type, also one that has come already.
+   * Waits for the first message of a type, which may already have arrived.
    *
-   * @throws CliError when the process ends without sending it
+   * @throws CliError if the process exits without sending it
    */
   message<Type extends Incoming['type']>(type: Type): Promise<Extract<Incoming, { readonly type: Type }>>
   /** Forgets a message, so that the next of its type is waited for. */
   forget(type: Incoming['type']): void
 }
 
-/** Starts `module`, relative to the sources, with a job; the signal ends it. Its output goes to a file beside the ledger. */
+/**
+ * Starts `module` (relative to `src/`) as a child process, which the signal terminates. Its log file is next to the
+ * ledger.
+ */
 export async function startTourProcess<Incoming extends { readonly type: string }>(
   name: string,
   module: string,
@@ -40,7 +43,7 @@ export async function startTourProcess<Incoming extends { readonly type: string 
     const words = child.lastWords()
     throw new CliError(`the ${name} ended with ${describeExit(exit)}${words === '' ? '' : `: ${words}`}`)
   })
-  // Callers that wait for a message get the error; a process may end when it has sent everything.
+  // An exit is an error only for callers that still wait for a message.
   ended.catch(() => undefined)
   return {
     child,

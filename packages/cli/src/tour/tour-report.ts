@@ -1,4 +1,4 @@
-/** The tour's result, for people and as JSON. */
+/** Formats the tour's result as text and as JSON. */
 import { formatCount } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -7,13 +7,13 @@ import type { Verdict } from './verifier.ts'
 
 export interface TourReport {
   readonly verdict: Verdict
-  /** What the killed leader owed. */
+  /** Batches and records that the leader had not acknowledged when it was killed. */
   readonly unacknowledged: Unacknowledged
-  /** Longest time without an acknowledgement around the kill; undefined where it did not end. */
+  /** Longest time without an acknowledgement after the leader was killed. Undefined if appends never resumed. */
   readonly gapMs: number | undefined
   /** Appends that failed, one line each. */
   readonly failures: readonly string[]
-  /** Everything that the tour promises is so. */
+  /** Whether all of the tour's checks passed. */
   readonly ok: boolean
 }
 

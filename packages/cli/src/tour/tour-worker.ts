@@ -1,4 +1,4 @@
-/** The frame of the tour's own processes: on the lifeline from the first moment, and failing with one line. */
+/** Common wrapper of the tour's child processes: exits with the parent, and prints errors as one line. */
 
 import { LIFELINE_FD, watchLifeline } from '../process/lifeline.ts'
 import { describeError } from '../terminal/cli-error.ts'

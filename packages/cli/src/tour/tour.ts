@@ -25,9 +25,9 @@ import { verify } from './verifier.ts'
 
 export interface TourOptions {
   readonly input: string
-  /** The input is repeated until there are this many. */
+  /** Minimum number of lines to append. A shorter input is repeated. */
   readonly lines: number
-  /** Kept afterwards; default: a temporary folder that is removed when all is well. */
+  /** Folder in which to keep the tour's data. By default a temporary folder is used, and removed on success. */
   readonly dir?: string
 }
 
@@ -94,7 +94,6 @@ interface TourRun {
   readonly lines: number
 }
 
-/** Append, kill, restart, read, compare. */
 async function runSteps(run: TourRun): Promise<TourReport> {
   const { folder, cluster, leaders, printStep } = run
   const job = (ledger: string): TourJob => ({
@@ -162,7 +161,7 @@ async function startCluster(cluster: LocalCluster, signal: AbortSignal): Promise
   await cluster.start(signal)
 }
 
-/** Makes the topic and waits until each of its partitions is led by another node. */
+/** Creates the topic, and waits until each partition has a different leader node. */
 async function spreadLeaders(cluster: LocalCluster, signal: AbortSignal): Promise<number[]> {
   const made = { what: `topic ${TOPIC}`, timeoutMs: 30_000, signal }
   await waitFor(() => createTopic(cluster.target, { name: TOPIC, partitions: PARTITIONS, ifNotExists: true }), made)
@@ -176,7 +175,7 @@ async function spreadLeaders(cluster: LocalCluster, signal: AbortSignal): Promis
   )
 }
 
-/** Waits until a node that was started again holds everything. */
+/** Waits until a restarted node has caught up in all partitions. */
 async function waitUntilCaughtUp({ cluster, signal }: TourRun, node: number): Promise<void> {
   await waitFor(
     async () => {

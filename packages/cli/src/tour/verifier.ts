@@ -1,9 +1,8 @@
 /**
- * The proof at the end of the tour: compares what was to be appended, what was acknowledged and what was read. Pure, and
- * able to fail: each kind of fault has a test that plants it.
+ * Verifies the tour by comparing the lines that were expected, acknowledged and read. Tests inject each kind of fault.
  *
- * Lines are sent to each partition in rising sequence, so a partition holds them in order exactly when the sequences at
- * rising offsets rise.
+ * Lines are sent to each partition in ascending sequence, so order is preserved exactly if sequence numbers rise with
+ * offsets.
  */
 import { createHash } from 'node:crypto'
 import type { LedgerEntry } from './ledger.ts'
@@ -11,9 +10,9 @@ import type { LedgerEntry } from './ledger.ts'
 export interface Evidence {
   /** Digest of each line to append, by sequence. */
   readonly expected: readonly string[]
-  /** In the order of the acknowledgements. */
+  /** The producer's ledger, in order of acknowledgement. */
   readonly acknowledged: readonly LedgerEntry[]
-  /** In the order of reading, partition by partition or interleaved. */
+  /** The consumer's ledger, in read order. Partitions may be interleaved. */
   readonly read: readonly LedgerEntry[]
 }
 
@@ -27,18 +26,17 @@ export interface Verdict {
   readonly duplicates: number
   /** Lines that were acknowledged and not read. */
   readonly missing: number
-  /** Records whose bytes are not those of their line, or that are no line at all. */
+  /** Number of records whose content is corrupt or unknown. */
   readonly changed: number
   /** Records whose sequence does not rise with the offset in their partition. */
   readonly outOfOrder: number
   /** Acknowledged lines that were read at another partition or offset than was acknowledged. */
   readonly moved: number
-  /** Records that do not follow the offset before them. */
+  /** Number of gaps between consecutive offsets. */
   readonly offsetGaps: number
-  /** SHA-256 over all lines in sequence: as they were to be appended, and as they were read. */
+  /** SHA-256 over all lines in sequence order, as expected and as read. */
   readonly hashExpected: string
   readonly hashRead: string
-  /** Everything is as it must be. */
   readonly ok: boolean
 }
 
@@ -82,7 +80,7 @@ function isElsewhere(acknowledged: LedgerEntry, read: LedgerEntry | undefined): 
   return read !== undefined && (read.partition !== acknowledged.partition || read.offset !== acknowledged.offset)
 }
 
-/** Offsets of a partition are dense from its first one, and sequences rise along them. */
+/** Counts out-of-order sequence numbers and offset gaps within each partition. */
 function orderOf(read: readonly LedgerEntry[]): { outOfOrder: number; offsetGaps: number } {
   const last = new Map<number, LedgerEntry>()
   let outOfOrder = 0

@@ -1,4 +1,4 @@
-/** The frame around all pages. */
+/** The console's root component: sign-in, header and routing. */
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type Notice, signOut } from '../auth/redirects.ts'
@@ -30,18 +30,18 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
   const [isLeaving, setLeaving] = useState(false)
   const { data: caller, error, atMs, reload } = polled
   useEffect(() => {
-    // It is out of date once the node has let the caller in.
+    // The sign-in notice is obsolete once the node has authenticated the caller.
     if (atMs > 0) setNotice(undefined)
   }, [atMs])
   useEffect(() => {
-    // Once: each call of a page that is open is refused.
+    // Reload the caller only once, although every request of the open page is rejected.
     let isAsked = false
     return onNews('signedout', () => {
       if (!isAsked && caller !== undefined) reload()
       isAsked = true
     })
   }, [caller, reload])
-  // A sign-in that began now would be cut off by the visit to the provider.
+  // Hide the sign-in form: the sign-out redirect to the provider would interrupt a new sign-in.
   if (isLeaving)
     return (
       <main class="sign-in">
@@ -75,13 +75,13 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
 }
 
 function needsSignIn({ code }: CallError, caller: Caller | undefined): boolean {
-  // Pages that are open wait for the provider. Where none is, a token is the other way in.
+  // A signed-in user waits for the provider to recover. Anyone else is offered sign-in by token.
   if (code === 'PROVIDER_UNREACHABLE') return caller === undefined
-  // Denied are a signed token, which is for streams alone, and an account without permissions.
+  // PERMISSION_DENIED means a signed token, which is only valid for streams, or an account without permissions.
   return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED'
 }
 
-/** In place of all pages, until the node has said who calls. */
+/** The error page shown until the node has identified the caller. */
 function NoAnswer({ error, onAgain }: { readonly error: CallError; readonly onAgain: () => void }): VNode {
   return (
     <main class="sign-in">
@@ -123,7 +123,7 @@ function Page({ place }: { readonly place: Place }): VNode {
   }
 }
 
-/** The way to the others while this node does not answer. */
+/** A banner with links to the other nodes, shown while this node is unreachable. */
 function OtherNodes({ caller: { node, clientUrls } }: { readonly caller: Caller }): VNode | null {
   const [isLost, setLost] = useState(false)
   useEffect(() => {

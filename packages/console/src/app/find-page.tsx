@@ -1,4 +1,4 @@
-/** Topics and groups whose names contain something. */
+/** The page that searches topics and consumer groups by name. */
 import type { VNode } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { call } from '../base/call.ts'
@@ -25,7 +25,7 @@ export function FindPage({ place }: { readonly place: Place }): VNode {
     0,
   )
   useEffect(() => {
-    // The only one is what somebody looks for.
+    // Go straight to a single match.
     if (data?.length === 1) replacePlace(link(data[0]!))
   }, [data])
   return (

@@ -1,4 +1,4 @@
-/** The bar at the top. */
+/** The console's navigation bar. */
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { token } from '../auth/token.ts'
@@ -40,7 +40,7 @@ export function Header({ place, caller, utc, onUtc, onSignOut }: HeaderProps): V
   const total = troubled?.total ?? 0
   const nav = useRef<HTMLElement>(null)
   useEffect(() => {
-    // On a telephone, the last ones are out of sight.
+    // On a phone, the current navigation link may be off screen.
     nav.current!.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' })
   }, [current, total > 0])
   return (

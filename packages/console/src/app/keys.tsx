@@ -1,4 +1,4 @@
-/** Single keys for people who come often. They can be switched off, since some programs for the blind type them. */
+/** Single-key shortcuts. They can be disabled, since they conflict with some screen readers. */
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Dialog } from '../parts/dialog.tsx'
@@ -19,7 +19,7 @@ export function Keys(): VNode | null {
   useEffect(() => {
     const press = (event: KeyboardEvent): void => {
       const isTyping = event.target instanceof Element && event.target.closest('input, textarea, select') !== null
-      // The focus leaves a dialog with a button that goes away.
+      // Do not rely on focus: it leaves a dialog when the focused button is removed.
       const isInDialog = document.querySelector('dialog[open]') !== null
       if (isOff || isTyping || isInDialog || event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === '/') document.getElementById('find')?.focus()

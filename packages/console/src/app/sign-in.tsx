@@ -1,4 +1,4 @@
-/** Asks for a token, and offers the provider of accounts where the cluster has one. */
+/** The sign-in page: a token field, and a button for the cluster's OpenID provider if it has one. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { account, forgetTokens, hasEnded } from '../auth/account.ts'
@@ -11,7 +11,7 @@ import { ActionButton } from '../parts/button.tsx'
 import { Mark } from './header.tsx'
 
 interface SignInProps {
-  /** Why the node does not let the caller in. */
+  /** The error with which the node rejected the caller. */
   readonly error: CallError
   readonly notice: Notice
   readonly onNotice: (notice: Notice) => void
@@ -30,7 +30,7 @@ export function SignIn({ error, notice, onNotice, onSignedIn }: SignInProps): VN
     onNotice(undefined)
     onSignedIn()
   }
-  // Otherwise the field would move when the provider's button appears.
+  // Wait for the provider settings, so that the provider's button does not shift the layout.
   if (offer.atMs === 0 && offer.error === undefined) return <main />
   return (
     <main class="sign-in">

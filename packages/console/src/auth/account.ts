@@ -1,8 +1,8 @@
 /**
- * The account that is signed in to this tab, and the renewal of its token.
+ * The OpenID account that is signed in to this tab, and the refresh of its token.
  *
- * A refresh token must never be in two tabs: a provider that rotates them ends the session when one is used twice. A
- * duplicated tab gets a copy of `sessionStorage`, so the refresh token is there only between two loads of the page.
+ * Two tabs must never share a refresh token: a provider that rotates tokens ends the session on reuse. A duplicated tab
+ * copies `sessionStorage`, so the refresh token is stored there only between page loads.
  */
 import { type Provider, ProviderError, refresh, type Tokens } from './provider.ts'
 import { TabStore } from './tab-store.ts'
@@ -11,19 +11,19 @@ import { keepToken, token } from './token.ts'
 export interface Account {
   readonly provider: Provider
   readonly idToken: string | undefined
-  /** When the access token came, by `Date.now()`: unlike `performance.now()`, that goes on while the machine sleeps. */
+  /** When the access token arrived, by `Date.now()`, which unlike `performance.now()` advances during system sleep. */
   readonly receivedMs: number
   readonly lifetimeMs: number
-  /** Whether a refresh token belongs to it. In a duplicated tab, the original has that token. */
+  /** Whether the account has a refresh token. After a tab is duplicated, only the original holds it. */
   readonly isRenewable: boolean
 }
 
 const CHECK_MS = 1_000
-/** After a renewal that has failed. */
+/** Backoff after a failed token refresh. */
 const AGAIN_MS = 5_000
-/** A token ends at a whole second, and has taken a moment to arrive. */
+/** Margin before a token's nominal expiry, for rounding to seconds and network delay. */
 const EARLY_END_MS = 2_000
-/** For a provider that does not say. */
+/** Assumed token lifetime if the provider sends no `expires_in`. */
 const DEFAULT_LIFETIME_S = 300
 
 const stored = new TabStore<Account>('account')
@@ -32,7 +32,7 @@ const betweenLoads = new TabStore<string>('refresh-token')
 let refreshToken: string | undefined
 let renewal: Promise<ProviderError | undefined> | undefined
 let failedMs = Number.NEGATIVE_INFINITY
-/** The last renewal followed a refusal, and the node has accepted no call since. Another one would not help. */
+/** True if a rejected token was refreshed and the node has accepted no call since. Prevents a refresh loop. */
 let isRenewedInVain = false
 
 export function account(): Account | undefined {
@@ -60,18 +60,18 @@ export function forgetTokens(): string | undefined {
   return last
 }
 
-/** To be called once, when the page is loaded. */
+/** Starts refreshing the token in the background. Call it once, at page load. */
 export function startRenewals(): void {
   refreshToken = betweenLoads.take()
   addEventListener('pagehide', () => {
-    // A renewal that is under way may have used it up.
+    // A refresh in flight may already have spent the refresh token.
     if (renewal === undefined) betweenLoads.write(refreshToken)
     refreshToken = undefined
   })
   addEventListener('pageshow', ({ persisted }) => {
     if (persisted) refreshToken = betweenLoads.take()
   })
-  // One long timer would be late by the time for which the machine has slept.
+  // Poll, because one long timer would fire late after system sleep.
   setInterval(() => {
     if (refreshToken !== undefined && isDue() && performance.now() - failedMs >= AGAIN_MS) void renew()
   }, CHECK_MS)
@@ -82,14 +82,14 @@ export function lacksRefreshToken(): boolean {
   return refreshToken === undefined && account()?.isRenewable === true
 }
 
-/** The access token stays until it ends. */
+/** Stops refreshing. The current access token stays in use until it expires. */
 export function giveUpRenewals(): void {
   const current = account()
   refreshToken = undefined
   if (current !== undefined) stored.write({ ...current, isRenewable: false })
 }
 
-/** Whether its last token has run out. */
+/** Whether the account's access token has expired and cannot be refreshed. */
 export function hasEnded({ receivedMs, lifetimeMs }: Account): boolean {
   return refreshToken === undefined && Date.now() - receivedMs >= lifetimeMs - EARLY_END_MS
 }
@@ -99,10 +99,10 @@ export function noteAccepted(): void {
 }
 
 /**
- * After the node has refused a token: it may have ended during a sleep, or the provider may have withdrawn its key.
+ * Refreshes a token that the node has rejected, as after system sleep or a key rotation.
  *
  * @returns whether there is another token to try
- * @throws ProviderError while the provider fails to renew a token that is due
+ * @throws ProviderError if a due refresh fails transiently
  */
 export async function replaceRefused(refused: string): Promise<boolean> {
   if (token() === refused && refreshToken !== undefined && !isRenewedInVain) {
@@ -113,7 +113,7 @@ export async function replaceRefused(refused: string): Promise<boolean> {
   return account() !== undefined && token() !== refused
 }
 
-/** Half of the token's lifetime is over, or its age is unknown since the clock was set back. */
+/** A refresh is due after half the token's lifetime, or if the clock was set back. */
 function isDue(): boolean {
   const current = account()
   if (current === undefined) return false
@@ -121,7 +121,10 @@ function isDue(): boolean {
   return ageMs < 0 || ageMs >= current.lifetimeMs / 2
 }
 
-/** Joins the renewal that is under way. @returns why it has failed */
+/**
+ * Starts a token refresh, or joins the one in flight.
+ * @returns its error, if it failed
+ */
 function renew(): Promise<ProviderError | undefined> {
   renewal ??= requestTokens().finally(() => {
     renewal = undefined
@@ -136,7 +139,7 @@ async function requestTokens(): Promise<ProviderError | undefined> {
   const { provider, idToken } = current
   try {
     const tokens = await refresh(provider, used)
-    // The user may have signed out meanwhile. What the provider does not send again stays valid.
+    // The user may have signed out meanwhile. Tokens that the response omits stay valid.
     if (refreshToken === used)
       keepAccount(provider, { refresh_token: used, ...(idToken !== undefined && { id_token: idToken }), ...tokens })
     return undefined

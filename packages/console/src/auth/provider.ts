@@ -1,14 +1,14 @@
-/** The requests to the provider of accounts. This module keeps nothing, and its errors never hold a token or a code. */
+/** Stateless requests to the OpenID provider. Their errors never contain a token or an authorization code. */
 import * as oauth from 'oauth4webapi'
 
-/** The answer of `GET /v1/sign-in`. */
+/** The response of `GET /v1/sign-in`. */
 export interface ProviderSettings {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
-  /** Further parameters of a login. */
+  /** Additional parameters of the authorization request. */
   readonly parameters?: Readonly<Record<string, string>>
-  /** Tokens for one of these count at the cluster. */
+  /** Token audiences that the cluster accepts. */
   readonly audience: readonly string[]
 }
 
@@ -16,21 +16,21 @@ export interface Provider extends ProviderSettings {
   readonly metadata: oauth.AuthorizationServer
 }
 
-/** What the answer to one visit at the provider is checked with. */
+/** The secrets that validate the response to one authorization request. */
 export interface Secrets {
   readonly state: string
   readonly verifier: string
-  /** Absent without the scope `openid`, since there is no ID token then. */
+  /** The OpenID nonce. Absent without the scope `openid`, since there is no ID token then. */
   readonly nonce?: string
 }
 
 export type Tokens = oauth.TokenEndpointResponse
 
-/** `none`: the provider shows no page. `login`: it asks who is there, even if it knows. */
+/** The OpenID `prompt` parameter: `none` signs in silently, and `login` forces reauthentication. */
 export type Prompt = 'none' | 'login'
 
 export class ProviderError extends Error {
-  /** The provider has refused, so the same request will fail again. */
+  /** True if the provider refused the request, so that a retry would fail too. */
   readonly isFinal: boolean
 
   constructor(message: string, isFinal = false) {
@@ -55,7 +55,7 @@ export function discover(settings: ProviderSettings): Promise<Provider> {
   })
 }
 
-/** Where the user signs in. Needs `crypto.subtle`. */
+/** Builds the provider's authorization URL and its secrets. Needs `crypto.subtle`. */
 export function authorization(provider: Provider, prompt?: Prompt): Promise<{ url: URL; secrets: Secrets }> {
   const { metadata, clientId, scopes, parameters } = provider
   return ask(provider, async () => {
@@ -78,7 +78,10 @@ export function authorization(provider: Provider, prompt?: Prompt): Promise<{ ur
   })
 }
 
-/** Checks `state` and `iss` of the answer, trades its code for tokens, and checks the nonce of the ID token. */
+/**
+ * Validates `state` and `iss` of the authorization response, exchanges its code for tokens, and checks the ID token's
+ * nonce.
+ */
 export function redeem(provider: Provider, answer: URLSearchParams, secrets: Secrets): Promise<Tokens> {
   const { metadata } = provider
   const { state, verifier, nonce = oauth.expectNoNonce } = secrets
@@ -120,14 +123,16 @@ function withResource({ parameters }: Provider, options: RequestOptions): oauth.
   return resource === undefined ? options : { ...options, additionalParameters: { resource } }
 }
 
-/** Signing out puts the ID token into a URL, and so into histories and logs. One that may count at the cluster is not kept. */
+/**
+ * Drops an ID token that the cluster would accept, because signing out puts it in a URL, and so in histories and logs.
+ */
 function withoutUsableIdToken({ audience }: Provider, tokens: Tokens): Tokens {
   const { aud = [] } = oauth.getValidatedIdTokenClaims(tokens) ?? {}
   const { id_token: _, ...others } = tokens
   return [aud].flat().some(one => audience.includes(one)) ? others : tokens
 }
 
-/** Does nothing at a provider that cannot revoke tokens. */
+/** Revokes a refresh token, if the provider supports revocation. */
 export async function revoke(provider: Provider, refreshToken: string): Promise<void> {
   const { metadata } = provider
   if (metadata.revocation_endpoint === undefined) return
@@ -137,7 +142,7 @@ export async function revoke(provider: Provider, refreshToken: string): Promise<
   })
 }
 
-/** Where the provider ends its own session with the user. Undefined: it has no such page. */
+/** Returns the provider's logout URL, or undefined if it has none. */
 export function endSessionUrl(provider: Provider, idToken: string | undefined): URL | undefined {
   const { end_session_endpoint: endpoint } = provider.metadata
   if (endpoint === undefined) return undefined
@@ -148,7 +153,7 @@ export function endSessionUrl(provider: Provider, idToken: string | undefined): 
   })
 }
 
-/** With the path of a proxy. */
+/** The console's base URL, including any path prefix of a proxy. */
 function consoleUrl(): string {
   return `${location.origin}${location.pathname}`
 }
@@ -166,7 +171,7 @@ function pageAt(
 }
 
 function clientOf({ clientId }: Provider): oauth.Client {
-  // An ID token comes straight from the provider and grants nothing here, so a wrong clock of the browser must not refuse it.
+  // The ID token comes directly from the provider and grants nothing here, so ignore the browser's clock skew.
   return { client_id: clientId, [oauth.clockTolerance]: Number.MAX_SAFE_INTEGER }
 }
 
@@ -180,13 +185,13 @@ async function ask<T>(settings: ProviderSettings, request: (options: RequestOpti
       return await fetch(url, init)
     } catch {
       if (signal.aborted) throw new ProviderError(`${host} did not answer within ${TIMEOUT_MS / 1_000} s.`)
-      // Browsers do not tell a page which of the two it is.
+      // Browsers do not distinguish a network failure from a CORS failure.
       throw new ProviderError(
         `${host} cannot be reached, or does not let this page call it. If it is running, add ${location.origin} to the Web origins (CORS) of its client ${settings.clientId}.`,
       )
     }
   }
-  // Nodes accept such an issuer only on loopback or with `plaintext`.
+  // Nodes accept an http:// issuer only on loopback or with `plaintext`.
   const isPlain = settings.issuer.startsWith('http:')
   try {
     return await request({ signal, [oauth.customFetch]: reach, [oauth.allowInsecureRequests]: isPlain })

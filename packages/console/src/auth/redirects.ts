@@ -1,6 +1,6 @@
 /**
- * The visits at the provider, for signing in and out, and the return from them. The page leaves only after a click, or once
- * for a mark that it removes first, so no failure can send it round in a loop.
+ * Redirects to the OpenID provider for sign-in and sign-out, and handles the return. A redirect needs a click, or a
+ * stored flag that is cleared first, so no failure can cause a redirect loop.
  */
 import { account, forgetTokens, giveUpRenewals, keepAccount, lacksRefreshToken } from './account.ts'
 import {
@@ -22,24 +22,24 @@ interface SignInVisit {
   readonly provider: Provider
   readonly secrets: Secrets
   readonly prompt: Prompt | undefined
-  /** The fragment of the page that the user asked for. */
+  /** The URL fragment to restore after sign-in. */
   readonly place: string
 }
 
 interface SignOutVisit {
   readonly place: string
   readonly notice: Notice
-  /** Where to sign in next. */
+  /** The provider with which to sign in again after the sign-out, if any. */
   readonly next: ProviderSettings | undefined
 }
 
-/** What has gone wrong, for the sign-in page. Undefined: nothing has. */
+/** An error message for the sign-in page, or undefined on success. */
 export type Notice = string | undefined
 
 const signingIn = new TabStore<SignInVisit>('sign-in')
 const signingOut = new TabStore<SignOutVisit>('sign-out')
 
-/** Leaves for the provider's page. */
+/** Redirects to the provider's sign-in page. */
 export function signIn(settings: ProviderSettings, prompt?: Prompt): Promise<Notice> {
   return noticeOf(async () => {
     if (crypto.subtle === undefined)
@@ -58,9 +58,10 @@ export function signIn(settings: ProviderSettings, prompt?: Prompt): Promise<Not
 }
 
 /**
- * Forgets the tokens at once. For an account, it then revokes the refresh token and ends the session at the provider.
+ * Discards the tokens immediately. For an OpenID account, then revokes the refresh token and ends the provider's
+ * session.
  *
- * @param next where to sign in afterwards, as somebody else
+ * @param next provider with which to sign in afterwards, as another user
  */
 export async function signOut(next?: ProviderSettings): Promise<Notice> {
   const last = account()
@@ -75,7 +76,7 @@ export async function signOut(next?: ProviderSettings): Promise<Notice> {
     }),
   )
   try {
-    // Asked again, so that the user is not sent to a provider that is away.
+    // Repeat discovery, so that the user is not redirected to a provider that is down.
     const url = endSessionUrl(await discover(last.provider), last.idToken)
     if (url === undefined) return next === undefined ? notice : await signIn(next, 'login')
     signingOut.write({ place: location.hash, notice, next })
@@ -87,7 +88,7 @@ export async function signOut(next?: ProviderSettings): Promise<Notice> {
   }
 }
 
-/** To be called when the page is loaded, before its first call: completes the visit from which it returns. */
+/** Completes a pending sign-in or sign-out redirect. Call it at page load, before the first request. */
 export async function resume(): Promise<Notice> {
   const query = new URLSearchParams(location.search)
   const signedOut = signingOut.take()
@@ -96,7 +97,7 @@ export async function resume(): Promise<Notice> {
     showPlace(location.hash || signedOut.place)
     return signedOut.next === undefined ? signedOut.notice : signIn(signedOut.next, 'login')
   }
-  // Not awaited, and without a notice: the page works with the access token that it has, also while the provider is away.
+  // Sign in silently in the background: the current access token works even if the provider is down.
   if (lacksRefreshToken()) void signIn(account()!.provider, 'none')
   return undefined
 }
@@ -106,7 +107,7 @@ async function completeSignIn(answer: URLSearchParams): Promise<Notice> {
   showPlace(visit?.place ?? '')
   if (visit === undefined) return 'This sign-in was not begun in this tab, or is over. Sign in again.'
   const { provider, secrets, prompt } = visit
-  // The provider needs the user. That can wait until the access token has ended.
+  // The silent sign-in needs user interaction, which can wait until the access token expires.
   if (prompt === 'none' && answer.has('error')) return undefined
   return noticeOf(async () => {
     keepAccount(provider, await redeem(provider, answer, secrets))
@@ -114,7 +115,7 @@ async function completeSignIn(answer: URLSearchParams): Promise<Notice> {
   })
 }
 
-/** Also takes the provider's answer out of the address bar and the tab's history. */
+/** Restores a URL fragment, and removes the provider's response from the address bar and history. */
 function showPlace(place: string): void {
   history.replaceState(null, '', `${location.origin}${location.pathname}${place}`)
 }

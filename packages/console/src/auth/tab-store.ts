@@ -1,4 +1,4 @@
-/** Values of this tab. They are gone when the tab is closed, and a console at another path of this host has its own. */
+/** A value in `sessionStorage`. Consoles at different paths of one host use separate keys. */
 
 export class TabStore<T> {
   readonly #key: string
@@ -12,13 +12,12 @@ export class TabStore<T> {
     return text === null ? undefined : (JSON.parse(text) as T)
   }
 
-  /** Undefined removes the value. */
+  /** Stores a value. Passing undefined removes it. */
   write(value: T | undefined): void {
     if (value === undefined) sessionStorage.removeItem(this.#key)
     else sessionStorage.setItem(this.#key, JSON.stringify(value))
   }
 
-  /** Reads and removes. */
   take(): T | undefined {
     const value = this.read()
     this.write(undefined)

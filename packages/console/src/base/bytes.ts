@@ -16,26 +16,30 @@ export function base64OfText(text: string): string {
   return base64Of(new TextEncoder().encode(text))
 }
 
-/** @param isCut characters at both ends may be broken. @returns undefined for anything but UTF-8 */
+/**
+ * Decodes UTF-8.
+ * @param isCut tolerates partial characters at both ends
+ * @returns undefined if the bytes are not UTF-8
+ */
 export function textOf(bytes: Uint8Array, isCut = false): string | undefined {
   try {
     return strictUtf8.decode(bytes)
   } catch {
     if (!isCut) return undefined
   }
-  // Up to three bytes of a character at each end.
+  // Trim up to three bytes of a partial UTF-8 character from each end.
   const start = bytes.findIndex(byte => (byte & 0xc0) !== 0x80)
   for (let missing = 0; missing < 4; missing++) {
     try {
       return strictUtf8.decode(bytes.subarray(start, bytes.length - missing))
     } catch {
-      // The last character may be longer.
+      // Retry with one more trailing byte removed.
     }
   }
   return undefined
 }
 
-/** Characters that nobody sees, or that turn the text around them, are shown by their names. */
+/** Replaces invisible and bidirectional control characters with visible symbols. */
 export function visible(text: string): string {
   return text
     .replaceAll(/[^\P{Cc}\t\n\r]/gu, character => {
@@ -51,12 +55,12 @@ function named(code: number): string {
   return `[U+${code.toString(16).toUpperCase().padStart(4, '0')}]`
 }
 
-/** On one line. */
+/** Collapses text into one line, and makes control characters visible. */
 export function oneLine(text: string): string {
   return visible(text.replaceAll(/\s*[\n\r]\s*/g, ' ').replaceAll('\t', ' '))
 }
 
-/** The first bytes as hexadecimal numbers, 16 in a line, with the text beside them. */
+/** Formats bytes as a hex dump, 16 per line, with their ASCII text. */
 export function hexLines(bytes: Uint8Array): string {
   const lines: string[] = []
   for (let at = 0; at < bytes.length; at += 16) {

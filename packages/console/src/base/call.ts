@@ -7,7 +7,7 @@ import type { Answer, Method, Name, Request } from './wire.ts'
 const CALLS_MAX = 2
 const TIMEOUT_MS = 15_000
 
-/** Asking again does not change these. */
+/** Error codes that a retry cannot fix. */
 const FINAL_CODES: readonly string[] = [
   'UNAUTHENTICATED',
   'PERMISSION_DENIED',
@@ -21,9 +21,9 @@ const FINAL_CODES: readonly string[] = [
 ]
 
 export class CallError extends Error {
-  /** As in the reference of errors. */
+  /** The Millrace error code, such as `UNKNOWN_TOPIC`. */
   readonly code: string
-  /** A change may have happened all the same. */
+  /** True if the outcome is unknown: the request may have taken effect despite the error. */
   readonly isUnknown: boolean
 
   constructor(code: string, message: string, isUnknown = false) {
@@ -39,7 +39,6 @@ export class CallError extends Error {
   }
 }
 
-/** @throws CallError */
 export async function call<S extends Name, M extends Method<S>>(
   service: S,
   method: M,
@@ -50,17 +49,26 @@ export async function call<S extends Name, M extends Method<S>>(
   return (await send({ method: 'POST', path, body: request, signal })) as Answer<S, M>
 }
 
-/** A plain route below `/v1/`. @throws CallError */
+/**
+ * Calls a REST route below `/v1/`.
+ * @throws CallError
+ */
 export function route<T>(method: string, path: string, body?: object, signal?: AbortSignal): Promise<T> {
   return send({ method, path: `v1/${path}`, body, signal }) as Promise<T>
 }
 
-/** A route at which the node may wait on purpose, for up to `waitMs`. @throws CallError */
+/**
+ * Calls a REST route that may block for up to `waitMs`.
+ * @throws CallError
+ */
 export async function slowRoute(method: string, path: string, waitMs: number): Promise<void> {
   await send({ method, path: `v1/${path}`, timeoutMs: waitMs + TIMEOUT_MS })
 }
 
-/** The provider at which people sign in. Undefined: there is none. @throws CallError */
+/**
+ * Fetches the cluster's OpenID provider settings. Undefined if it has no provider.
+ * @throws CallError
+ */
 export async function providerSettings(signal: AbortSignal): Promise<ProviderSettings | undefined> {
   const { status, body } = await exchange({ method: 'GET', path: 'v1/sign-in', signal }, '')
   // Older nodes ask for a token before they look for the route.
@@ -69,7 +77,7 @@ export async function providerSettings(signal: AbortSignal): Promise<ProviderSet
   return body as ProviderSettings
 }
 
-/** The path of a topic or group, from names that may hold anything. */
+/** Joins names into a URL path, escaping each one. */
 export function pathOf(...names: readonly string[]): string {
   return names.map(encodeURIComponent).join('/')
 }
@@ -91,7 +99,7 @@ async function send(request: HttpRequest): Promise<unknown> {
   const { status, body } = await inTurn(async () => {
     const sent = token()
     const answer = await exchange(request, sent)
-    // A call that was refused has changed nothing, so it can be repeated.
+    // A request that got a 401 had no effect, so it is safe to retry.
     return answer.status === 401 && (await hasOtherToken(sent)) ? exchange(request, token()) : answer
   })
   if (status === 401) tell('signedout')
@@ -100,7 +108,7 @@ async function send(request: HttpRequest): Promise<unknown> {
   return body
 }
 
-/** @throws CallError PROVIDER_UNREACHABLE, which may pass: open views go on when the provider is back */
+/** @throws CallError PROVIDER_UNREACHABLE, which is retryable: open views resume when the provider recovers */
 async function hasOtherToken(refused: string): Promise<boolean> {
   try {
     return await replaceRefused(refused)
@@ -137,7 +145,10 @@ async function exchange(request: HttpRequest, bearer: string): Promise<HttpAnswe
 
 type News = 'reached' | 'unreached' | 'signedout'
 
-/** Of the whole page: whether the node answers, and knows who asks. */
+/**
+ * Subscribes to a page-wide connectivity or sign-out event.
+ * @returns a function that unsubscribes
+ */
 export function onNews(news: News, listen: () => void): () => void {
   document.addEventListener(news, listen)
   return () => document.removeEventListener(news, listen)
@@ -169,13 +180,16 @@ interface ErrorBody {
   readonly details?: readonly { readonly value: string }[]
 }
 
-/** Plain routes name the error as the reference does; services put that into a detail. */
+/**
+ * Parses an error response. REST routes have the error code in the body; Connect services have it in an ErrorDetail.
+ */
 function errorOf(body: unknown, status: number): CallError {
   const { error, code = `HTTP ${status}`, message = '', details = [] } = (body ?? {}) as ErrorBody
   if (error !== undefined) return new CallError(error.code, error.message, error.outcome === 'unknown')
   const [detail] = details
   if (detail === undefined) return new CallError(code.toUpperCase(), message)
-  // An ErrorDetail begins with its code: a tag, a length, and the text. Its outcome follows, unless it is unknown.
+  // A binary ErrorDetail starts with its code (tag, length, text). The outcome field follows, unless the outcome is
+  // unknown.
   const bytes = atob(detail.value.replaceAll('-', '+').replaceAll('_', '/'))
   const end = 2 + bytes.charCodeAt(1)
   return new CallError(bytes.slice(2, end), message, bytes.charCodeAt(end) !== 0x10)

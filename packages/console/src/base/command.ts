@@ -1,6 +1,6 @@
 /** Commands to copy into a shell. */
 
-/** @param words names and texts of users among them, which stay one word each and run nothing */
+/** @param words the command's arguments; each is shell-quoted, since it may be untrusted */
 export function commandOf(words: readonly (string | number)[]): string {
   return ['millrace', ...words.map(word => quoted(String(word)))].join(' ')
 }

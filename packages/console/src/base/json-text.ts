@@ -1,6 +1,6 @@
-/** Indents JSON without parsing it: numbers with many digits stay as they were written. */
+/** Indents JSON without reserialising it, so that large numbers keep their precision. */
 
-/** @returns the text as it is where it is no JSON */
+/** @returns the text unchanged if it is not a JSON object or array */
 export function indentJson(text: string): string {
   const trimmed = text.trim()
   if (!/^[[{]/.test(trimmed)) return text

@@ -1,4 +1,4 @@
-/** Reads times as the page writes them, and as people copy them from logs. Pure. */
+/** Parses times in the console's own formats and in common log formats. */
 import { parseDuration } from './quantities.ts'
 import { MONTHS } from './time.ts'
 
@@ -8,7 +8,7 @@ export interface Present {
   readonly utc: boolean
 }
 
-/** What a text stands for: `07:40` is a whole minute. The end is not part of it. */
+/** The half-open interval that a time text denotes: `07:40` covers a whole minute. */
 export interface Span {
   readonly fromMs: number
   readonly endMs: number
@@ -25,10 +25,12 @@ const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
 
 /**
- * A time without a day is today's, and a day without a year this year's. Where that is still to come, the one before is meant.
+ * Parses a time. A missing day or year defaults to the current one, or to the previous one if the time would be in the
+ * future.
  *
- * @param afterMs for the end of a range, its beginning: the one before is not meant if it is over by then
- * @returns undefined where the text is no time
+ * @param afterMs when parsing the end of a range, its start; the previous day or year is only chosen if it lies after
+ * this
+ * @returns undefined if the text is not a time
  */
 export function parseTime(text: string, present: Present, afterMs = 0): Span | undefined {
   const plain = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
@@ -36,7 +38,7 @@ export function parseTime(text: string, present: Present, afterMs = 0): Span | u
   const ago = plain === 'now' ? 0 : parseDuration(plain.replace(/ ago$/, ''))
   if (ago !== undefined) return instant(Math.max(0, present.nowMs - ago))
   const parts = MOMENT.exec(plain)?.groups
-  // Browsers read other forms, too. Without a year they would find a date in almost any text.
+  // Fall back to Date.parse only if there is a year; otherwise it finds a date in almost any text.
   if (parts === undefined) return /\b\d{4}\b/.test(plain) ? instant(Date.parse(text)) : undefined
   const span = spanOf(parts, present, 0)
   if (span === undefined || span.fromMs <= present.nowMs) return span
@@ -50,7 +52,7 @@ function instant(timeMs: number): Span | undefined {
 
 type Parts = Readonly<Record<string, string | undefined>>
 
-/** @param back days where the text names none, or years */
+/** @param back number of days to go back if the text has no date, or of years if it has no year */
 function spanOf(parts: Parts, { nowMs, utc }: Present, back: number): Span | undefined {
   const { zone = utc ? 'z' : undefined, hour, minute = 0, second, fraction } = parts
   const zoneMs = zone === undefined ? undefined : offsetOf(zone)
@@ -64,7 +66,7 @@ function spanOf(parts: Parts, { nowMs, utc }: Present, back: number): Span | und
   return { fromMs, endMs: fromMs + (fraction !== undefined ? 1 : second !== undefined ? 1_000 : MINUTE_MS) }
 }
 
-/** Midnight, as if the zone were UTC. Undefined: there is no such day. */
+/** Returns the date's midnight in UTC, or undefined if the date is invalid. */
 function dayOf(parts: Parts, today: Date, back: number): number | undefined {
   const day = parts.day ?? parts.day2
   if (day === undefined) return (Math.floor(today.getTime() / DAY_MS) - back) * DAY_MS
@@ -79,7 +81,7 @@ function offsetOf(zone: string): number {
   return (zone.startsWith('-') ? -1 : 1) * (Number(zone.slice(1, 3)) * 60 + Number(zone.slice(-2))) * MINUTE_MS
 }
 
-/** With the offset that the zone of the browser has at that time. */
+/** Converts a wall-clock time in the browser's time zone to Unix time. */
 function localTime(wallMs: number): number {
   return Date.parse(new Date(wallMs).toISOString().slice(0, -1))
 }

@@ -1,8 +1,8 @@
-/** Where the page is: the fragment of the address, so that no log of a server holds what people look for. */
+/** The current route. It lives in the URL fragment, so that search terms never reach a server's log. */
 import { useEffect, useState } from 'preact/hooks'
 
 export interface Place {
-  /** `topics`, `orders`, `partitions`. */
+  /** Path segments, such as `['topics', 'orders', 'partitions']`. */
   readonly path: readonly string[]
   readonly query: URLSearchParams
 }

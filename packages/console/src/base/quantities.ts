@@ -1,4 +1,4 @@
-/** Numbers, sizes and times as people read and write them. */
+/** Parses and formats numbers, sizes and durations. */
 
 const NUMBERS = new Intl.NumberFormat('en')
 
@@ -6,12 +6,12 @@ export function count(value: number | string): string {
   return NUMBERS.format(Math.round(Number(value)))
 }
 
-/** `1 record`, `2,000 records` */
+/** Formats a count with its noun: `1 record`, `2,000 records`. */
 export function counted(value: number | string, noun: string): string {
   return `${count(value)} ${noun}${Number(value) === 1 ? '' : 's'}`
 }
 
-/** `48.2 million`, where all digits would say less. */
+/** Formats a count, rounding large ones: `48.2 million`. */
 export function about(value: number | string): string {
   const number = Number(value)
   if (number < 1e6) return count(number)
@@ -19,7 +19,7 @@ export function about(value: number | string): string {
   return `${(number / Number(size)).toFixed(1)} ${unit}`
 }
 
-/** `420/s`, `0.3/s`, `12k/s` */
+/** Formats a rate: `420/s`, `0.3/s`, `12k/s`. */
 export function rate(perSecond: number | undefined): string {
   if (perSecond === undefined) return '–'
   if (perSecond >= 10_000) return `${count(perSecond / 1_000)}k/s`
@@ -44,7 +44,7 @@ const UNITS = [
   ['min', 60_000],
 ] as const
 
-/** `0.2 s`, `11 min`, `3 days`: one unit is enough. */
+/** Formats a duration in a single unit: `0.2 s`, `11 min`, `3 days`. */
 export function duration(ms: number): string {
   const time = Math.max(0, ms)
   for (const [unit, length] of UNITS) {
@@ -60,12 +60,12 @@ const BYTES: Readonly<Record<string, number>> = { kib: 2 ** 10, mib: 2 ** 20, gi
 
 const LONG_UNIT = /(?<![a-z])(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)our|(d)ay|(w)eek)s?$/i
 
-/** `90m`, `7d`, milliseconds, or as {@link duration} writes it: `10 min`, `3 days`. */
+/** Parses a duration such as `90m`, `10 min` or `3 days`. A bare number is milliseconds. */
 export function parseDuration(text: string): number | undefined {
   return parse(text.trim().replace(LONG_UNIT, '$1$2$3$4$5'), MS)
 }
 
-/** `10GiB`, or bytes. */
+/** Parses a size such as `10GiB`. A bare number is bytes. */
 export function parseSize(text: string): number | undefined {
   return parse(text, BYTES)
 }
@@ -78,19 +78,19 @@ function parse(text: string, units: Readonly<Record<string, number>>): number | 
 
 const NAMED_MAX = 8
 
-/** `partition 2`, `nodes 2, 3`; of many the first ones. */
+/** Formats a list such as `partition 2` or `nodes 2, 3`. Long lists are truncated. */
 export function named(noun: string, numbers: readonly number[]): string {
   const rest = numbers.length > NAMED_MAX ? ` and ${count(numbers.length - NAMED_MAX)} more` : ''
   return `${noun}${numbers.length === 1 ? '' : 's'} ${numbers.slice(0, NAMED_MAX).join(', ')}${rest}`
 }
 
-/** The shortest exact form, for fields: `7d`. */
+/** Formats a duration exactly, for input fields: `7d`. */
 export function shortDuration(ms: number): string {
   const [unit] = Object.entries(MS).findLast(([name, length]) => name !== 'w' && ms > 0 && ms % length === 0) ?? ['ms']
   return `${ms / MS[unit]!}${unit}`
 }
 
-/** For commands, which know the short units only: `10 min` is `10m`. */
+/** Converts a duration to the CLI's syntax: `10 min` becomes `10m`. */
 export function durationWord(text: string): string {
   const ms = parseDuration(text)
   return ms === undefined ? text : shortDuration(ms)

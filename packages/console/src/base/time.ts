@@ -1,8 +1,8 @@
-/** The clock of the cluster, and times as text. */
+/** Tracks the cluster's clock, and formats times. */
 
 let aheadMs = 0
 
-/** Ages are right where the clock of the browser is not. */
+/** Records the offset of the cluster's clock, so that ages are correct even if the browser's clock is wrong. */
 export function setClock(clusterMs: number): void {
   aheadMs = clusterMs - Date.now()
 }
@@ -25,7 +25,7 @@ type Precision = 'minutes' | 'seconds' | 'ms'
 
 export const MONTHS: readonly string[] = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ')
 
-/** `14:20:55.008`, with the day where it is not today. */
+/** Formats a time such as `14:20:55.008`, with the date unless it is today. */
 export function clock(ms: number | string, precision: Precision = 'seconds', utc: boolean = showsUtc()): string {
   const shift = (time: number): Date => new Date(utc ? time : time - new Date(time).getTimezoneOffset() * 60_000)
   const time = shift(Number(ms))
@@ -37,7 +37,7 @@ export function clock(ms: number | string, precision: Precision = 'seconds', utc
   return `${time.getUTCDate()} ${MONTHS[time.getUTCMonth()]}${year} ${text}`
 }
 
-/** In UTC, whatever is shown. */
+/** Formats an ISO timestamp in UTC, regardless of the display time zone. */
 export function iso(ms: number | string): string {
   return new Date(Number(ms)).toISOString()
 }

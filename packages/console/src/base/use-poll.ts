@@ -1,24 +1,26 @@
-/** Asks again and again while somebody looks. What came last stays when an answer is missing, unless it was deleted. */
+/**
+ * A hook that polls while the tab is visible. After an error it keeps the last data, unless the resource was deleted.
+ */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { CallError } from './call.ts'
 
 export interface Polled<T> {
-  /** Undefined: nothing has come yet. */
+  /** Undefined until the first response arrives. */
   readonly data: T | undefined
   readonly error: CallError | undefined
-  /** When `data` came, by the clock of the browser. */
+  /** When `data` arrived, on the browser's clock. */
   readonly atMs: number
   readonly reload: () => void
 }
 
 const NOTHING = { data: undefined, error: undefined, atMs: 0 }
-/** After an error that may pass, however seldom the answer is needed otherwise. */
+/** Backoff after a retryable error, regardless of the polling interval. */
 const AGAIN_MS = 2_000
 const GONE_CODES: readonly string[] = ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP', 'UNKNOWN_STREAM', 'STREAM_GONE']
 
 /**
- * @param subject what is asked for: another one starts from nothing
- * @param everyMs 0: until there is an answer
+ * @param subject identifies the polled resource; changing it discards the data
+ * @param everyMs polling interval; 0 stops after the first success
  */
 export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: string, everyMs = 2_000): Polled<T> {
   const [state, setState] = useState<{ readonly subject: string } & Omit<Polled<T>, 'reload'>>({ subject, ...NOTHING })
@@ -40,7 +42,7 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
       } catch (error) {
         if (stop.signal.aborted) return
         const { code, message } = error instanceof CallError ? error : { code: 'INTERNAL', message: String(error) }
-        // Without its outcome: looking changes nothing.
+        // Drop the "outcome unknown" flag, since a poll changes nothing.
         const shown = new CallError(code, message)
         const isGone = GONE_CODES.includes(shown.code)
         setState(before => ({ ...(before.subject === subject && !isGone ? before : NOTHING), subject, error: shown }))

@@ -1,4 +1,4 @@
-/** How fast totals grow, over the last seconds. */
+/** A hook that derives per-second rates from counters, over the last ten seconds. */
 import { useRef } from 'preact/hooks'
 
 const WINDOW_MS = 10_000
@@ -6,9 +6,9 @@ const WINDOW_MS = 10_000
 type Totals = Readonly<Record<string, number>>
 
 /**
- * @param totals undefined: some are missing in this answer
- * @param atMs when they came
- * @returns per second; a total is missing that was not seen twice
+ * @param totals current counter values; undefined skips an incomplete sample
+ * @param atMs time of the sample
+ * @returns the per-second rate of each counter that has at least two samples
  */
 export function useRates(totals: Totals | undefined, atMs: number): Partial<Totals> {
   const seen = useRef<{ readonly atMs: number; readonly totals: Totals }[]>([])
@@ -17,7 +17,7 @@ export function useRates(totals: Totals | undefined, atMs: number): Partial<Tota
     seen.current = [...seen.current.filter(look => look.atMs >= atMs - WINDOW_MS - 500), { atMs, totals }]
   }
   const newest = seen.current.at(-1)
-  // A topic may be called `constructor`.
+  // Use no prototype, because a topic may be called `constructor`.
   const rates: Record<string, number> = Object.create(null)
   for (const [name, total] of Object.entries(newest?.totals ?? {})) {
     const before = seen.current.find(look => Object.hasOwn(look.totals, name))

@@ -31,7 +31,7 @@ type Part<S extends Name, M extends Method<S>, P extends 'input' | 'output'> = S
   ? MessageShape<D>
   : never
 
-/** 64-bit numbers and bytes are text, and choices are the names of their values. */
+/** The JSON form of a protobuf type: 64-bit integers, bytes and enums are strings. */
 export type Json<T> = T extends bigint | Uint8Array
   ? string
   : T extends number

@@ -1,4 +1,4 @@
-/** Who may use the cluster. */
+/** The Access page: lists, creates and revokes identities. */
 import type { VNode } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { base64Of } from '../base/bytes.ts'
@@ -101,7 +101,7 @@ function isLastAdministrator(name: string, identities: readonly Identity[]): boo
   return administrators.length === 1 && administrators[0]!.name === name
 }
 
-/** `read:orders`, as in `--allow`. */
+/** Formats a grant in the syntax of `--allow`, such as `read:orders`. */
 function grantText({ permission, topics }: Grant): string {
   const name = permission.replace('PERMISSION_', '').toLowerCase()
   return topics === '' ? name : `${name}:${topics}`
@@ -111,7 +111,7 @@ function words(text: string): string[] {
   return text.split(/[\s,]+/).filter(Boolean)
 }
 
-/** @returns undefined where a grant cannot be read */
+/** @returns undefined if there is no grant, or one is invalid */
 function parseGrants(text: string): Grant[] | undefined {
   const grants = words(text)
   const parsed = grants.flatMap(grant => {
@@ -122,12 +122,12 @@ function parseGrants(text: string): Grant[] | undefined {
   return parsed.length === grants.length && grants.length > 0 ? parsed : undefined
 }
 
-/** The page makes the token, and the cluster gets its hash: nobody else ever has it. */
+/** Generates the token in the browser, and sends only its hash to the cluster. */
 function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const [name, setName] = useState('')
   const [allowed, setAllowed] = useState('')
   const [token, setToken] = useState<string>()
-  // The dialog closes when it is done, and its token is still to be shown.
+  // The form closes itself on success, but this component must stay mounted to show the token.
   const isDone = useRef(false)
   const grants = parseGrants(allowed)
   const create = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** What somebody has done, and what has happened to nodes. */
+/** The Activity page: recent operator actions and node events. */
 import type { VNode } from 'preact'
 import { visible } from '../base/bytes.ts'
 import { call } from '../base/call.ts'

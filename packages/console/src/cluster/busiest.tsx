@@ -1,4 +1,4 @@
-/** The topics and groups in which most happens now. */
+/** Lists the topics and consumer groups with the highest current throughput. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
@@ -12,7 +12,7 @@ import { unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 
 const SHOWN = 8
-/** Nodes know the rates of the last minute. Among so many, the page sees at once which has become busy since. */
+/** Number of rows to fetch. Nodes rank by the last minute's rate, and the page reranks these rows by fresher rates. */
 const ASKED = 30
 const POLL_MS = 5_000
 
@@ -107,8 +107,8 @@ function BusiestGroups(): VNode {
 }
 
 /**
- * @param totalOf the key of a row, and its total that grows
- * @returns the first rows by the rate that this page has seen, or else by that of the nodes
+ * @param totalOf returns a row's key and its record counter
+ * @returns the top rows by locally measured rate, falling back to the rate that nodes report
  */
 function useBusiest<Row extends { readonly rate: number; readonly partitionsMissing: number }>(
   rows: readonly Row[] | undefined,

@@ -1,4 +1,4 @@
-/** Whether everything works, and what needs somebody. */
+/** The Overview page: cluster health and current problems. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
@@ -17,13 +17,13 @@ import { Busiest } from './busiest.tsx'
 import { ProblemText } from './problem-text.tsx'
 import { lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
 
-/** Groups and topics that are listed here; their own pages have all. */
+/** Maximum number of consumer groups, and of topics, in the overview's problem list. */
 const TROUBLES_MAX = 10
 
 export function OverviewPage(): VNode {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
   const seesAll = useSeesAllTopics()
-  // Apart from the lists: a node without a majority may refuse those, and still say what is wrong.
+  // Poll node status separately: a node without a majority may refuse the lists, but still report its problems.
   const ofNodes = usePoll(
     async signal => (mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : null),
     String(mayMonitor),
@@ -64,7 +64,7 @@ export function OverviewPage(): VNode {
   )
 }
 
-/** For callers who may not ask the nodes. */
+/** Derives problems from a topic's row, for callers without the `monitor` permission. */
 function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
   return partitionsMissing === 0 ? [] : [lostIn(name, counted(partitionsMissing, 'partition'))]
 }
@@ -77,7 +77,7 @@ function problemOfGroup(row: GroupRow): Problem {
 
 interface TroublesProps {
   readonly problems: readonly Problem[]
-  /** How many groups need attention, where not all of them are listed. */
+  /** Total number of consumer groups that need attention. Undefined if all are listed. */
   readonly allGroups: number | undefined
 }
 

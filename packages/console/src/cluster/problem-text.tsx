@@ -1,4 +1,4 @@
-/** A problem, with the way to what it is about. */
+/** Renders a problem, with a link to the affected topic or consumer group. */
 import type { VNode } from 'preact'
 import type { Problem } from './problems.ts'
 

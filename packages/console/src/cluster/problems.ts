@@ -1,4 +1,4 @@
-/** What somebody should look at, the worst first. Pure. */
+/** Derives the list of cluster problems from node status, errors before warnings. */
 import { link } from '../base/link.ts'
 import { counted, duration, named } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
@@ -7,18 +7,18 @@ export type Nodes = Answer<'ConsoleService', 'describeNodes'>
 export type NodeRow = Nodes['nodes'][number]
 
 export interface Problem {
-  /** What it is about, in front of the text. */
+  /** A link to the affected topic or consumer group, shown before the text. */
   readonly subject?: { readonly name: string; readonly href: string }
   readonly text: string
   readonly isWarning: boolean
 }
 
-/** Everything works, and somebody has to do something some day. */
+/** Problem codes that need an operator eventually, but do not disrupt service yet. */
 const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'DISK_FILLS', 'PROVIDER_AWAY']
-/** The others say that a node cannot be reached; the page asks it itself. */
+/** A problem code that is hidden, because the page already lists unreachable nodes. */
 const SAID_OTHERWISE = 'PEER_UNREACHABLE'
 
-/** Topics with lost partitions that get a line each. */
+/** Maximum number of topics with leaderless partitions that are listed individually. */
 const LOST_MAX = 10
 
 export function problemsOf(described: Nodes): readonly Problem[] {
@@ -48,7 +48,7 @@ function withoutLeader({ lost, catalogueWithoutLeader }: Nodes): Problem[] {
   return catalogueWithoutLeader ? [{ text, isWarning: false }, ...found] : found
 }
 
-/** @param partitions their numbers, or how many they are */
+/** @param partitions text that lists or counts the leaderless partitions */
 export function lostIn(topic: string, partitions: string, why = ''): Problem {
   const subject = { name: topic, href: link(['topics', topic, 'partitions']) }
   return { subject, text: `no leader for ${partitions}, so nobody can append there.${why}`, isWarning: false }
@@ -65,7 +65,7 @@ export function problemsOfNode({ node, clientUrl, answers, acceptsAppends, probl
   ]
 }
 
-/** `10 months`, for certificates. */
+/** Formats the time until a certificate expires. */
 export function inDays(ms: number): string {
   return ms <= 0 ? 'over' : duration(ms)
 }

@@ -15,7 +15,7 @@ interface RevokedAccountsProps extends Pick<Answer<'AccessService', 'listIdentit
   readonly onChange: () => void
 }
 
-/** Shows nothing in a cluster without accounts. */
+/** Renders nothing if the cluster has no OpenID provider and no revoked accounts. */
 export function RevokedAccounts({ revokedAccounts, issuers, onChange }: RevokedAccountsProps): VNode | null {
   const [isRevoking, setRevoking] = useState(false)
   const [readmitted, setReadmitted] = useState<string>()
@@ -70,7 +70,7 @@ export function RevokedAccounts({ revokedAccounts, issuers, onChange }: RevokedA
 
 function RevokeDialog({ issuer, onClose }: { readonly issuer: string; readonly onClose: () => void }): VNode {
   const [text, setText] = useState('')
-  // With a space that was copied along, it would be the name of another account.
+  // Pasted whitespace would otherwise name a different account.
   const name = text.trim()
   return (
     <FormDialog
@@ -78,7 +78,7 @@ function RevokeDialog({ issuer, onClose }: { readonly issuer: string; readonly o
       action="Revoke"
       isDangerous
       wide
-      // Without #, the same call would remove an identity, and without the question for its name.
+      // Without #, this call would delete an identity and bypass its confirmation.
       missing={/#./.test(name) ? undefined : 'it needs ISSUER#SUB'}
       command={['tokens', 'revoke', name]}
       onSubmit={() => call('AccessService', 'revokeIdentity', { name })}

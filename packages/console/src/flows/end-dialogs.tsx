@@ -48,7 +48,9 @@ export function CancelDialog({ topic, id, onClose }: EndProps): VNode {
   )
 }
 
-/** @throws CallError also where the flow has ended in the other way while the dialog was open */
+/**
+ * @throws CallError if the flow is not in the requested state afterwards, as when it ended while the dialog was open
+ */
 async function end(request: Request<'FlowService', 'endFlow'>): Promise<void> {
   const { flow } = await call('FlowService', 'endFlow', request)
   if (flow?.state === STATES[request.finish ? 'finished' : 'cancelled'].wire) return

@@ -1,4 +1,4 @@
-/** How far a flow is, in numbers and words. Pure. */
+/** Computes and formats a flow's progress. */
 import { count } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 
@@ -6,7 +6,7 @@ export type Flow = Answer<'FlowService', 'listFlows'>['flows'][number]
 export type Progress = Flow['after'][number]
 type Counts = Progress['counts']
 
-/** By the word in the address of the page. */
+/** Flow states, keyed by their name in the page's URL. */
 export const STATES = {
   waiting: { wire: 'FLOW_STATE_WAITING', title: 'Waiting' },
   unscheduled: { wire: 'FLOW_STATE_UNSPECIFIED', title: 'Not scheduled' },
@@ -24,12 +24,12 @@ export function isOver({ state }: Flow): boolean {
 
 export interface Jobs {
   readonly appended: number
-  /** In any way: they count for the condition. */
+  /** Jobs that count towards the flow's condition, whatever their outcome. */
   readonly ended: number
   readonly parked: number
   /** The parked jobs, if the condition counts them as ended. */
   readonly failed: number
-  /** Appended, and neither ended nor parked. */
+  /** Jobs that were appended and have neither ended nor been parked. */
   readonly open: number
 }
 
@@ -41,27 +41,27 @@ export function jobsOf({ condition, counts }: Pick<Progress, 'condition' | 'coun
   return { appended, ended: settled + failed, parked, failed, open: Math.max(0, appended - settled - parked) }
 }
 
-/** The number that the last record waits for. Without one: the jobs that there are. */
+/** Returns the number of jobs that the flow waits for, or the appended jobs if it has no last record yet. */
 export function goalOf({ condition, counts }: Progress): number {
   const [given, appended] = [Number(condition?.done ?? 0), Number(counts?.appended ?? 0)]
   return condition?.awaitsAll ? Math.max(given, appended + Number(counts?.missing ?? 0)) : given || appended
 }
 
-/** `31,204 of 50,000, 3 parked` */
+/** Formats a flow's progress: `31,204 of 50,000, 3 parked`. */
 export function progressText(progress: Progress): string {
   const { ended, parked, failed } = jobsOf(progress)
   const word = failed > 0 ? 'failed' : 'parked'
   return `${count(ended)} of ${count(goalOf(progress))}${parked > 0 ? `, ${count(parked)} ${word}` : ''}`
 }
 
-/** `2 dropped, 1 cancelled`: jobs that count although no handler has done them. Empty: there are none. */
+/** Describes the jobs that ended without being done, such as `2 dropped, 1 cancelled`. Empty if there are none. */
 export function undoneText(counts: Counts): string {
   return (['dropped', 'cancelled', 'removed'] as const)
     .flatMap(way => (Number(counts?.[way] ?? 0) > 0 ? `${count(counts![way])} ${way}` : []))
     .join(', ')
 }
 
-/** How the condition differs from a plain count of ended jobs. Empty: it does not. */
+/** Describes a flow condition's extra rules. Empty for a plain count of ended jobs. */
 export function rulesText({ condition }: Progress): string {
   const rules = [
     condition?.awaitsAll && 'Jobs that are added must end too.',
@@ -70,7 +70,7 @@ export function rulesText({ condition }: Progress): string {
   return rules.filter(Boolean).join(' ')
 }
 
-/** `rows → import`, or the group alone where jobs of any topic count. */
+/** Formats a condition's topic and consumer group: `rows → import`. The topic is omitted if any topic counts. */
 export function groupText({ condition }: Progress): string {
   return [condition?.topic, condition?.group].filter(Boolean).join(' → ')
 }

@@ -1,4 +1,4 @@
-/** One flow: how far it is, what is missing and where, and the two ways to end it early. */
+/** Shows one flow's progress and open jobs, with buttons to finish or cancel it. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { oneLine } from '../base/bytes.ts'

@@ -1,4 +1,4 @@
-/** How many records were not done in the last hours, with what happened to the workers. */
+/** Charts a consumer group's backlog over the last hours, and marks when workers joined or left. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { count } from '../base/quantities.ts'
@@ -25,7 +25,7 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
   const area = useTail(history?.get(names[0]!), open, atMs)
   const line = useTail(history?.get(names[1]!), isWhole ? numbers.parked : undefined, atMs)
   const toMs = nowMs()
-  // A node that was started just now has little to show.
+  // Shorten the time axis if the history is short, as after a node restart.
   const firstMs = area.find(({ value }) => !Number.isNaN(value))?.timeMs ?? toMs
   const fromMs = Math.max(toMs - hours * 3_600_000, Math.min(firstMs, toMs - SPAN_MS_MIN))
   return (
@@ -62,7 +62,7 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
   )
 }
 
-/** Workers that came or went between two steps. */
+/** Returns a chart mark for each change in the number of workers. */
 function comings(members: readonly Point[]): Mark[] {
   return members.flatMap(({ timeMs, value }, i) => {
     const change = value - (members[i - 1]?.value ?? Number.NaN)

@@ -1,4 +1,4 @@
-/** One consumer group: where its records are, who has them, and what failed. */
+/** The page of one consumer group: backlog, workers and failed records. */
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
@@ -38,7 +38,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   const numbers = data && numbersOf(data, row)
   const rates = useRates(numbers?.missing === 0 ? { appended: numbers.appended, done: numbers.done } : undefined, atMs)
   const lost = data?.partitions.flatMap(({ partition, leaderNode }) => (leaderNode === 0 ? partition : [])) ?? []
-  // Without any leader all numbers are 0, which would say that nothing waits and nobody works.
+  // If no partition has a leader, all counts are 0. Hide them, since they would suggest an idle group.
   const isKnown = lost.length !== data?.partitions.length
   return (
     <>
@@ -66,7 +66,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   )
 }
 
-/** The group as the list of groups has it. */
+/** Polls this consumer group's row in the group list. */
 function useRow({ topic, group }: GroupName, isNeeded: boolean): GroupRow | undefined {
   const request = { topic, page: { filter: `${topic}/${group}` } }
   const { data } = usePoll(
@@ -81,7 +81,7 @@ interface GroupTitleProps {
   readonly name: GroupName
   readonly polled: Polled<Described>
   readonly missing: Missing
-  /** What the group does now. */
+  /** The consumer group's status line. */
   readonly children: ComponentChildren
 }
 
@@ -143,7 +143,7 @@ function StateLine({ numbers, rates }: StateProps): VNode {
   )
 }
 
-/** Where the records of the group are, from the topic to its end. */
+/** Shows a consumer group's records by stage: appended, queued, handed out and done. */
 function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }): VNode {
   const { open, handedOut, oldestTime, heldSince, waiting, delayed, parked, removed, members } = numbers
   const heldMs = heldSince === undefined ? 0 : nowMs() - heldSince

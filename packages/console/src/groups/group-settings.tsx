@@ -1,4 +1,4 @@
-/** How a group handles failures, and its limits. */
+/** The dialog for a consumer group's retry settings and limits. */
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'

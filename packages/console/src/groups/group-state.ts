@@ -1,4 +1,4 @@
-/** What a consumer group does now, and what keeps it from more. Pure. */
+/** Diagnoses a consumer group's health and bottleneck from its counters. */
 import { count, counted, duration, rate } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 
@@ -7,16 +7,19 @@ export type GroupRow = Answer<'ConsoleService', 'listGroupRows'>['groups'][numbe
 
 export interface GroupNumbers {
   readonly isPaused: boolean
-  /** Nobody has had them yet. */
+  /** Number of records that have not been handed out yet. */
   readonly open: number
   readonly oldestTime: number | undefined
   readonly handedOut: number
   readonly heldSince: number | undefined
-  /** They failed, and come again. */
+  /** Number of records that wait for a retry. */
   readonly waiting: number
-  /** Of `waiting` and `open`: they wait for a later time, behind such a record of their key, or for its limits. */
+  /**
+   * Records among `waiting` and `open` that cannot be handed out yet: in backoff, behind a record of their key that is
+   * in backoff, or held by a key limit.
+   */
   readonly delayed: number
-  /** Records done in a second, as the nodes remember it. */
+  /** Records done per second, from the nodes' history. */
   readonly rate: number
   readonly parked: number
   readonly removed: number
@@ -26,10 +29,10 @@ export interface GroupNumbers {
   readonly missing: number
   readonly appended: number
   readonly done: number
-  /** Records that may be handed out in a second; 0: any number. */
+  /** The consumer group's rate limit in records per second; 0 means unlimited. */
   readonly rateMax: number
   readonly hasKeyLimits: boolean
-  /** Only the description of a group tells its Kafka consumers from other members. */
+  /** Counts of Kafka consumers and partitions. Available from DescribeGroup, but not from the group list. */
   readonly kafka?: { readonly members: number; readonly partitions: number }
 }
 
@@ -56,7 +59,7 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
   }
 }
 
-/** @param row has what the description lacks; it is needed while records wait */
+/** @param row the consumer group's list row, which adds the delayed count; needed while records wait for a retry */
 export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: GroupRow): GroupNumbers {
   const sum = (read: (partition: Described['partitions'][number]) => number): number =>
     partitions.reduce((total, partition) => total + read(partition), 0)
@@ -66,7 +69,7 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
   const [waiting, parked] = [sum(partition => partition.waiting), sum(partition => partition.parked)]
   const appended = sum(({ highWatermark }) => Number(highWatermark))
   const open = Math.max(0, unsettled - handedOut - waiting - parked)
-  // The row is of another moment. Records that came since then must not look as if workers could have them.
+  // The list row was fetched at a different time. Records appended since must not be counted as ready.
   const ready = row === undefined || waiting === 0 ? open : Number(row.open) + row.waiting - row.delayed
   return {
     isPaused: group!.settings!.paused === true,
@@ -111,12 +114,12 @@ export interface GroupState {
   readonly text: string
 }
 
-/** A record that a worker has for so long may be stuck. */
+/** A worker that holds a record for this long may be stuck. */
 export const LONG_MS = 45_000
-/** A group whose oldest record waits for less keeps up. */
+/** A consumer group keeps up if its oldest open record is younger than this. */
 const BEHIND_MS = 10_000
 
-/** @param rates records in a second that come and that are done, once they are known */
+/** @param rates records appended and done per second, once they are known */
 export function stateOf(
   numbers: GroupNumbers,
   rates: { readonly appended?: number | undefined; readonly done?: number | undefined },
@@ -145,7 +148,8 @@ export function stateOf(
   }
   if (heldMs > LONG_MS)
     return { tone: 'warn', title: 'A worker may be stuck:', text: `it has had a record for ${duration(heldMs)}.` }
-  // Where records are delayed, the oldest one probably is. Then the others count, by how long they take at this pace.
+  // If records are delayed, the oldest one probably is too. Judge by the time needed to drain the ready records
+  // instead.
   const readyMax = delayed > 0 ? ((rates.done ?? numbers.rate) * BEHIND_MS) / 1_000 : 0
   if (ready <= readyMax || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
     return { tone: 'ok', title: 'Keeps up.', text: delayText(numbers) }
@@ -164,7 +168,7 @@ function delayText({ waiting, delayed, hasKeyLimits }: GroupNumbers): string {
   return `${recordsWait(waiting)} for another attempt${others}.`
 }
 
-/** Why a group that needs attention does so. The text is never empty. */
+/** Explains why a consumer group needs attention. The text is never empty. */
 export function troubleOf(
   numbers: GroupNumbers,
   nowMs: number,
@@ -192,7 +196,7 @@ function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1],
 function advice({ kafka, rateMax, hasKeyLimits, delayed, waiting, handedOut }: GroupNumbers, done: number): string {
   if (kafka !== undefined && kafka.members >= kafka.partitions)
     return 'Each partition has its Kafka consumer, so more of them would not help.'
-  // Partitions have shares of the limit, so a group seldom reaches all of it.
+  // The rate limit is split among partitions, so a consumer group seldom reaches all of it.
   if (kafka === undefined && rateMax > 0 && done > rateMax / 2) return `Its settings allow ${rate(rateMax)}.`
   if (kafka === undefined && hasKeyLimits && delayed > waiting) return 'Some keys are at their limit.'
   const isIdle = kafka === undefined && rateMax === 0 && handedOut === 0 && done === 0

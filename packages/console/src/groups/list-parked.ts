@@ -1,4 +1,7 @@
-/** Asks for the parked records of a group. Nodes take an empty reason for all reasons, so those without one are sought here. */
+/**
+ * Lists a consumer group's parked records. Nodes treat an empty reason as no filter, so records without a reason are
+ * filtered here.
+ */
 import { call } from '../base/call.ts'
 import type { Answer } from '../base/wire.ts'
 
@@ -11,16 +14,19 @@ interface Name {
 }
 
 interface ReasonCount {
-  /** '': none was given. */
+  /** The failure reason; empty if none was given. */
   readonly error: string
   readonly records: number
 }
 
 const STATE = 'OPEN_RECORD_STATE_PARKED'
-/** Nodes list so many reasons at most. */
+/** Maximum number of distinct failure reasons that a node returns. */
 const REASONS_MAX = 100
 
-/** The first hundred. @param error '': of any reason */
+/**
+ * Lists the first 100 parked records.
+ * @param error failure reason to filter by; empty matches all
+ */
 export function listParked({ topic, group }: Name, error: string, signal: AbortSignal): Promise<Page> {
   return call('GroupService', 'listOpenRecords', { topic, group, state: STATE, error, size: 100 }, signal)
 }
@@ -38,10 +44,10 @@ export async function listWithoutReason({ topic, group }: Name, max: number, sig
 }
 
 /**
- * The reasons of a first page, and last the records without one, which nodes do not count.
+ * Returns the failure reasons of a first page, plus an entry for records without a reason, which nodes do not count.
  *
- * @param parked is of an earlier moment, and may count records that were dropped since
- * @param findWithout looks for a record without a reason on all pages
+ * @param parked an earlier total, which may include records that have since been dropped
+ * @param findWithout searches all pages for a record without a reason
  */
 export async function reasonsOf(
   { records, reasons, more }: Page,

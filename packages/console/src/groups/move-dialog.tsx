@@ -1,4 +1,4 @@
-/** Moves a group to another position, and says first what that means. */
+/** The dialog that seeks a consumer group, with a preview of the effect. */
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
@@ -24,7 +24,7 @@ interface MoveDialogProps {
 export function MoveDialog({ name: { topic, group }, hasKafka, missing, onClose }: MoveDialogProps): VNode {
   const [where, setWhere] = useState('earliest')
   const [time, setTime] = useState('1h')
-  // An age would be another time with each drawing.
+  // Memoised, because a relative time such as `1h` would change on every render.
   const timeMs = useMemo(() => parseTime(time, { nowMs: nowMs(), utc: showsUtc() })?.fromMs, [time])
   const to = where !== 'time' ? where : timeMs === undefined ? undefined : iso(timeMs)
   const path = `topics/${pathOf(topic)}/groups/${pathOf(group)}/seek`

@@ -1,4 +1,4 @@
-/** Records that failed for good, by reason: somebody retries or drops them. */
+/** Lists parked records by failure reason, with buttons to retry or drop them. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { visible } from '../base/bytes.ts'
@@ -32,9 +32,9 @@ interface ParkedRecordsProps {
 }
 
 const POLL_MS = 5_000
-/** Records of a reason that are shown at first. */
+/** Number of records initially shown for each failure reason. */
 const SHOWN = 3
-/** Many records are tried in portions. */
+/** Number of records in a partial retry or an expanded list. */
 const PORTION = 100
 
 export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VNode {
@@ -133,7 +133,7 @@ function toggled(all: ReadonlySet<string>, one: string): ReadonlySet<string> {
   return all.has(one) ? new Set([...all].filter(other => other !== one)) : new Set([...all, one])
 }
 
-/** What is chosen: everything of some reasons, and single records. */
+/** The selected parked records: whole failure reasons, plus individual records. */
 class Selection {
   readonly #reasons: readonly string[]
   readonly #records: readonly string[]
@@ -156,7 +156,7 @@ class Selection {
     this.isLong = records.size === 0 && chosen.length === 1 && ofReasons > PORTION
   }
 
-  /** Of the command. Undefined: one command cannot do it. */
+  /** CLI options that select the same records. Undefined if one command cannot express the selection. */
   get options(): readonly string[] | undefined {
     const [reason, record] = [this.#reasons[0], this.#records[0]]
     if (this.hasUnnamed || this.#reasons.length + this.#records.length !== 1) return undefined
@@ -165,7 +165,7 @@ class Selection {
     return ['--partition', partition!, '--offset', offset!]
   }
 
-  /** Bodies of the routes that retry and drop. What was parked after somebody looked is left out. */
+  /** Builds the retry or drop request bodies. Excludes records that were parked after the list was fetched. */
   requests(seenMs: number, unnamed: readonly Parked[], max?: number): object[] {
     const seen = unnamed.filter(({ since = 0 }) => Number(since) < seenMs)
     const names = new Set([...this.#records, ...seen.map(({ partition, record }) => nameOf(partition, record!.offset))])
@@ -180,7 +180,7 @@ class Selection {
 }
 
 interface ParkedReason {
-  /** With `#` in place of most numbers; '': none was given. */
+  /** The failure reason, with most numbers replaced by `#`. Empty if none was given. */
   readonly text: string
   readonly count: number
   readonly records: readonly Parked[]
@@ -296,7 +296,7 @@ function ParkedRow(props: {
   )
 }
 
-/** Keys and the beginnings of values, by the names of the records. */
+/** Fetches the keys and truncated values of records, keyed by `partition:offset`. */
 async function valuesOf(
   topic: string,
   records: readonly Parked[],

@@ -1,4 +1,4 @@
-/** Records that have failed or were given back, and come again later: somebody may end their wait. */
+/** Lists failed or postponed records that wait for redelivery, with buttons to retry them now. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { visible } from '../base/bytes.ts'
@@ -53,7 +53,7 @@ export function WaitingRecords({ name, waiting, missing, onRetried }: WaitingRec
     onRetried()
   }
   const needs = missing('manage')
-  // Those that are due need nobody, and would hide the others.
+  // Sort due records last: they need no action, and would hide the others.
   const isDue = ({ record }: Waiting): number => Number(!(Number(record!.dueTime) > nowMs()))
   const records = (polled.data?.records ?? []).toSorted((a, b) => isDue(a) - isDue(b))
   const actions = (

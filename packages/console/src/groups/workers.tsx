@@ -1,4 +1,4 @@
-/** Who takes part in a group, and what each worker has. */
+/** Lists a consumer group's workers and the records that each holds. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { visible } from '../base/bytes.ts'
@@ -32,7 +32,7 @@ interface Worker {
   readonly address: string
   readonly identity: string
   readonly isConnected: boolean
-  /** Those of a Kafka consumer, which has no single records; undefined for others. */
+  /** The partitions assigned to a Kafka consumer. Undefined for other workers. */
   readonly partitions: readonly number[] | undefined
   readonly handedOut: number
   readonly done: number
@@ -100,7 +100,7 @@ function isLong({ heldSince }: Worker): boolean {
   return heldSince !== undefined && nowMs() - heldSince > LONG_MS
 }
 
-/** A worker takes part in several partitions. Those come first that have had a record for longest. */
+/** Merges each worker's data across partitions. Workers that have held a record longest come first. */
 function workersOf({ partitions, kafkaMembers }: Described): Worker[] {
   const ofKafka = new Map(kafkaMembers.map(member => [member.member, member.partitions]))
   const members = Map.groupBy(

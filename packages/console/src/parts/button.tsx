@@ -1,4 +1,4 @@
-/** Buttons, also those that do something which takes a moment. */
+/** Button components, including those for asynchronous actions. */
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { CallError } from '../base/call.ts'
@@ -7,7 +7,7 @@ export interface ButtonProps {
   readonly children: ComponentChildren
   readonly onClick: () => unknown
   readonly kind?: 'main' | 'danger' | undefined
-  /** Why it cannot be used now. */
+  /** If set, disables the button and gives the reason as its tooltip. */
   readonly missing?: string | undefined
   readonly pressed?: boolean | undefined
   readonly label?: string | undefined
@@ -29,7 +29,7 @@ export function Button({ children, onClick, kind, missing, pressed, label }: But
   )
 }
 
-/** Does something at once. An error stands beside it. */
+/** A button that runs an action without confirmation, and shows any error next to itself. */
 export function ActionButton({ onClick, ...props }: ButtonProps & { readonly onClick: () => Promise<unknown> }): VNode {
   const { error, isBusy, run } = useAction(onClick)
   return (
@@ -46,7 +46,7 @@ export interface Action {
   readonly run: () => Promise<boolean>
 }
 
-/** @returns `run`, which resolves to whether it has worked */
+/** Tracks the busy and error state of an action. The returned `run` resolves to whether the action succeeded. */
 export function useAction(act: () => Promise<unknown>): Action {
   const [error, setError] = useState<CallError>()
   const [isBusy, setBusy] = useState(false)
@@ -96,7 +96,7 @@ export function CopyButton({ text, children = 'Copy' }: { readonly text: string;
 }
 
 async function copyText(text: string): Promise<void> {
-  // Browsers have the clipboard for pages with TLS and of this machine only.
+  // The Clipboard API exists only in secure contexts: HTTPS or localhost.
   if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text)
   const field = document.createElement('textarea')
   field.value = text

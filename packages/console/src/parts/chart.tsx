@@ -1,4 +1,4 @@
-/** Charts of the last hours: an area, and a line of its own below it. */
+/** Time series charts: an area chart, with an optional separately scaled line below it. */
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { clock, showsUtc } from '../base/time.ts'
@@ -6,7 +6,7 @@ import { roundSteps, roundTimes, shortNumber } from './scale.ts'
 
 export interface Point {
   readonly timeMs: number
-  /** NaN: not known. */
+  /** NaN if the sample is missing. */
   readonly value: number
 }
 
@@ -16,7 +16,7 @@ export interface Mark {
 }
 
 interface ChartProps {
-  /** What it shows, in a sentence. */
+  /** The chart's description for screen readers. */
   readonly label: string
   readonly fromMs: number
   readonly toMs: number
@@ -85,7 +85,7 @@ export function Chart({ label, fromMs, toMs, area, line = [], marks = [] }: Char
   )
 }
 
-/** A line without axes, for tables. */
+/** A sparkline for table cells. */
 export function Spark({ points, label }: { readonly points: readonly Point[]; readonly label: string }): VNode {
   const [width, height] = [90, 20]
   const known = runs(points)
@@ -107,7 +107,7 @@ function largest(points: readonly Point[]): number {
   return Math.max(0, ...points.flatMap(({ value }) => (Number.isNaN(value) ? [] : value)))
 }
 
-/** Parts between gaps. */
+/** Splits a time series at its missing samples. */
 function runs(points: readonly Point[]): readonly (readonly Point[])[] {
   const all: Point[][] = []
   let isGap = true
@@ -131,7 +131,7 @@ function path(points: readonly Point[], x: Scale, y: Scale): string {
     .join('')
 }
 
-/** One unit of the picture is one pixel, so that text keeps its size. */
+/** Tracks an element's width, so that one SVG unit is one pixel and text is not scaled. */
 function useWidth(element: { readonly current: Element | null }): number {
   const [width, setWidth] = useState(600)
   useEffect(() => {

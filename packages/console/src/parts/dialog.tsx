@@ -37,20 +37,19 @@ export function Dialog({ title, children, onClose, wide = false }: DialogProps):
 }
 
 export interface FormDialogProps extends DialogProps {
-  /** On the button. */
+  /** Label of the submit button. */
   readonly action: string
   readonly isDangerous?: boolean
-  /** Why it cannot be done now. */
+  /** If set, disables the submit button and gives the reason. */
   readonly missing?: string | undefined
-  /** Has to be typed first. */
+  /** Text that the user must type to confirm. */
   readonly typed?: string | undefined
-  /** That does the same. */
-  /** What does the same: the words after `millrace`. */
+  /** Arguments of the equivalent `millrace` command. */
   readonly command?: readonly (string | number)[] | undefined
   readonly onSubmit: () => Promise<unknown>
 }
 
-/** Closes when it is done. An error stays beside the button. */
+/** A form dialog that closes after a successful submit, and otherwise shows the error. */
 export function FormDialog(props: FormDialogProps): VNode {
   const { action, isDangerous = false, missing, typed, command, onSubmit, onClose, children } = props
   const { error, isBusy, run } = useAction(onSubmit)

@@ -1,16 +1,16 @@
-/** The heads of tables. */
+/** Table header components. */
 import type { VNode } from 'preact'
 
 export interface HeadedColumn {
   readonly title: string
   readonly isNumber?: boolean
-  /** Not on telephones. */
+  /** Hides the column on phones. */
   readonly isMinor?: boolean
-  /** Its title is only read aloud. */
+  /** Shows the column's title only to screen readers. */
   readonly isUnseen?: boolean
 }
 
-/** The last column of many tables. */
+/** The trailing column for a row's action buttons. */
 export const ACTIONS: HeadedColumn = { title: 'Actions', isNumber: true, isUnseen: true }
 
 export function Heads({ columns }: { readonly columns: readonly HeadedColumn[] }): VNode {

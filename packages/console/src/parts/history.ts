@@ -1,4 +1,4 @@
-/** The last hours as nodes remember them, with what has come since. */
+/** Hooks that load metric history from the nodes, and extend it with the page's own samples. */
 import { useRef } from 'preact/hooks'
 import { call } from '../base/call.ts'
 import { nowMs } from '../base/time.ts'
@@ -7,7 +7,7 @@ import type { Point } from './chart.tsx'
 
 const RELOAD_MS = 30_000
 
-/** @returns points of each series, by name; undefined: nothing has come yet */
+/** @returns the points of each series by name, or undefined before the first response */
 export function useHistory(
   series: readonly string[],
   hours: number,
@@ -32,7 +32,7 @@ export function useHistory(
   return data
 }
 
-/** What this page has seen itself since the last step that the nodes remember: a chart is there from the first moment on. */
+/** Appends the page's own samples to the nodes' history, so that a chart has current data immediately. */
 export function useTail(
   points: readonly Point[] | undefined,
   value: number | undefined,

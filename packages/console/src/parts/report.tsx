@@ -1,4 +1,4 @@
-/** How far a handler says it is with a record. */
+/** Shows the progress that a handler has reported for a record. */
 import type { VNode } from 'preact'
 import { visible } from '../base/bytes.ts'
 import { duration } from '../base/quantities.ts'

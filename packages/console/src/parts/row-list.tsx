@@ -1,4 +1,4 @@
-/** Long lists, which nodes filter, sort and cut. */
+/** Tables that the nodes filter, sort and paginate. */
 import type { ComponentChildren, VNode } from 'preact'
 import { link } from '../base/link.ts'
 import { type Place, replacePlace } from '../base/place.ts'
@@ -8,19 +8,19 @@ import { type HeadedColumn, headClass, PlainHead } from './heads.tsx'
 export const PAGE_SIZE = 100
 
 export interface Column extends HeadedColumn {
-  /** Name of the order. Absent: it is not sorted by this. */
+  /** The column's sort key. Absent if the column is not sortable. */
   readonly order?: string
-  /** The first click shows the largest first. */
+  /** Whether the first click sorts in descending order. */
   readonly isFalling?: boolean
 }
 
-/** What a request for a page of rows needs, out of the address. */
+/** Reads a list's filter, sort order and page from the URL. */
 export function rowPage({ query }: Place): { filter: string; order: string; offset: number; size: number } {
   const offset = Number(query.get('from') ?? 0) || 0
   return { filter: query.get('filter') ?? '', order: query.get('order') ?? '', offset, size: PAGE_SIZE }
 }
 
-/** The address with other values. */
+/** Returns the current URL with some query parameters replaced. */
 export function changed({ path, query }: Place, values: Readonly<Record<string, string | undefined>>): string {
   return link(path, { ...Object.fromEntries(query), ...values })
 }
@@ -77,7 +77,7 @@ function Head({ column, place, order }: { column: Column; place: Place; order: s
   )
 }
 
-/** `101 to 200 of 1,000`, with the way to the others. */
+/** Pagination links, with a label such as `101 to 200 of 1,000`. */
 export function Pages({ place, total }: { readonly place: Place; readonly total: number }): VNode | null {
   const { offset } = rowPage(place)
   if (total <= PAGE_SIZE && offset === 0) return null
@@ -92,7 +92,9 @@ export function Pages({ place, total }: { readonly place: Place; readonly total:
   )
 }
 
-/** A sum over partitions, unless some of them do not answer: it would look as if their records were gone. */
+/**
+ * Shows a dash instead of a total if some partitions did not respond, since a partial sum would look like data loss.
+ */
 export function unlessLost({ partitionsMissing }: { readonly partitionsMissing: number }, sum: string): string {
   return partitionsMissing === 0 ? sum : '–'
 }

@@ -1,6 +1,6 @@
 /** Round numbers and times for the axes of charts. Pure. */
 
-/** From 0 on, at most five. */
+/** Returns at most five round axis ticks, from 0 to at least `max`. */
 export function roundSteps(max: number): number[] {
   const rough = Math.max(max, 1) / 3
   const power = 10 ** Math.floor(Math.log10(rough))
@@ -13,7 +13,10 @@ export function roundSteps(max: number): number[] {
 const MINUTE_MS = 60_000
 const TIME_STEPS = [1, 5, 15, 30, 60, 180, 360].map(minutes => minutes * MINUTE_MS)
 
-/** @param aheadMs of the shown time zone */
+/**
+ * Returns round ticks for a time axis.
+ * @param aheadMs UTC offset of the displayed time zone
+ */
 export function roundTimes(fromMs: number, toMs: number, aheadMs: number): number[] {
   const step = TIME_STEPS.find(size => (toMs - fromMs) / size <= 5) ?? TIME_STEPS.at(-1)!
   const times: number[] = []
@@ -21,7 +24,7 @@ export function roundTimes(fromMs: number, toMs: number, aheadMs: number): numbe
   return times
 }
 
-/** `30k`, `0.5` */
+/** Formats an axis label: `30k`, `0.5`. */
 export function shortNumber(value: number): string {
   if (value >= 1e6) return `${value / 1e6}M`
   return value >= 1_000 ? `${value / 1_000}k` : String(value)

@@ -1,4 +1,4 @@
-/** Who looks, and what they may do. */
+/** The signed-in caller and their permissions. */
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import { call } from '../base/call.ts'
@@ -10,7 +10,7 @@ export type Caller = Answer<'ConsoleService', 'describeCaller'>
 
 export const SessionContext: preact.Context<Caller | undefined> = createContext<Caller | undefined>(undefined)
 
-/** Of the whole cluster. */
+/** Returns the caller with their cluster-wide permissions. */
 export function useCaller(): Caller {
   const caller = useContext(SessionContext)
   if (caller === undefined) throw new Error('there is no session')
@@ -25,7 +25,7 @@ export async function describeCaller(topic = '', group = '', signal?: AbortSigna
 
 export type Permission = 'append' | 'read' | 'consume' | 'manage' | 'erase' | 'monitor' | 'administer'
 
-/** Says what is missing for something: `needs manage:orders`; undefined: nothing is. */
+/** Returns a text such as `needs manage:orders` if the caller lacks a permission, else undefined. */
 export type Missing = (permission: Permission) => string | undefined
 
 export function missingIn({ permissions }: Caller, subject: string, permission: Permission): string | undefined {
@@ -33,15 +33,15 @@ export function missingIn({ permissions }: Caller, subject: string, permission: 
   return `needs ${permission}${subject === '' ? '' : `:${subject}`}`
 }
 
-/** Otherwise lists leave topics and groups out, and an empty one does not mean that there are none. */
+/** Whether the caller may see every topic. If not, an empty list does not prove that none exist. */
 export function useSeesAllTopics(): boolean {
   return useCaller().permissions.some(permission => permission !== 'PERMISSION_MONITOR')
 }
 
-/** A node without a majority grants only `monitor`: the rest comes back with the cluster. */
+/** Permissions are polled, because a node grants only `monitor` until the cluster regains its majority. */
 export const CALLER_POLL_MS = 5_000
 
-/** What the caller lacks for a topic, or a group of it. While that is not known, nothing is offered. */
+/** Checks the caller's permissions on a topic or consumer group. All count as missing until they are loaded. */
 export function useMissing(topic: string, group = ''): Missing {
   const { data } = usePoll(signal => describeCaller(topic, group, signal), `${topic}/${group}`, CALLER_POLL_MS)
   return permission => {

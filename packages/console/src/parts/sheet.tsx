@@ -1,4 +1,4 @@
-/** The parts that most pages are made of. */
+/** Layout components that most pages share. */
 import type { ComponentChildren, VNode } from 'preact'
 import { useId } from 'preact/hooks'
 import { clock } from '../base/time.ts'
@@ -7,7 +7,7 @@ import { Problem } from './button.tsx'
 
 interface SheetProps {
   readonly title: string
-  /** Beside the title. */
+  /** Secondary text next to the title. */
   readonly note?: ComponentChildren
   readonly actions?: ComponentChildren
   readonly children: ComponentChildren
@@ -30,7 +30,7 @@ export function Sheet({ title, note, actions, children }: SheetProps): VNode {
 interface TitleProps {
   readonly children: ComponentChildren
   readonly actions?: ComponentChildren
-  /** A sentence about the state. */
+  /** A status sentence shown with the title. */
   readonly state?: ComponentChildren
 }
 
@@ -44,7 +44,7 @@ export function Title({ children, actions, state }: TitleProps): VNode {
   )
 }
 
-/** What is missing in what somebody sees: an error, or that it is old. */
+/** Shows whether polled data is loading, stale or failed. */
 export function Freshness({ data, error, atMs, reload }: Polled<unknown>): VNode | null {
   if (error === undefined) return data === undefined ? <p class="soft wait">One moment …</p> : null
   return (
@@ -55,7 +55,7 @@ export function Freshness({ data, error, atMs, reload }: Polled<unknown>): VNode
   )
 }
 
-/** Fields with what they mean. */
+/** A labelled text input with an optional hint. */
 export function Field(props: {
   readonly label: string
   readonly hint?: string | undefined

@@ -1,4 +1,4 @@
-/** Appends a record, also a copy of one with changes. */
+/** The dialog that appends a new record, or an edited copy of an existing one. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { base64OfText, bytesOf, textOf } from '../base/bytes.ts'
@@ -27,7 +27,7 @@ export function AppendDialog({ topic, copied, onClose }: AppendDialogProps): VNo
   const isWhole = copied === undefined || bytesOf(record?.value ?? '').length === copied.valueBytes
   const isJson = value !== undefined && /^\s*[[{"]/.test(value) && parses(value)
   const append = async (): Promise<void> => {
-    // What cannot be shown as text is copied as it was.
+    // Binary keys and values are copied unchanged.
     const keyBytes = key === undefined ? record?.key : key === '' ? undefined : base64OfText(key)
     const bytes = value === undefined ? record?.value : value === indentJson(original ?? '') ? record?.value : undefined
     const plain = {
@@ -67,7 +67,7 @@ export function AppendDialog({ topic, copied, onClose }: AppendDialogProps): VNo
   )
 }
 
-/** '' for nothing; undefined for bytes that are no text. */
+/** Decodes base64 to text. Returns '' for an absent value, and undefined for binary data. */
 function textOr(base64: string | undefined): string | undefined {
   return base64 === undefined ? '' : textOf(bytesOf(base64))
 }

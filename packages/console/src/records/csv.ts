@@ -17,7 +17,7 @@ function shown(base64: string | undefined): string {
   return base64 === undefined ? '' : (textOf(bytesOf(base64)) ?? base64)
 }
 
-/** Spreadsheets run what begins like a formula: a quote makes it text. */
+/** Escapes a CSV cell. A leading apostrophe stops spreadsheets from running it as a formula. */
 function cell(text: string): string {
   const safe = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
   return /[",\n\r]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe

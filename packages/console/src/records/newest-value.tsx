@@ -1,4 +1,4 @@
-/** The present value of a key, whatever times and filters the search for its history has. */
+/** Shows a key's current value, regardless of the search's time range and filters. */
 
 import type { VNode } from 'preact'
 import { base64OfText } from '../base/bytes.ts'
@@ -15,7 +15,7 @@ interface NewestValueProps {
   readonly topic: string
   readonly recordKey: string
   readonly place: Place
-  /** What the caller lacks to erase the key. */
+  /** Set if the caller lacks the permission to erase the key. */
   readonly missing: string | undefined
 }
 

@@ -1,4 +1,4 @@
-/** One record as a whole, and what became of it in each consumer group. */
+/** Shows one record in full, and its state in each consumer group. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { bytesOf, hexLines, oneLine, textOf, visible } from '../base/bytes.ts'
@@ -18,12 +18,12 @@ import { AppendDialog } from './append-dialog.tsx'
 import { controlText, type FoundRecord, headersOf, keyText } from './record-text.ts'
 import { saveFile } from './save-file.ts'
 
-/** Longer values open in parts: a megabyte of text takes browsers seconds. */
+/** Longer values are truncated at first, since a browser needs seconds to render a megabyte of text. */
 const PART_BYTES = 65_536
 
 interface RecordPanelProps {
   readonly topic: string
-  /** `1:42` */
+  /** The record's `partition:offset`. */
   readonly name: string
   readonly place: Place
   readonly missing: Missing
@@ -254,7 +254,7 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
   )
 }
 
-/** `tone`: a class of the sign. */
+/** Describes a record's state in a consumer group. `tone` is the CSS class of the icon. */
 function fateOf({ place, before, record, outcome }: Found): {
   readonly sign: string
   readonly text: string

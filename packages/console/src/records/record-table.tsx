@@ -1,4 +1,4 @@
-/** Records in rows. */
+/** The table of records that a search has found. */
 import type { VNode } from 'preact'
 import { count } from '../base/quantities.ts'
 import { clock } from '../base/time.ts'
@@ -10,7 +10,7 @@ const COLUMNS = [{ title: 'Appended' }, { title: 'Record' }, { title: 'Key', isM
 interface RecordTableProps {
   readonly records: readonly FoundRecord[]
   readonly terms: readonly string[]
-  /** Its name. */
+  /** The selected record's `partition:offset`. */
   readonly chosen: string
   readonly onChoose: (name: string) => void
 }
@@ -44,7 +44,7 @@ export function RecordTable({ records, terms, chosen, onChoose }: RecordTablePro
   )
 }
 
-/** Characters before the first match, which would be out of sight otherwise. */
+/** Characters of context before the first match. Earlier text is cut, so that the match is visible. */
 const BEFORE = 8
 
 function Marked({ text, terms }: { readonly text: string; readonly terms: readonly string[] }): VNode {

@@ -16,7 +16,7 @@ export function keyText(key: string | undefined): string {
   return oneLine(textOf(bytes) ?? `${size(bytes.length)}, binary`)
 }
 
-/** Names may repeat. The values are in base64. */
+/** Returns a record's headers. Names may repeat, and values are base64. */
 export function headersOf({
   headers,
   headerList,
@@ -30,14 +30,14 @@ const EVENTS: ReadonlyMap<string, string> = new Map([
   ['expired', 'expired'],
 ])
 
-/** What has happened to the stream of a control record. */
+/** Describes the stream event that a control record represents. */
 export function controlText({ record }: FoundRecord): string {
   const header = headersOf(record!).find(({ name }) => name === 'millrace-stream')
   const event = oneLine(textOf(bytesOf(header?.value ?? '')) || 'changed')
   return `The stream ${EVENTS.get(event) ?? `was ${event}`}`
 }
 
-/** The value on one line, or what it is. */
+/** Formats a record's value on one line. For a binary value, gives its type and size. */
 export function valueText(found: FoundRecord): string {
   if (found.record!.isControl) return controlText(found)
   const { record, valueBytes, valueFrom } = found

@@ -1,4 +1,4 @@
-/** Finds records of a topic, and shows them as they come. */
+/** The Records tab: searches a topic, or tails it live. */
 
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -34,7 +34,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
   const [turn, setTurn] = useState(0)
   const [state, setState] = useState<SearchState>(NO_SEARCH)
   const search = useRef<Search>(undefined)
-  // The same words are another time in another zone, and `10 min` is when somebody searches again.
+  // Parse the times again when the zone changes or the user repeats the search, since `10 min` is relative.
   const utc = showsUtc()
   const read = useMemo(() => queryOf(topic, query, { nowMs: nowMs(), utc }), [topic, asked, utc, turn])
   const parsed = typeof read === 'string' ? undefined : read
@@ -95,7 +95,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
   )
 }
 
-/** Rows do not move while somebody reads one. */
+/** Freezes the live record list while the user has a record open. */
 function useQuiet(
   state: SearchState,
   isReading: boolean,
@@ -114,9 +114,9 @@ function useQuiet(
 interface SearchFormProps {
   readonly place: Place
   readonly partitions: number
-  /** Only then can the topic have streams. */
+  /** Whether the topic has a key index, which streams require. */
   readonly hasIndex: boolean
-  /** Somebody wants the same again. */
+  /** Called when the user resubmits an unchanged search. */
   readonly onAgain: () => void
 }
 
@@ -249,7 +249,7 @@ interface IndexNoteProps {
   readonly indexing: readonly number[]
 }
 
-/** Says why a search for a key reads all records, where it does. */
+/** Warns that a key search scans all records, because the key index is missing or still being built. */
 function IndexNote({ topic, hasIndex, indexing }: IndexNoteProps): VNode | null {
   if (!hasIndex) {
     return (
@@ -269,7 +269,7 @@ function IndexNote({ topic, hasIndex, indexing }: IndexNoteProps): VNode | null 
   )
 }
 
-/** With the time as it was when somebody searched. */
+/** Builds a link to the search, with relative times resolved to absolute ones. */
 function linkTo(query: SearchQuery, { path, query: asked }: Place): string {
   const since = query.sinceMs === undefined ? undefined : iso(query.sinceMs)
   const until = query.untilMs === undefined ? undefined : iso(query.untilMs - 1)
@@ -312,7 +312,7 @@ function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
   )
 }
 
-/** The times as they were understood. */
+/** Formats the search's parsed time range. */
 function rangeText({ sinceMs, untilMs }: SearchQuery): string {
   const since = sinceMs === undefined ? '' : ` since ${clock(sinceMs)}`
   return untilMs === undefined ? since : `${since} until ${clock(untilMs - 1)}`

@@ -1,4 +1,4 @@
-/** Saves what was found, with whole values. */
+/** The dialog that downloads search results with their full values. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call } from '../base/call.ts'
@@ -14,7 +14,7 @@ interface SaveDialogProps {
   readonly onClose: () => void
 }
 
-/** Values may have a megabyte each. */
+/** Records per request, kept low because each value may be a megabyte. */
 const AT_ONCE = 20
 
 export function SaveDialog({ topic, records, onClose }: SaveDialogProps): VNode {

@@ -1,8 +1,8 @@
-/** The search that an address describes. Pure. */
+/** Parses a record search from the URL's query. */
 import { type Present, parseTime, TIME_FORMS } from '../base/parse-time.ts'
 import type { SearchQuery } from './search.ts'
 
-/** @returns what is wrong with it, where it cannot be read */
+/** @returns the search, or an error message if it is invalid */
 export function queryOf(topic: string, query: URLSearchParams, present: Present): SearchQuery | string {
   const field = (name: string): string => query.get(name) ?? ''
   const isLive = field('live') === 'yes'

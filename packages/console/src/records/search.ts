@@ -1,6 +1,6 @@
 /**
- * A search that goes on until enough is found, everything was looked at, or somebody stops it. Each call looks for a moment and
- * says what is left, so a node that dies meanwhile costs one call.
+ * A record search that runs until it has enough matches, has scanned everything, or is stopped. Each request scans
+ * briefly and returns the remaining ranges, so a node failure costs only one request.
  */
 import { base64OfText } from '../base/bytes.ts'
 import { CallError, call } from '../base/call.ts'
@@ -14,30 +14,30 @@ export interface SearchQuery {
   readonly sinceMs: number | undefined
   /** Records of this time and later are left out. */
   readonly untilMs: number | undefined
-  /** '': any. */
+  /** The key to match; empty matches any. */
   readonly key: string
   readonly terms: readonly string[]
   readonly partition: number | undefined
   readonly isLive: boolean
-  /** Also the records that say what has happened to streams. */
+  /** Whether to include the control records of streams. */
   readonly withControl: boolean
 }
 
 export interface SearchState {
-  /** The newest first. */
+  /** The matching records, newest first. */
   readonly records: readonly FoundRecord[]
   readonly lookedAt: number
   readonly left: number
-  /** Everything since then was looked at. */
+  /** All records from this time on have been scanned. */
   readonly reachedMs: number | undefined
   readonly isRunning: boolean
   readonly isFinished: boolean
-  /** Live: records that came, and were too many to show, in the last second. */
+  /** In live mode, the records per second that arrive too fast to be shown. */
   readonly leftOut: number
   readonly removed: number
-  /** Their records come later. */
+  /** Unreachable partitions, which are searched once they recover. */
   readonly partitionsMissing: readonly number[]
-  /** Their index by key is being built. */
+  /** Partitions whose key index is still being built. */
   readonly partitionsIndexing: readonly number[]
   readonly error: CallError | undefined
 }
@@ -56,11 +56,11 @@ export const NO_SEARCH: SearchState = {
   error: undefined,
 }
 
-/** Records after which a search rests until somebody wants more. */
+/** The search pauses after this many new matches, until the user asks for more. */
 const ENOUGH = 100
 const RECORDS_MAX = 2_000
 const LIVE_MS = 500
-/** Of each look. */
+/** Maximum records per poll in live mode. */
 const LIVE_RECORDS = 25
 const AGAIN_MS = 1_000
 
@@ -70,7 +70,7 @@ export class Search {
   #state: SearchState = NO_SEARCH
   #ranges: SearchAnswer['ranges'] = []
   #stop: AbortController | undefined
-  /** Found, and older than what others may still be found at: they would move down later. */
+  /** Matches held back until all partitions are scanned back to their time, so that displayed rows do not shift. */
   #early: readonly FoundRecord[] = []
 
   constructor(query: SearchQuery, onChange: (state: SearchState) => void) {
@@ -78,7 +78,7 @@ export class Search {
     this.#onChange = onChange
   }
 
-  /** Begins, or goes on. */
+  /** Starts or resumes the search. */
   async run(): Promise<void> {
     if (this.#state.isRunning || this.#state.isFinished) return
     const stop = new AbortController()
@@ -100,7 +100,10 @@ export class Search {
     }
   }
 
-  /** @returns how long to wait before the next look */
+  /**
+   * Sends one search request.
+   * @returns the delay before the next one
+   */
   async #look(signal: AbortSignal): Promise<number> {
     const { isLive } = this.#query
     try {
@@ -109,7 +112,7 @@ export class Search {
       else this.#add(answer)
       return isLive ? LIVE_MS : answer.nodesMissing.length > 0 || isStuck(answer) ? AGAIN_MS : 0
     } catch (error) {
-      // The cluster may come back, and the search knows where it was.
+      // Retry transient errors; the search resumes from its remaining ranges.
       if (signal.aborted || !(error instanceof CallError) || !error.mayPass) throw error
       this.#change({ error })
       return AGAIN_MS
@@ -141,7 +144,7 @@ export class Search {
     const { untilMs = Number.POSITIVE_INFINITY } = this.#query
     const isFinished = ranges.length === 0
     const reachedMs = time === undefined ? undefined : Number(time)
-    // Older nodes do not know `until`.
+    // Filter here too, because older nodes ignore `until`.
     const found = [...this.#early, ...records.filter(({ record }) => Number(record!.timestamp) < untilMs)]
     const isAll = isFinished || isStuck(answer)
     const isSettled = ({ record }: FoundRecord): boolean =>
@@ -156,7 +159,7 @@ export class Search {
       reachedMs,
       isFinished,
       partitionsMissing,
-      // Of the whole search: one call may reach only one of them.
+      // Accumulate across requests, since each may reach only some partitions.
       partitionsIndexing: [...new Set([...this.#state.partitionsIndexing, ...answer.partitionsIndexing])].sort(
         (a, b) => a - b,
       ),

@@ -17,7 +17,7 @@ import { expiryText, STATE_TONES, stateOf } from './stream-text.ts'
 import { type Turn, turnsOf } from './turns.ts'
 import { type HeldStream, useStream } from './use-stream.ts'
 
-/** Somebody who has scrolled this close to the end wants to see what comes. */
+/** The view scrolls to new records automatically if it is within this distance of the bottom. */
 const NEAR_END_PX = 40
 
 interface ConversationProps {
@@ -32,7 +32,7 @@ export function Conversation({ topic, stream, place, missing }: ConversationProp
   const [turn, setTurn] = useState(0)
   const polled = useStream(topic, stream, from, turn)
   const [isRaw, setRaw] = useState(false)
-  // The id of the stream that was shown at the click. The name may mean another one by the confirmation.
+  // Remember the stream's id: its name may refer to a new stream by the time the user confirms.
   const [closingId, setClosingId] = useState<string>()
   const held = polled.data
   const withQuery = (query: Readonly<Record<string, string | undefined>>): string =>

@@ -13,7 +13,7 @@ export function expiryText({ ttlSeconds, expireTime, createTime, retentionMs }: 
   return expireTime === undefined ? 'never' : clock(expireTime)
 }
 
-/** Each state with its class of colour. */
+/** The CSS colour class of each stream state. */
 export const STATE_TONES = { open: 'ok', closed: 'soft', abandoned: 'warn' } as const
 
 export function stateOf({ isClosed, isAbandoned }: StreamInfo): keyof typeof STATE_TONES {

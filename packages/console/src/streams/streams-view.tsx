@@ -1,4 +1,4 @@
-/** The streams of a topic, or one of them. */
+/** The Streams tab: lists a topic's streams, or shows one. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { oneLine } from '../base/bytes.ts'

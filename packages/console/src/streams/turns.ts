@@ -1,4 +1,6 @@
-/** The chunks of a stream as a conversation: pieces of one text are joined, and every other message stands alone. Pure. */
+/**
+ * Groups a stream's chunks into conversation turns: text deltas are joined, and every other message is its own turn.
+ */
 import { bytesOf, hexLines, textOf, visible } from '../base/bytes.ts'
 import { size } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
@@ -6,9 +8,9 @@ import type { Answer } from '../base/wire.ts'
 export type ViewedChunk = Answer<'ConsoleService', 'viewStream'>['chunks'][number]
 
 export interface Turn {
-  /** Offset of its first chunk. */
+  /** Offset of the first chunk in this conversation turn. */
   readonly offset: string
-  /** When its first and its last chunk were appended. */
+  /** Append times of the first and last chunk in this conversation turn. */
   readonly firstMs: number
   readonly lastMs: number
   readonly chunks: number
@@ -18,16 +20,16 @@ export interface Turn {
   readonly isInherited: boolean
 }
 
-/** What a chunk adds. Neighbours with the same `part` belong together. */
+/** The decoded content of one chunk. Adjacent chunks with the same `part` are joined. */
 interface Piece extends Pick<Turn, 'kind' | 'text'> {
   readonly part?: string
 }
 
-/** After such a silence, text begins a new turn, so that its time is shown. */
+/** After a gap this long, text starts a new conversation turn with its own timestamp. */
 const PAUSE_MS = 2_000
 const HEX_BYTES_MAX = 64
 
-/** @param isJoined false: one turn for each chunk, as it was sent */
+/** @param isJoined whether to join text deltas; if false, each chunk is shown as it was sent */
 export function turnsOf(chunks: readonly ViewedChunk[], contentType: string, isJoined: boolean): readonly Turn[] {
   const read = pieceReader(contentType, isJoined)
   const turns: Turn[] = []
@@ -47,7 +49,7 @@ export function turnsOf(chunks: readonly ViewedChunk[], contentType: string, isJ
 }
 
 function pieceReader(contentType: string, isJoined: boolean): (viewed: ViewedChunk) => Piece {
-  // A character may lie in two chunks.
+  // Share one decoder, because a UTF-8 character may span two chunks.
   const decoder = new TextDecoder()
   const isText = /^text\//i.test(contentType)
   const isJson = /^application\/json\s*(;|$)/i.test(contentType)
@@ -64,14 +66,14 @@ function pieceReader(contentType: string, isJoined: boolean): (viewed: ViewedChu
   }
 }
 
-/** Types of the AI SDK's chunks, and of those of AG-UI, which TanStack AI sends. */
+/** Text delta message types of the AI SDK, and of AG-UI, which TanStack AI sends. */
 const DELTAS: ReadonlyMap<unknown, Turn['kind']> = new Map([
   ['text-delta', 'text'],
   ['reasoning-delta', 'reasoning'],
   ['TEXT_MESSAGE_CONTENT', 'text'],
 ])
 
-/** The text in a message of a JSON stream; undefined: it is something else. */
+/** Extracts the text of a JSON stream message. Undefined if the message is neither a string nor a text delta. */
 function spoken(message: unknown): Piece | undefined {
   if (typeof message === 'string') return { kind: 'text', text: message, part: 'text' }
   const { type, id, messageId, delta } = (message ?? {}) as Readonly<Record<string, unknown>>

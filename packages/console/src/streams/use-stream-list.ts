@@ -1,13 +1,13 @@
-/** Asks for pages of streams until it has enough, the list ends, or somebody stops it. */
+/** A hook that loads pages of streams until it has enough, the list ends, or the user stops it. */
 import { useEffect, useState } from 'preact/hooks'
 import { CallError, call } from '../base/call.ts'
 import { type StreamInfo, stateOf } from './stream-text.ts'
 
 interface ListState {
-  /** The newest first. */
+  /** The streams found so far, newest first. */
   readonly streams: readonly StreamInfo[]
   readonly cursor: string
-  /** Records that are still to be looked at; undefined before the first answer. */
+  /** Number of records still to be scanned. Undefined before the first response. */
   readonly left: number | undefined
   readonly isFinished: boolean
   readonly isIncomplete: boolean
@@ -20,13 +20,16 @@ export interface StreamList extends ListState {
   readonly stop: () => void
 }
 
-/** Streams after which the list rests until somebody wants more. */
+/** Loading pauses after this many streams, until the user asks for more. */
 const ENOUGH = 100
 export const STREAMS_MAX = 2_000
 
 const NOTHING: ListState = { streams: [], cursor: '', left: undefined, isFinished: false, isIncomplete: false }
 
-/** For another topic or filter, the component needs another key. @param wantedState empty: any */
+/**
+ * Loads a topic's streams. Remount the component to change the topic or filter.
+ * @param wantedState state to filter by; empty matches any
+ */
 export function useStreamList(topic: string, prefix: string, wantedState: string): StreamList {
   const [state, setState] = useState(NOTHING)
   const [wanted, setWanted] = useState(ENOUGH)

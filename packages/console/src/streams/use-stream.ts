@@ -9,22 +9,22 @@ type View = Answer<'ConsoleService', 'viewStream'>
 
 export interface HeldStream extends Omit<View, 'chunks'> {
   readonly chunks: readonly ViewedChunk[]
-  /** Whether the stream has something before `chunks`. */
+  /** Whether the stream has data before `chunks`. */
   readonly hasEarlier: boolean
-  /** The page has no room for the rest, and reads no further. */
+  /** True if the chunk buffer filled up before the stream's end, so that reading has stopped. */
   readonly isFull: boolean
-  /** It has caught up once. From then on, old chunks make room for new ones. */
+  /** True once reading has reached the stream's end. New chunks then evict the oldest. */
   readonly isFollowing: boolean
 }
 
 const CHUNKS_MAX = 5_000
-/** Of the data in base64. */
+/** Maximum buffered stream data, in base64 characters. */
 const CHARACTERS_MAX = 1_048_576
 const LIVE_MS = 500
 
 /**
  * @param from an offset, `now`, or empty for the beginning
- * @param turn another one reads again
+ * @param turn a counter; changing it restarts the read
  */
 export function useStream(topic: string, stream: string, from: string, turn: number): Polled<HeldStream> {
   const subject = JSON.stringify([topic, stream, from, turn])
@@ -32,7 +32,7 @@ export function useStream(topic: string, stream: string, from: string, turn: num
   const load = async (signal: AbortSignal): Promise<HeldStream> => {
     let held = last.current?.subject === subject ? last.current.held : undefined
     do {
-      // A page that is full asks for the state only.
+      // Once the buffer is full, poll only the stream's state.
       const next = held === undefined ? { from } : { from: held.isFull ? 'now' : held.offset, id: held.id }
       const view = await call('ConsoleService', 'viewStream', { topic, stream, ...next }, signal)
       signal.throwIfAborted()
@@ -62,7 +62,7 @@ function withView(held: HeldStream | undefined, view: View, from: string): HeldS
   }
 }
 
-/** How many of the oldest chunks are beyond the bounds. */
+/** Counts the oldest chunks that exceed the buffer's limits. */
 function excessOf(chunks: readonly ViewedChunk[]): number {
   let characters = 0
   for (let at = chunks.length - 1; at >= 0; at--) {

@@ -1,4 +1,4 @@
-/** Whether a topic keeps an index by key. */
+/** The checkbox that enables a topic's key index. */
 import type { VNode } from 'preact'
 
 interface KeysFieldProps {

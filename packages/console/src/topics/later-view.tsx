@@ -1,4 +1,4 @@
-/** Records of a topic that wait until they are due. */
+/** The Later tab: lists and cancels a topic's scheduled records. */
 import type { ListedRules } from '@millrace/proto'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
@@ -162,13 +162,13 @@ function CancelManyDialog({ topic, path, onDone, onClose }: CancelManyProps): VN
   )
 }
 
-/** The next ones first. */
+/** Fetches a page of scheduled records in order of due time. */
 async function readPage(path: string, after: string, signal: AbortSignal): Promise<Page> {
   try {
     return await route<Page>('GET', `${path}?order=due${after === '' ? '' : `&after=${after}`}`, undefined, signal)
   } catch (error) {
     if (!(error instanceof CallError && error.code === 'UNSUPPORTED')) throw error
-    // An older node leads a partition.
+    // An older partition leader cannot sort by due time, so sort one page here.
     const { schedules, next } = await route<Page>('GET', `${path}?max=1000`, undefined, signal)
     return { schedules: schedules.toSorted((a, b) => (a.due ?? 0) - (b.due ?? 0)), isUnordered: next !== undefined }
   }

@@ -1,4 +1,4 @@
-/** Says so when results of a topic's jobs do not reach their partitions. */
+/** Warns when results are stuck in a topic's outboxes. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
@@ -6,11 +6,13 @@ import { counted, duration, named } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 
-/** A transfer takes milliseconds, and an election in its target a few seconds. */
+/**
+ * Age at which an outbox counts as stuck. A transfer takes milliseconds, and an election in its target a few seconds.
+ */
 const STUCK_MS = 5_000
 
 export function OutboxNotice({ topic }: { readonly topic: string }): VNode | null {
-  // The page says itself that partitions have no leader, and a cluster with older nodes has no outboxes.
+  // Ignore errors: leaderless partitions are reported elsewhere, and older nodes have no outboxes.
   const { data } = usePoll(signal => call('ResultService', 'describeOutbox', { topic }, signal), topic, 5_000)
   const stuck = (data?.targets ?? [])
     .filter(({ oldestTime }) => nowMs() - Number(oldestTime) >= STUCK_MS)

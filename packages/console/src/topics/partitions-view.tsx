@@ -1,4 +1,4 @@
-/** Where the records of a topic are. */
+/** The Partitions tab: leaders, replicas and offsets. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
@@ -112,7 +112,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
   )
 }
 
-/** None for callers who may not ask the nodes. */
+/** Returns the ids of unreachable nodes. Empty if the caller lacks the `monitor` permission. */
 function useSilentNodes(): readonly number[] {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
   const { data } = usePoll(

@@ -1,4 +1,4 @@
-/** How long a topic keeps its records. */
+/** Formats and edits a topic's retention settings. */
 import type { VNode } from 'preact'
 import { duration, parseDuration, parseSize, shortDuration, size } from '../base/quantities.ts'
 import { Field } from '../parts/sheet.tsx'
@@ -8,17 +8,17 @@ type Config = NonNullable<TopicRow['config']>
 
 export interface RetentionInput {
   readonly kind: 'age' | 'consumed'
-  /** Such as `7d`; `0`: for ever. */
+  /** Maximum record age, such as `7d`; `0` means unlimited. */
   readonly age: string
-  /** Of each partition; '': any. */
+  /** Maximum size per partition; empty means unlimited. */
   readonly size: string
-  /** `delete`, `compact` or `compact,delete`; only the first goes with `consumed`. */
+  /** `delete`, `compact` or `compact,delete`. The retention `consumed` requires `delete`. */
   readonly cleanupPolicy: string
-  /** `all` or `latest`; only the first goes with `consumed`. */
+  /** `all` or `latest`. The retention `consumed` requires `all`. */
   readonly keep: string
 }
 
-/** `kept 7 days`, without its first word. */
+/** Describes a topic's retention, such as `7 days`, to follow the word "kept". */
 export function keptText(config: Config): string {
   return `${limitsText(config)}${config.keep === 'latest' ? ', newest of each key' : ''}`
 }
@@ -50,7 +50,10 @@ export function retentionInput({
   }
 }
 
-/** Settings for the routes. @returns undefined where a value cannot be read */
+/**
+ * Converts the retention form into REST API settings.
+ * @returns undefined if a value is invalid
+ */
 export function retentionOf(input: RetentionInput): object | undefined {
   const { cleanupPolicy, keep } = input
   if (input.kind === 'consumed') return { retention: 'consumed', cleanupPolicy, keep }

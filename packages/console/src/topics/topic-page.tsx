@@ -1,4 +1,4 @@
-/** One topic: its records, partitions, groups, what waits to come, flows, and settings. */
+/** The page of one topic: records, partitions, consumer groups, scheduled records, flows and settings. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call } from '../base/call.ts'

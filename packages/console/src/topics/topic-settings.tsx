@@ -12,7 +12,7 @@ import { KeysField } from './keys-field.tsx'
 import { RetentionFields, retentionInput, retentionOf } from './retention.tsx'
 import type { TopicRow } from './topics-page.tsx'
 
-/** As `LIMITS.outboxWaitMs` of the nodes. */
+/** Must equal `LIMITS.outboxWaitMs`, the time for which deleting a topic waits for its outboxes. */
 const OUTBOX_WAIT_MS = 60_000
 
 interface TopicSettingsProps {

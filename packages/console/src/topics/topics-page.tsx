@@ -1,4 +1,4 @@
-/** All topics. */
+/** The page that lists and creates topics. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, route } from '../base/call.ts'
@@ -87,7 +87,7 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
   )
 }
 
-/** The way to the partitions that have no leader, behind the name of a topic. */
+/** A link to a topic's leaderless partitions, shown after its name. */
 export function LostLink({ row: { name, partitionsMissing } }: { readonly row: TopicRow }): VNode | null {
   if (partitionsMissing === 0) return null
   return (

@@ -1,14 +1,14 @@
-/** Why a batch of records is refused. The request around it is in order. */
+/** Why a Kafka record batch is rejected. The enclosing request is still valid. */
 export type BatchFault =
-  /** Damaged, or not as the protocol has it. */
+  /** The batch is damaged or malformed. */
   | 'corrupt'
-  /** A format of before Kafka 0.11. */
+  /** The batch uses a message format older than Kafka 0.11. */
   | 'old-format'
-  /** Of a transaction, or about one. */
+  /** The batch is transactional, or is a control batch. */
   | 'transactional'
-  /** Another one follows it in the records of a partition. */
+  /** The request has more than one batch for a partition. */
   | 'several'
-  /** Unpacked it has more bytes than allowed. */
+  /** The decompressed batch exceeds a size limit. */
   | 'too-large'
   | 'unknown-compression'
 

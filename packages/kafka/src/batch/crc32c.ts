@@ -1,9 +1,9 @@
 /** The checksum of record batches: CRC-32C, 16 bytes at a time. */
 
-/** The polynomial, bits reversed. */
+/** The CRC-32C polynomial in reversed bit order. */
 const POLYNOMIAL = 0x82f6_3b78
 
-/** Table `n` has what a byte does to the checksum that is `n` bytes further. */
+/** Builds the CRC slicing tables. Table `n` holds the CRC of each byte followed by `n` zero bytes. */
 function makeTables(count: number): readonly Int32Array[] {
   const tables = Array.from({ length: count }, () => new Int32Array(256))
   for (let byte = 0; byte < 256; byte++) {
@@ -19,14 +19,14 @@ function makeTables(count: number): readonly Int32Array[] {
   return tables
 }
 
-// As constants they are read faster.
+// Separate constants are faster to access than an array of tables.
 const TABLES = makeTables(16)
 const [T0, T1, T2, T3] = [TABLES[0]!, TABLES[1]!, TABLES[2]!, TABLES[3]!]
 const [T4, T5, T6, T7] = [TABLES[4]!, TABLES[5]!, TABLES[6]!, TABLES[7]!]
 const [T8, T9, T10, T11] = [TABLES[8]!, TABLES[9]!, TABLES[10]!, TABLES[11]!]
 const [T12, T13, T14, T15] = [TABLES[12]!, TABLES[13]!, TABLES[14]!, TABLES[15]!]
 
-/** Whether the first byte of a word is the lowest one, as on nearly all processors. */
+/** Whether the CPU is little-endian, which the word-wise CRC loop requires. */
 const HAS_WORDS = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 export function crc32c(bytes: Uint8Array): number {

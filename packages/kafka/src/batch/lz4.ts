@@ -1,4 +1,7 @@
-/** Opens and writes frames of LZ4. Their checksums are not compared: that of the batch covers the same bytes. */
+/**
+ * Compresses and decompresses LZ4 frames. Their checksums are not verified, since the batch's CRC covers the same
+ * bytes.
+ */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
@@ -7,13 +10,13 @@ import { BLOCK_BYTES, findRepetitions, MATCH_BYTES_MIN } from './repetitions.ts'
 const MARK = 0x184d_2204
 const UNPACKED_BLOCK = 0x8000_0000
 
-/** Flags of a frame. */
+/** Flag bits of the LZ4 frame descriptor. */
 const HAS_BLOCK_CHECKSUMS = 0x10
 const HAS_SIZE = 0x08
 const HAS_CHECKSUM = 0x04
 const HAS_DICTIONARY = 0x01
 
-/** @throws BatchError */
+/** @throws BatchError if the data is corrupt, or decompresses to more than `bytesMax` */
 export function* openLz4(packed: Uint8Array, bytesMax: number): Steps<Uint8Array> {
   const out = new Output(bytesMax)
   const view = new DataView(packed.buffer, packed.byteOffset, packed.length)
@@ -70,7 +73,7 @@ function* openBlock(block: Uint8Array, out: Output): Steps<void> {
   }
 }
 
-/** The mark; version 1 with independent blocks; blocks of 64 KiB; the checksum of these two bytes. */
+/** The LZ4 frame header: magic number, version 1 with independent blocks, 64 KiB block size, header checksum. */
 const FRAME_HEAD = Uint8Array.of(0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82)
 
 export function* packLz4(plain: Uint8Array): Steps<Uint8Array> {

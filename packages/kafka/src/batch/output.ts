@@ -1,10 +1,10 @@
-/** Where LZ4 and Snappy are packed and unpacked to. It grows with what is there, up to a limit. */
+/** A growable, size-limited output buffer for LZ4 and Snappy. */
 import { corrupt, tooLarge } from './batch-error.ts'
 
 const FIRST_BYTES = 16_384
-/** Fewer bytes are copied faster one by one. */
+/** Up to this length, a byte loop is faster than a bulk copy. */
 const LOOP_BYTES_MAX = 32
-/** Literals and repetitions that take about a millisecond. */
+/** Number of literals and matches that take about a millisecond to decompress. */
 const STEP_PARTS = 16_384
 
 export class Output {
@@ -26,7 +26,10 @@ export class Output {
     return this.#buffer.subarray(0, this.#length)
   }
 
-  /** Counts parts of the input, also empty ones. @returns whether it is time for a pause */
+  /**
+   * Counts decoded literals and matches, including empty ones.
+   * @returns whether it is time to yield
+   */
   endsStep(parts: number): boolean {
     this.#parts += parts
     if (this.#parts < STEP_PARTS) return false
@@ -34,7 +37,6 @@ export class Output {
     return true
   }
 
-  /** @throws BatchError */
   add(source: Uint8Array, from: number, bytes: number): void {
     const buffer = this.makeRoom(bytes)
     const at = this.#length
@@ -43,12 +45,15 @@ export class Output {
     this.#length += bytes
   }
 
-  /** The lowest 8 bits of the value. @throws BatchError */
+  /** Appends the lowest 8 bits of `value`. */
   addByte(value: number): void {
     this.makeRoom(1)[this.#length++] = value
   }
 
-  /** Repeats bytes that were written before. Those that it writes may be among them. @throws BatchError */
+  /**
+   * Copies a match from `distance` bytes back. Source and target may overlap.
+   * @throws BatchError for an invalid distance
+   */
   repeat(distance: number, bytes: number): void {
     const at = this.#length
     if (distance === 0 || distance > at) throw corrupt('the compressed data refers to bytes before its beginning')
@@ -58,7 +63,10 @@ export class Output {
     this.#length += bytes
   }
 
-  /** @throws BatchError */
+  /**
+   * Grows the buffer to hold `bytes` more.
+   * @throws BatchError if that exceeds the size limit
+   */
   makeRoom(bytes: number): Uint8Array {
     const needed = this.#length + bytes
     if (needed <= this.#buffer.length) return this.#buffer
@@ -70,5 +78,5 @@ export class Output {
   }
 }
 
-/** What beginning a block takes, as the time for so many literals. */
+/** The cost of starting a compressed block, expressed as a number of literals. */
 export const BLOCK_PARTS = 16

@@ -1,4 +1,4 @@
-/** Compresses records for consumers, without long turns of the event loop. */
+/** Compresses records for Kafka consumers without blocking the event loop for long. */
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
 import { inSteps, type Pause } from '../codec/steps.ts'
@@ -6,13 +6,13 @@ import { packLz4 } from './lz4.ts'
 import { packSnappy } from './snappy.ts'
 import type { Compression } from './unpack.ts'
 
-/** Fewer bytes take about a millisecond at most. */
+/** Input up to this size is compressed synchronously, which takes about a millisecond at most. */
 const AT_ONCE_BYTES_MAX = 32_768
-/** Each chunk is one way to another thread. */
+/** The zlib chunk size. Each chunk costs one round trip to the thread pool. */
 const CHUNK_BYTES = 262_144
 const GZIP_LEVEL = 4
 
-/** Node has four threads for zlib and for files together. Compression takes one of them, so that syncs do not wait for it. */
+/** Serialises compression, so that it occupies only one of libuv's four threads and never delays an fsync. */
 let threadIsFree: Promise<unknown> = Promise.resolve()
 
 /** @param compression zstd needs Node 22.15 or later */

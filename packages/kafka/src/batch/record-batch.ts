@@ -1,5 +1,5 @@
 /**
- * Batches of records as they are since Kafka 0.11:
+ * The record batch format of Kafka 0.11 and later:
  *
  *     0            8        12      16    17   21           23                27         35         43           51
  *     | first offset | length | epoch | 2 | crc | attributes | last - first | first time | last time | producer id |
@@ -20,9 +20,9 @@ export interface KafkaHeader {
 }
 
 export interface KafkaRecord {
-  /** From the base offset of a batch with gaps. Default: the record's position in the batch. */
+  /** Offset relative to the batch's base offset, for batches with gaps. Defaults to the record's index. */
   readonly offsetDelta?: number
-  /** Milliseconds since 1970. */
+  /** The record's timestamp in Unix milliseconds. */
   readonly timestamp: number
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
@@ -35,15 +35,15 @@ const CRC_AT = 17
 const ATTRIBUTES_AT = 21
 const HEAD_BYTES = 61
 const VERSION = 2
-/** A record has at least so many bytes, and its length. */
+/** Minimum encoded size of a Kafka record, including its length prefix. */
 const RECORD_BYTES_MIN = 7
-/** Of one record. Far more than can be stored: it only keeps a million of them from being made. */
+/** Maximum headers per record. This is far more than can be stored, and only bounds allocation while parsing. */
 const HEADERS_MAX = 1_024
 const IS_TRANSACTIONAL = 0x10
 const IS_CONTROL = 0x20
-/** Version 0, type 1. */
+/** Key of a Kafka commit marker: version 0, type 1. */
 const COMMIT_KEY = Uint8Array.of(0, 0, 0, 1)
-/** Version 0, epoch 0 of the coordinator. */
+/** Value of a Kafka commit marker: version 0, coordinator epoch 0. */
 const COMMIT_VALUE = new Uint8Array(6)
 const NO_HEADERS: readonly KafkaHeader[] = []
 
@@ -51,18 +51,21 @@ export interface RecordBatch {
   readonly baseOffset: number
   readonly compression: Compression
   readonly firstTimestamp: number
-  /** −1: none. */
+  /** −1 if the producer is not idempotent. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
   readonly count: number
-  /** As they are stored, compressed or not. */
+  /** The encoded records, possibly compressed. */
   readonly packed: Uint8Array
-  /** Bytes of the whole batch. Another one may follow. */
+  /** Size of the whole batch in bytes. Another batch may follow it. */
   readonly length: number
 }
 
-/** The first batch in `bytes`. @throws BatchError */
+/**
+ * Parses the first Kafka record batch in `bytes`.
+ * @throws BatchError if it is invalid or unsupported
+ */
 export function readBatch(bytes: Uint8Array): RecordBatch {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (bytes.length <= VERSION_AT) throw corrupt('the batch is cut off')
@@ -95,8 +98,8 @@ export function readBatch(bytes: Uint8Array): RecordBatch {
 }
 
 /**
- * The records of a batch, one after the other: thousands of them take a while, so the caller may pause in between. Keys and
- * values are views.
+ * Decompresses a batch, and iterates over its records lazily so that the caller can yield in between. Keys and values
+ * are not copied.
  *
  * @throws BatchError, from the call or from the iterator
  */
@@ -144,15 +147,14 @@ function readBytes(reader: Reader): Uint8Array | null {
   return length < 0 ? null : reader.bytes(length)
 }
 
-/** A batch of these records, which are not compressed. There has to be one at least. */
+/** Encodes one or more records as an uncompressed Kafka batch. */
 export function encodeBatch(baseOffset: number, records: readonly KafkaRecord[]): Uint8Array {
   return batchOf(baseOffset, records, 0)
 }
 
 /**
- * A control batch with one marker, which consumers pass over, with all offsets before it. It has the form of the commit of a
- * transaction, since all clients know that, and belongs to no producer. An empty batch, as compaction leaves it, would not
- * do: kafkajs fetches that again indefinitely.
+ * Encodes a control batch that makes consumers skip all offsets up to `offset`. It is a transaction commit marker
+ * without a producer, which all clients understand. An empty batch would not work: kafkajs refetches it indefinitely.
  */
 export function encodeMarker(offset: number, timestamp: number): Uint8Array {
   return batchOf(offset, [{ timestamp, key: COMMIT_KEY, value: COMMIT_VALUE, headers: NO_HEADERS }], IS_CONTROL)
@@ -173,13 +175,13 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   writer.int32(length - LENGTH_AT - 4)
   writer.int32(-1)
   writer.int8(VERSION)
-  // The checksum, which is known at the end.
+  // Placeholder for the CRC, which is filled in last.
   writer.int32(0)
   writer.int16(attributes)
   writer.int32(records.at(-1)!.offsetDelta ?? records.length - 1)
   writer.int64(firstTimestamp)
   writer.int64(lastTimestamp)
-  // No producer.
+  // Producer id, epoch and sequence are all unset.
   writer.int64(-1)
   writer.int16(-1)
   writer.int32(-1)
@@ -194,13 +196,15 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   return batch
 }
 
-/** @param plain a batch of {@link encodeBatch}, or a marker, which stays as it is */
+/** @param plain a batch from {@link encodeBatch}, or a control batch, which is not compressed */
 export async function compressBatch(plain: Uint8Array, compression: Compression, pause: Pause): Promise<Uint8Array> {
   if ((plain[ATTRIBUTES_AT + 1]! & IS_CONTROL) !== 0) return Uint8Array.from(plain)
   return withPackedRecords(plain, compression, await pack(plain.subarray(HEAD_BYTES), compression, pause))
 }
 
-/** The batch with `packed` instead of its records. It has memory of its own, so it may be kept. */
+/**
+ * Copies a batch with its records replaced by the compressed `packed`. The copy owns its memory, so it may be cached.
+ */
 export function withPackedRecords(plain: Uint8Array, compression: Compression, packed: Uint8Array): Uint8Array {
   const batch = Buffer.allocUnsafeSlow(HEAD_BYTES + packed.length)
   batch.set(plain.subarray(0, HEAD_BYTES))
@@ -229,7 +233,7 @@ function writeBytes(writer: Writer, bytes: Uint8Array | null): void {
   if (bytes !== null) writer.bytes(bytes)
 }
 
-/** Without its own length. */
+/** Returns a record's encoded size, excluding its length prefix. */
 function recordBytes({ key, value, headers }: KafkaRecord, number: number, delayMs: number): number {
   let bytes = 1 + varintBytes(delayMs) + varintBytes(number) + bytesBytes(key) + bytesBytes(value)
   bytes += varintBytes(headers.length)

@@ -1,6 +1,9 @@
-/** Finds bytes that have occurred before in a block, for LZ4 and Snappy. It takes the first match that it sees. */
+/** A greedy match finder for LZ4 and Snappy compression. */
 
-/** Both formats can express every distance within such a block. Searching it takes less than a millisecond. */
+/**
+ * The compression block size. LZ4 and Snappy can express every distance within it, and searching it takes under a
+ * millisecond.
+ */
 export const BLOCK_BYTES = 65_536
 export const MATCH_BYTES_MIN = 4
 /** LZ4 demands that no match begins within the last 12 bytes of a block, and that none covers the last 5. */
@@ -10,17 +13,17 @@ const HASH_BITS = 13
 /** After each 32 positions without a match the search takes longer steps, so random bytes cost little. */
 const MISSES_SHIFT = 5
 
-/** By the hash of four bytes, where they were seen last. Entries of earlier blocks do no harm: the bytes are compared. */
+/**
+ * Hash table of the last position of each four-byte sequence. Stale entries are harmless, since matches are verified.
+ */
 const lastSeen = new Uint16Array(1 << HASH_BITS)
 
-/**
- * Gets the bytes from `from` to `at`, which are new, and then `length` bytes that repeat those `distance` before them.
- */
+/** Receives the literals in [`from`, `at`), followed by a match of `length` bytes at `distance` back. */
 type OnMatch = (from: number, at: number, distance: number, length: number) => void
 
 /**
- * @param block of at most {@link BLOCK_BYTES}
- * @returns where the bytes after the last match begin
+ * @param block at most {@link BLOCK_BYTES} bytes
+ * @returns the position of the literals after the last match
  */
 export function findRepetitions(block: Uint8Array, onMatch: OnMatch): number {
   const view = new DataView(block.buffer, block.byteOffset, block.length)

@@ -1,14 +1,17 @@
-/** Opens Snappy: one block, or several behind each other as Java's clients write them. Writes one, which all clients read. */
+/**
+ * The Snappy codec. Reads a raw block or the multi-block framing of Java clients. Writes a raw block, which all clients
+ * read.
+ */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
 import { BLOCK_BYTES, findRepetitions } from './repetitions.ts'
 
-/** Java's library begins with this, and two versions. */
+/** Magic bytes of snappy-java's framing. Two version numbers follow them. */
 const JAVA_MARK = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
 const JAVA_HEAD_BYTES = 16
 
-/** @throws BatchError */
+/** @throws BatchError if the data is corrupt, or decompresses to more than `bytesMax` */
 export function* openSnappy(packed: Uint8Array, bytesMax: number): Steps<Uint8Array> {
   const out = new Output(bytesMax)
   yield* JAVA_MARK.every((byte, at) => packed[at] === byte) ? openBlocks(packed, out) : openBlock(packed, out)
@@ -97,7 +100,7 @@ function addLiteral(out: Output, source: Uint8Array, from: number, bytes: number
   if (bytes === 0) return
   if (bytes <= 60) out.addByte((bytes - 1) << 2)
   else {
-    // The length follows in two bytes.
+    // Snappy's tag 61 means that a two-byte literal length follows.
     out.addByte(61 << 2)
     out.addByte(bytes - 1)
     out.addByte((bytes - 1) >>> 8)

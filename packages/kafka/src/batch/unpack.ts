@@ -1,4 +1,4 @@
-/** Opens what producers have compressed, within a bound. */
+/** Decompresses producers' batches, up to a size limit. */
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
 import { inSteps, type Pause } from '../codec/steps.ts'
@@ -6,23 +6,26 @@ import { BatchError, corrupt, tooLarge } from './batch-error.ts'
 import { openLz4 } from './lz4.ts'
 import { openSnappy } from './snappy.ts'
 
-/** As the attributes of a batch have it. */
+/** Compression codecs, indexed by their id in a Kafka batch's attributes. */
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Compression = (typeof COMPRESSIONS)[number]
 
 const GZIP = { now: zlib.gunzipSync, later: promisify(zlib.gunzip) }
-/** Node 22 has it from 22.15 on. */
+/** Undefined before Node.js 22.15, which added zstd. */
 const ZSTD =
   (zlib.zstdDecompress as unknown) === undefined
     ? undefined
     : { now: zlib.zstdDecompressSync, later: promisify(zlib.zstdDecompress) }
 
-/** Fewer bytes take a few milliseconds at most, and usually less than the way to another thread and back. */
+/**
+ * Input up to this size is decompressed synchronously: that takes a few milliseconds at most, usually less than using
+ * the thread pool.
+ */
 const AT_ONCE_BYTES_MAX = 32_768
-/** Each chunk is one way to another thread. */
+/** The zlib chunk size. Each chunk costs one round trip to the thread pool. */
 const CHUNK_BYTES = 524_288
 
-/** @throws BatchError */
+/** @throws BatchError if the data is corrupt, or decompresses to more than `bytesMax` */
 export async function unpack(
   packed: Uint8Array,
   compression: Compression,

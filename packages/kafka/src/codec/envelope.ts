@@ -1,4 +1,4 @@
-/** What stands before each request and each answer. */
+/** The headers of Kafka requests and responses. */
 import type { Api, DraftOf, Fields, MessageOf } from '../messages/fields.ts'
 import { APIS } from '../messages/index.ts'
 import { answerSteps, requestSteps, skipTagged } from './message-codec.ts'
@@ -9,12 +9,16 @@ import { Writer } from './writer.ts'
 export interface RequestHead {
   readonly apiKey: number
   readonly version: number
-  /** Comes back with the answer. */
+  /** Echoed in the response, so that the client can match it to its request. */
   readonly correlationId: number
   readonly clientId: string | null
 }
 
-/** @param message without its length @throws ProtocolError */
+/**
+ * Parses a request header.
+ * @param message the request without its length prefix
+ * @throws ProtocolError if it is truncated
+ */
 export function readHead(message: Uint8Array): { readonly head: RequestHead; readonly reader: Reader } {
   const reader = new Reader(message)
   const apiKey = reader.int16()
@@ -25,12 +29,15 @@ export function readHead(message: Uint8Array): { readonly head: RequestHead; rea
   return { head: { apiKey, version, correlationId, clientId }, reader }
 }
 
-/** The request behind its head. @throws ProtocolError */
+/**
+ * Parses the request body that follows the header.
+ * @throws ProtocolError if it is malformed
+ */
 export function readBody<Q extends Fields>(api: Api<Q>, head: RequestHead, reader: Reader): MessageOf<Q> {
   return finish(readBodyInSteps(api, head, reader))
 }
 
-/** As {@link readBody}, for requests that may have long lists. */
+/** Parses a request body incrementally, for requests that may have long arrays. */
 export function readBodyInSteps<Q extends Fields>(
   api: Api<Q>,
   { version }: RequestHead,
@@ -40,7 +47,7 @@ export function readBodyInSteps<Q extends Fields>(
   return requestSteps(api, version, reader)
 }
 
-/** The answer to a request, with its length. */
+/** Encodes a response with its header and length prefix. */
 export function answerTo<A extends Fields>(
   api: Api<Fields, A>,
   head: RequestHead,
@@ -50,9 +57,9 @@ export function answerTo<A extends Fields>(
 }
 
 /**
- * As {@link answerTo}, for answers that may have long lists.
+ * Encodes a response incrementally, for responses that may have long arrays.
  *
- * @param writer an empty one; between steps it tells how long the answer has become
+ * @param writer an empty writer; the caller may check its length between steps
  */
 export function* answerInSteps<A extends Fields>(
   api: Api<Fields, A>,
@@ -61,7 +68,7 @@ export function* answerInSteps<A extends Fields>(
   writer: Writer,
 ): Steps<readonly Uint8Array[]> {
   writer.int32(correlationId)
-  // A client that has just connected does not know yet what the node speaks.
+  // The ApiVersions response header is never flexible: the client does not know the node's versions yet.
   if (version >= api.flexibleSince && api.key !== APIS.apiVersions.key) writer.uvarint(0)
   yield* answerSteps(api, version, answer, writer)
   const length = Buffer.allocUnsafe(4)

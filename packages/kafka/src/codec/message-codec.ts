@@ -1,6 +1,6 @@
 /**
- * Reads and writes messages by their descriptions. What follows from a version is worked out once. Lists are read and
- * written in steps, and those of requests are compared with their limits before their items are made.
+ * Encodes and decodes Kafka messages from their schemas, with one cached codec per version. Arrays are processed
+ * incrementally, and their lengths in requests are checked before allocation.
  */
 import { type Api, type DraftOf, type Field, type Fields, initialOf, type MessageOf } from '../messages/fields.ts'
 import { itemsMaxOf, REQUEST_LIMITS } from '../messages/request-limits.ts'
@@ -10,7 +10,7 @@ import { finish, type Steps } from './steps.ts'
 import { type Dialect, noValue, readLength, type ValueCodec, valueCodec, writeLength } from './value-codec.ts'
 import { Writer } from './writer.ts'
 
-/** For a list, or a group that contains one. `D`: what may be given to write it. */
+/** An incremental codec for an array, or a struct that contains one. `D` is the type accepted for writing. */
 interface SteppedCodec<T = unknown, D = T> {
   readonly hasSteps: true
   read(reader: Reader): Steps<T>
@@ -19,14 +19,14 @@ interface SteppedCodec<T = unknown, D = T> {
 
 type Codec = ValueCodec | SteppedCodec
 
-/** Items of lists in one step. */
+/** Number of array items processed between yields. */
 const STEP_ITEMS = 2_048
-/** A step also ends at each multiple of so many bytes of text that were read, or of bytes that were copied. */
+/** The codec also yields after this many bytes of strings read or data copied. */
 const STEP_BYTES = 262_144
 
 const cache = new WeakMap<Fields, Map<number, SteppedCodec>>()
 
-/** @throws ProtocolError, which is a LimitError for a request that contains too much */
+/** @throws ProtocolError for a malformed request; LimitError for one that exceeds a limit */
 export function requestSteps<Q extends Fields>(api: Api<Q>, version: number, reader: Reader): Steps<MessageOf<Q>> {
   return codecOf(api, api.request, version).read(reader)
 }
@@ -70,10 +70,10 @@ interface Member<C extends Codec = Codec> {
   readonly tag: number
 }
 
-/** The fields of a group that a version has. */
+/** The fields of a struct in one protocol version. */
 interface Layout {
   readonly plain: readonly Member[]
-  /** Undefined: the version has no tagged fields. */
+  /** Undefined if the protocol version has no tagged fields. */
   readonly tagged: readonly Member[] | undefined
   readonly initial: object
 }
@@ -132,12 +132,12 @@ function steppedGroup({ plain, tagged, initial }: Layout): SteppedCodec {
   }
 }
 
-/** For the head of a request, where none is known. */
+/** Skips the tagged fields of a request header, for which none are defined. */
 export function skipTagged(reader: Reader): void {
   readTagged(reader, [], {})
 }
 
-/** Those that this version of Millrace does not know are left out. */
+/** Reads tagged fields, and skips unknown tags. */
 function readTagged(reader: Reader, known: readonly Member[], group: Group): void {
   const count = reader.uvarint()
   reader.announce('tagged fields', count, REQUEST_LIMITS.taggedFieldsMax)

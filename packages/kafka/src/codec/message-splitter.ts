@@ -1,6 +1,6 @@
 /**
- * Cuts the bytes of a connection into messages, each of which stands behind its length. The length is known before memory
- * is taken for the message, so that the caller can refuse it or wait for room.
+ * Splits a connection's bytes into length-prefixed messages. The length is exposed before allocation, so that the
+ * caller can reject the message or wait for memory budget.
  */
 import { ProtocolError } from './protocol-error.ts'
 
@@ -8,10 +8,10 @@ const LENGTH_BYTES = 4
 const NO_BYTES = new Uint8Array(0)
 
 export class MessageSplitter {
-  /** Received, and not yet part of a message. */
+  /** Received bytes that have not been consumed yet. */
   #rest: Uint8Array = NO_BYTES
   #length: number | undefined
-  /** Of a message that comes in several pieces. */
+  /** Reassembly buffer for a message that arrives in several chunks. */
   #partial: Uint8Array | undefined
   #filled = 0
 
@@ -20,9 +20,9 @@ export class MessageSplitter {
   }
 
   /**
-   * Of the message that is coming; undefined: not known yet.
+   * Returns the next message's length, or undefined if its prefix has not arrived.
    *
-   * @throws ProtocolError
+   * @throws ProtocolError for a negative length
    */
   nextLength(): number | undefined {
     if (this.#length !== undefined || this.#rest.length < LENGTH_BYTES) return this.#length
@@ -35,10 +35,11 @@ export class MessageSplitter {
   }
 
   /**
-   * Takes the memory for the message that is coming.
+   * Assembles the next message, and allocates its buffer if needed.
    *
-   * @returns the message once it is whole, without its length; a view where it came in one piece
-   * @throws ProtocolError
+   * @returns the complete message without its length prefix, uncopied if it arrived in one chunk; undefined while it is
+   * incomplete
+   * @throws ProtocolError for a negative length
    */
   take(): Uint8Array | undefined {
     const length = this.nextLength()

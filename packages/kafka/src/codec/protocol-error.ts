@@ -1,4 +1,4 @@
-/** Bytes that are no request of this protocol. Where the next one begins is not known, so the connection has to end. */
+/** A malformed Kafka request. The start of the next request is unknown, so the connection must be closed. */
 export class ProtocolError extends Error {
   constructor(message: string) {
     super(message)
@@ -6,7 +6,7 @@ export class ProtocolError extends Error {
   }
 }
 
-/** A request contains more than is allowed. Its head was read, so it can be answered. */
+/** A request exceeds a limit. Its header was parsed, so an error response can be sent. */
 export class LimitError extends ProtocolError {
   constructor(what: string, max: number) {
     super(`a request may have at most ${max} ${what}`)

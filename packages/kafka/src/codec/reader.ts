@@ -1,18 +1,18 @@
-/** Reads values as the protocol writes them. Every length is compared with what is there before memory is taken. */
+/** Reads the primitive types of Kafka's protocol. Every length is bounds-checked before allocation. */
 import { LimitError, ProtocolError } from './protocol-error.ts'
 
 const TWO_32 = 0x1_0000_0000
 
 export class Reader {
   at = 0
-  /** Items of lists that were read. */
+  /** Number of array items read so far. */
   items = 0
-  /** Of the texts that were read. */
+  /** Total bytes of the strings read so far. */
   textBytes = 0
   readonly #bytes: Buffer
   #counts: Map<string, number> | undefined
 
-  /** @param bytes must not change while values are in use: those of bytes are views */
+  /** @param bytes must not change while decoded values are in use, since byte fields are views of it */
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
@@ -37,7 +37,7 @@ export class Reader {
     return this.#bytes.readUInt32BE(this.#take(4))
   }
 
-  /** Not exact above 2^53. */
+  /** A 64-bit integer as a JavaScript number, which loses precision above 2^53. */
   int64(): number {
     return this.int32() * TWO_32 + this.uint32()
   }
@@ -46,13 +46,13 @@ export class Reader {
     return this.#number(5)
   }
 
-  /** As records have them: zigzag, up to 64 bits. Not exact above 2^53. */
+  /** Reads a zigzag varint of up to 64 bits. Loses precision above 2^53. */
   varint(): number {
     const value = this.#number(10)
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2
   }
 
-  /** A view. */
+  /** Returns the next `length` bytes without copying them. */
   bytes(length: number): Uint8Array {
     const from = this.#take(length)
     return this.#bytes.subarray(from, from + length)
@@ -65,9 +65,9 @@ export class Reader {
   }
 
   /**
-   * Counts the items of a list before they are read.
+   * Checks an array's length before its items are read.
    *
-   * @param max of all lists of this name in the message
+   * @param max limit on the total items of all arrays with this field name in the message
    */
   announce(name: string, count: number, max: number): void {
     if (count === 0) return

@@ -1,7 +1,7 @@
 /** Work that yields about every millisecond, so that its caller can pause for other tasks. */
 export type Steps<T> = Generator<void, T, void>
 
-/** Does all the steps at once. */
+/** Runs all steps synchronously. */
 export function finish<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next()
@@ -9,10 +9,10 @@ export function finish<T>(steps: Steps<T>): T {
   }
 }
 
-/** Called between two steps. The work goes on when the promise is fulfilled, or at once if there is none. */
+/** Called between two steps. The work resumes when the returned promise resolves, or immediately if there is none. */
 export type Pause = () => Promise<void> | undefined
 
-/** @returns no promise for work of one step */
+/** Runs the steps with pauses between them. Returns synchronously if there is only one step. */
 export function inSteps<T>(steps: Steps<T>, pause: Pause): T | Promise<T> {
   const first = steps.next()
   return first.done === true ? first.value : laterSteps(steps, pause)

@@ -5,7 +5,7 @@ import { LimitError } from './protocol-error.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-/** For what contains no list. */
+/** A codec for values without arrays, which never needs to yield. */
 export interface ValueCodec<T = unknown> {
   readonly hasSteps: false
   read(reader: Reader): T
@@ -14,7 +14,7 @@ export interface ValueCodec<T = unknown> {
 
 export interface Dialect {
   readonly version: number
-  /** Short lengths, and tagged fields at the end of each group. */
+  /** Whether the version is flexible (KIP-482): compact lengths, and tagged fields after each struct. */
   readonly isFlexible: boolean
   readonly isRequest: boolean
 }
@@ -41,7 +41,7 @@ const NUMBERS: Readonly<Record<Exclude<Scalar, 'text' | 'bytes'>, Omit<ValueCode
   },
 }
 
-/** Lengths are short and one more than they say in flexible versions, where 0 is null; elsewhere that is −1. */
+/** Reads a length, where −1 means null. Flexible versions encode it as an unsigned varint of length + 1. */
 export function readLength(reader: Reader, isFlexible: boolean, isShort: boolean): number {
   if (isFlexible) return reader.uvarint() - 1
   return isShort ? reader.int16() : reader.int32()
@@ -82,14 +82,17 @@ function checkText(reader: Reader, length: number): void {
   if (reader.textBytes + length > textsBytesMax) throw new LimitError('bytes in all its texts', textsBytesMax)
 }
 
-/** An answer may quote a text that is as long as a text can be. It is cut then: clients could not read more. */
+/**
+ * Encodes a string. Truncates it in responses, since quoting a maximum-length string would exceed what clients can
+ * read.
+ */
 function textBytes(text: string, isRequest: boolean): Uint8Array {
   const bytes = utf8.encode(text)
   const { textBytesMax } = REQUEST_LIMITS
   return isRequest || bytes.length <= textBytesMax ? bytes : bytes.subarray(0, textBytesMax)
 }
 
-/** Clients say null for nothing in places where the protocol does not have it. */
+/** Decodes null as empty in non-nullable fields, where some clients send it anyway. */
 export function noValue<T>(mayBeNull: boolean, empty: T): T | null {
   return mayBeNull ? null : empty
 }

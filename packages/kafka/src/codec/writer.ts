@@ -1,15 +1,18 @@
-/** Writes values as the protocol has them. Large bytes are not copied: the message becomes several parts. */
+/**
+ * Writes the primitive types of Kafka's protocol. Large byte arrays are not copied, so a message may consist of several
+ * buffers.
+ */
 
 const FIRST_BYTES = 256
-/** Longer ones are parts of their own, unless there is room for them. */
+/** A longer byte array is referenced instead of copied, unless it fits into the current buffer. */
 const COPIED_BYTES_MAX = 4_096
-/** A buffer of this size is not copied to a larger one, but becomes a part. */
+/** Once a buffer reaches this size, a new one is started instead of growing it. */
 const PART_BYTES = 262_144
 const TWO_32 = 0x1_0000_0000
 const NUMBER_BYTES_MAX = 10
 
 export class Writer {
-  /** Items of lists that were written. */
+  /** Number of array items written so far. */
   items = 0
   readonly #parts: Uint8Array[] = []
   #buffer: Buffer
@@ -17,23 +20,22 @@ export class Writer {
   #partsLength = 0
   #notCopied = 0
 
-  /** @param bytes that are expected; more is no error */
+  /** @param bytes initial capacity; the buffer grows as needed */
   constructor(bytes: number = FIRST_BYTES) {
-    // The last number needs room, too.
+    // Writing a varint reserves its maximum size, so allow for that at the end.
     this.#buffer = Buffer.allocUnsafe(bytes + NUMBER_BYTES_MAX)
   }
 
-  /** Bytes so far. */
   get length(): number {
     return this.#partsLength + this.#at
   }
 
-  /** Without the large bytes, which take no time. */
+  /** Bytes written so far, excluding large arrays that were referenced instead of copied. */
   get copiedLength(): number {
     return this.length - this.#notCopied
   }
 
-  /** The message. Nothing may be written afterwards. */
+  /** Returns the message's buffers. Nothing may be written afterwards. */
   finish(): readonly Uint8Array[] {
     this.#endPart()
     return this.#parts
@@ -57,7 +59,7 @@ export class Writer {
     this.#at = this.#buffer.writeUInt32BE(value - high * TWO_32, this.#at + 4)
   }
 
-  /** As records have them: zigzag. */
+  /** Writes a zigzag varint, as used in Kafka records. */
   varint(value: number): void {
     this.uvarint(zigzag(value))
   }

@@ -1,9 +1,9 @@
 /**
- * One group of the classic protocol on its coordinator: who belongs to it, and which generation of members has agreed on what
- * each of them reads. One member, the leader, divides the partitions; this passes on what it says.
+ * The coordinator's state machine for one consumer group of Kafka's classic protocol: members, generations and
+ * assignments. The group's leader assigns the partitions, and the coordinator relays them.
  *
- * It has no clock and no connection. Every call is told the time, and `tick` has to follow at `nextMs` at the latest. Each
- * request gets one answer, perhaps later.
+ * The class has no clock and does no I/O. Callers pass the time, and must call `tick` by `nextMs`. Each request gets
+ * exactly one response, possibly later.
  */
 import { KafkaError } from '../messages/error-codes.ts'
 import { asksForSameTopics, CONSUMER_PROTOCOL } from './consumer-protocol.ts'
@@ -22,39 +22,42 @@ import {
 export type ClassicState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 export interface ClassicGroupOptions {
-  /** How long a group without members waits for others after the first one. */
+  /** The initial rebalance delay: how long an empty consumer group waits for more members after the first. */
   readonly gatherMs: number
-  /** @param name of the instance, or else of the client */
+  /** @param name the static instance id, or else the client id */
   readonly newMemberId: (name: string) => string
-  /** Whether `newMemberId` has made it; otherwise another coordinator has. */
+  /** Whether this coordinator's `newMemberId` generated the member id. */
   readonly isOwnId: (memberId: string) => boolean
-  /** Rises with each call, also across groups: commits of an earlier one are told from later ones. */
+  /** Returns a generation id that rises across all consumer groups, so that stale commits can be recognised. */
   readonly nextGeneration: () => number
-  /** Generations below it were those of another coordinator. */
+  /** Lower generation ids belong to an earlier coordinator. */
   readonly firstGeneration: number
-  /** Called when an id that `join` has returned is neither that of a member nor promised any more. */
+  /** Called when a member id that `join` returned is removed, whether it was active or pending. */
   readonly onGone: (memberId: string) => void
 }
 
 const NEVER = Number.POSITIVE_INFINITY
-/** A client joins with its new id at once. Until then it holds up the next generation. */
+/**
+ * Maximum lifetime of a pending member id. A client normally rejoins with it immediately, and blocks the rebalance
+ * until then.
+ */
 const PROMISE_MS_MAX = 30_000
 
 export class ClassicGroup {
   readonly #options: ClassicGroupOptions
   readonly #members = new Map<string, GroupMember>()
-  /** Ids that were given to new members, and until when these may join with them. */
+  /** Pending member ids, issued with MEMBER_ID_REQUIRED, and their deadlines. */
   readonly #promised = new Map<string, number>()
   #state: ClassicState = 'Empty'
   #generation = 0
   #leader = ''
   #protocolType = ''
   #protocol = ''
-  /** A new generation begins with those that are there then, while the group prepares one. */
+  /** Deadline of a rebalance's join phase. The new generation then starts with the members that have joined. */
   #joinByMs = NEVER
-  /** It does not begin before. */
+  /** Earliest time at which the next generation may start. */
   #gatherUntilMs = 0
-  /** Members that have not asked for their partitions are lost then. */
+  /** Members that have not sent SyncGroup by this time are removed. */
   #syncByMs = NEVER
 
   constructor(options: ClassicGroupOptions) {
@@ -81,7 +84,7 @@ export class ClassicGroup {
     return [...this.#members.values()]
   }
 
-  /** Whether nobody belongs to it, or is about to. */
+  /** Whether the consumer group has no members and no pending member ids. */
   get isEmpty(): boolean {
     return this.#members.size + this.#promised.size === 0
   }
@@ -93,15 +96,18 @@ export class ClassicGroup {
     return Math.min(this.#joinByMs, this.#syncByMs, gather, ...this.#promised.values(), ...lost)
   }
 
-  /** @returns the id of the member that the request has made or changed, or that was promised to it */
+  /**
+   * Handles JoinGroup.
+   * @returns the id of the member that was added, updated or made pending, if any
+   */
   join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string | undefined {
     const { memberId, instanceId } = request
     if (!this.#hasCommonProtocol(request)) answer(refusedJoin(KafkaError.INCONSISTENT_GROUP_PROTOCOL, memberId))
     else if (memberId === '') return this.#joinNew(request, nowMs, answer)
     else if (this.#isFenced(memberId, instanceId)) answer(refusedJoin(KafkaError.FENCED_INSTANCE_ID, memberId))
     else {
-      // Members of another coordinator keep their ids. With new ones, a client that asks twice at once would be two members.
-      // One that has left does not come back with a late request.
+      // Members from another coordinator keep their ids; otherwise two concurrent requests of one client would create
+      // two members. A member that has left cannot rejoin through a delayed request.
       const member = this.#members.get(memberId)
       const isPromised = this.#promised.delete(memberId)
       if (member !== undefined) return this.#joinAgain(member, request, nowMs, answer) ? memberId : undefined
@@ -132,7 +138,7 @@ export class ClassicGroup {
     if (this.#state === 'CompletingRebalance') {
       if (memberId !== this.#leader) return
       const byMember = new Map(assignments.map(({ memberId: id, assignment }) => [id, assignment]))
-      // Copies: a view would keep the memory of the whole request.
+      // Copy each assignment, since a view would retain the whole request buffer.
       for (const each of this.members) each.assignment = new Uint8Array(byMember.get(each.id) ?? NOTHING)
       this.#state = 'Stable'
       this.#syncByMs = NEVER
@@ -148,8 +154,8 @@ export class ClassicGroup {
   }
 
   /**
-   * Whether this member may commit positions. Without members, tools may: they have no generation. Members of another
-   * coordinator may commit before they join again, and each partition decides whether they are too late.
+   * Checks whether a member may commit offsets. Admin tools, which have no generation, may commit to an empty consumer
+   * group. Members from another coordinator may commit before rejoining; each partition rejects stale commits.
    */
   checkCommit(position: MemberPosition, nowMs: number): KafkaError {
     if (this.#isFenced(position.memberId, position.instanceId)) return KafkaError.FENCED_INSTANCE_ID
@@ -161,7 +167,10 @@ export class ClassicGroup {
     return this.#state === 'CompletingRebalance' ? KafkaError.REBALANCE_IN_PROGRESS : KafkaError.NONE
   }
 
-  /** @param memberId '' where only the name of the instance is known */
+  /**
+   * Handles LeaveGroup.
+   * @param memberId empty if only the static instance id is known
+   */
   leave(memberId: string, instanceId: string | null, nowMs: number): KafkaError {
     if (this.#promised.has(memberId)) {
       this.expel([memberId], nowMs)
@@ -174,7 +183,7 @@ export class ClassicGroup {
     return KafkaError.NONE
   }
 
-  /** Removes members and promised ids. */
+  /** Removes members and pending member ids. */
   expel(ids: readonly string[], nowMs: number): void {
     for (const id of ids) if (this.#promised.has(id)) this.#forget(id)
     this.#remove(
@@ -192,7 +201,7 @@ export class ClassicGroup {
       nowMs,
     )
     if (this.#joinByMs <= nowMs) {
-      // A member with a name may come back: it keeps its place for as long as its session lasts.
+      // Static members stay in the group until their session expires.
       this.#remove(
         this.members.filter(({ isJoining, request }) => !isJoining && request.instanceId === null),
         nowMs,
@@ -202,7 +211,7 @@ export class ClassicGroup {
     } else this.#beginIfReady(nowMs)
   }
 
-  /** Ends the group on this coordinator: everybody who waits gets this answer. */
+  /** Closes the consumer group on this coordinator, and fails all pending requests with `error`. */
   close(error: KafkaError): void {
     for (const member of this.members) member.refuse(error)
     for (const id of [...this.#members.keys(), ...this.#promised.keys()]) this.#forget(id)
@@ -227,7 +236,7 @@ export class ClassicGroup {
     return id
   }
 
-  /** @param gatherMs as for `#prepare` */
+  /** @param gatherMs minimum time that a previously empty consumer group waits for more members */
   #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void, gatherMs = 0): void {
     const member = new GroupMember(id, request, nowMs)
     this.#members.set(id, member)
@@ -235,7 +244,7 @@ export class ClassicGroup {
     this.#prepare(nowMs, gatherMs)
   }
 
-  /** A member with a name was restarted. It goes on where it was, and the others notice nothing (KIP-345). */
+  /** Replaces a restarted static member. If possible, it keeps its assignment without a rebalance (KIP-345). */
   #replace(
     old: GroupMember,
     id: string,
@@ -256,12 +265,16 @@ export class ClassicGroup {
       return
     }
     const generation = this.#generationFor(member)
-    // Only a leader watches for new partitions (KIP-814). An older one is told of another leader, or it would divide them again.
+    // Only the group's leader watches for new partitions (KIP-814). An older client gets the previous leader id, or it
+    // would reassign them.
     if (request.maySkipAssignment) answer({ ...generation, skipAssignment: this.#leader === id })
     else answer({ ...generation, leader: leaderBefore, members: [] })
   }
 
-  /** The rest of what a member says changes with each start: its last generation, and the partitions that it had. */
+  /**
+   * Whether a static member can be replaced without a rebalance. Only subscribed topics are compared, since other
+   * metadata changes at each restart.
+   */
   #keepsAssignments(old: GroupMember, member: GroupMember): boolean {
     const protocol = this.#protocol
     if (this.#state !== 'Stable' || this.#electProtocol() !== protocol) return false
@@ -269,10 +282,13 @@ export class ClassicGroup {
     return asksForSameTopics(old.metadataFor(protocol), member.metadataFor(protocol))
   }
 
-  /** @returns whether the request replaces the one before */
+  /**
+   * Handles JoinGroup from a known member.
+   * @returns whether the request replaced the member's previous one
+   */
   #joinAgain(member: GroupMember, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): boolean {
     const isSame = member.saysTheSame(request)
-    // The answer before this one did not arrive. A leader that asks again wants to divide the partitions again.
+    // An unchanged join means that the last response was lost, except from the group's leader, which wants a rebalance.
     const knowsGeneration = this.#state === 'Stable' && member.id !== this.#leader
     if (isSame && (this.#state === 'CompletingRebalance' || knowsGeneration)) {
       member.noteActivity(nowMs)
@@ -294,7 +310,10 @@ export class ClassicGroup {
     this.#prepare(nowMs)
   }
 
-  /** All members have to join again. @param gatherMs how long a group that was empty waits for others at least */
+  /**
+   * Starts a rebalance.
+   * @param gatherMs minimum time that a previously empty consumer group waits for more members
+   */
   #prepare(nowMs: number, gatherMs = 0): void {
     if (this.#state !== 'PreparingRebalance') {
       for (const member of this.members) if (member.isSyncing) member.refuse(KafkaError.REBALANCE_IN_PROGRESS)
@@ -319,7 +338,7 @@ export class ClassicGroup {
     if (this.#state === 'PreparingRebalance' && hasGathered && this.#canBegin) this.#begin(nowMs)
   }
 
-  /** The next generation, of those that have joined. */
+  /** Starts the next generation with the members that have joined. */
   #begin(nowMs: number): void {
     const joined = this.members.filter(({ isJoining }) => isJoining)
     if (joined.length === 0 && this.#members.size > 0) {
@@ -342,7 +361,9 @@ export class ClassicGroup {
     for (const member of joined) member.answerJoin(this.#generationFor(member), nowMs)
   }
 
-  /** The one that most members prefer, of those that all of them know. With as many votes, the present one stays. */
+  /**
+   * Elects the assignment protocol that most members prefer among those that all support. The current one wins a tie.
+   */
   #electProtocol(): string {
     const [first, ...others] = this.members
     const isKnownToAll = (name: string): boolean =>
@@ -380,7 +401,7 @@ export class ClassicGroup {
     member.answerSync(answer, nowMs)
   }
 
-  /** Whether there is a way to divide partitions that all members would know. */
+  /** Whether the joining member supports an assignment protocol that all other members support. */
   #hasCommonProtocol({ memberId, protocolType, protocols }: JoinRequest): boolean {
     const others = this.members.filter(({ id }) => id !== memberId)
     if (protocolType === '' || protocols.length === 0) return false
@@ -395,13 +416,13 @@ export class ClassicGroup {
     return this.members.find(({ request }) => request.instanceId === name)
   }
 
-  /** By its name, where the request says one. */
+  /** Finds a member by static instance id if one is given, else by member id. */
   #find(memberId: string, instanceId: string | null): GroupMember | undefined {
     const member = this.#members.get(memberId)
     return instanceId === null || member?.request.instanceId === instanceId ? member : this.#instance(instanceId)
   }
 
-  /** Whether another member has the name of this one. */
+  /** Whether another member has taken over this static instance id. */
   #isFenced(memberId: string, instanceId: string | null): boolean {
     if (instanceId === null || memberId === '') return false
     const named = this.#instance(instanceId)
@@ -429,15 +450,15 @@ export class ClassicGroup {
 }
 
 /**
- * How long the first member that comes from another coordinator waits for the others, which work on until they notice the
- * change. Alone in a generation, a worker of Kafka Connect would start their tasks a second time, and a Schema Registry would
- * be a second leader. Consumers do not wait: partitions refuse the commits of earlier generations.
+ * How long the first member to arrive after a coordinator change waits for the others, which are still working. Alone
+ * in a generation, a Kafka Connect worker would duplicate their tasks, and a Schema Registry would become a second
+ * leader. Consumers need not wait, since partitions reject commits of earlier generations.
  */
 function regatherMs({ protocolType, sessionTimeoutMs, rebalanceTimeoutMs }: JoinRequest): number {
   return protocolType === CONSUMER_PROTOCOL ? 0 : Math.min(sessionTimeoutMs, rebalanceTimeoutMs)
 }
 
-/** @param said null: nothing */
+/** @param said the value in the request; null if the client omitted it */
 function isOther(said: string | null, known: string): boolean {
   return said !== null && said !== known
 }

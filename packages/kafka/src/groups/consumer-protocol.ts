@@ -1,14 +1,14 @@
 /**
- * The topics in what consumers tell each other through their group: Kafka's ConsumerProtocolSubscription and
- * ConsumerProtocolAssignment. Programs may send other bytes, so a list that cannot be read names no topic.
+ * Extracts topics from Kafka's ConsumerProtocolSubscription and ConsumerProtocolAssignment. Clients may send arbitrary
+ * bytes, so a malformed list counts as empty.
  */
 import { ProtocolError } from '../codec/protocol-error.ts'
 import { Reader } from '../codec/reader.ts'
 
-/** The protocol type of groups whose members use these forms. */
+/** The protocol type of ordinary Kafka consumers. */
 export const CONSUMER_PROTOCOL = 'consumer'
 
-/** Since when a subscription has the partitions that its member still reads. */
+/** The first subscription version that lists the member's owned partitions. */
 const OWNED_VERSION = 1
 const PARTITION_BYTES = 4
 
@@ -28,7 +28,7 @@ export function addSubscribedTopics(topics: Set<string>, metadata: Uint8Array, m
   })
 }
 
-/** Whether two subscriptions ask for the same topics. What their members still read does not count. */
+/** Whether two subscriptions name the same topics, ignoring owned partitions. */
 export function asksForSameTopics(one: Uint8Array, other: Uint8Array): boolean {
   return askedTopics(one).symmetricDifference(askedTopics(other)).size === 0
 }
@@ -42,7 +42,7 @@ function askedTopics(metadata: Uint8Array): ReadonlySet<string> {
   return topics
 }
 
-/** The partitions of one topic that a member gets, as far as they can be read. They need not exist. */
+/** Returns a topic's partitions in an assignment, up to any malformed part. The partitions need not exist. */
 export function assignedPartitions(assignment: Uint8Array, topic: string): readonly number[] {
   const partitions: number[] = []
   whileReadable(assignment, reader => {

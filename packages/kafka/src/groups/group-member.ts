@@ -1,16 +1,16 @@
-/** A member of a classic group, and what it is told. */
+/** A member of a classic Kafka consumer group, and its requests and responses. */
 import { KafkaError } from '../messages/error-codes.ts'
 
-/** A way to divide partitions that the member knows, with what the member says for it. */
+/** An assignment protocol that a member supports, with the member's metadata for it. */
 export interface GroupProtocol {
   readonly name: string
   readonly metadata: Uint8Array
 }
 
 export interface JoinRequest {
-  /** '': a new one. */
+  /** Empty for a new member. */
   readonly memberId: string
-  /** The member keeps its partitions when it comes back under this name. */
+  /** The `group.instance.id` of a static member, which keeps its partitions across restarts. */
   readonly instanceId: string | null
   readonly clientId: string
   readonly address: string
@@ -18,9 +18,12 @@ export interface JoinRequest {
   readonly rebalanceTimeoutMs: number
   readonly protocolType: string
   readonly protocols: readonly GroupProtocol[]
-  /** Whether a new member is told its id first, and joins with it. Otherwise one that tries again counts twice for a while. */
+  /**
+   * Whether a new member must rejoin after MEMBER_ID_REQUIRED. Without that step, a retried join temporarily counts as
+   * two members.
+   */
   readonly needsId: boolean
-  /** Whether it can be told that it leads and that the partitions are divided already. */
+  /** Whether the client supports `skipAssignment` (KIP-814). */
   readonly maySkipAssignment: boolean
 }
 
@@ -30,11 +33,11 @@ export interface JoinAnswer {
   readonly generation: number
   readonly protocolType: string | null
   readonly protocol: string | null
-  /** The member that divides the partitions. */
+  /** Id of the member that assigns the partitions. */
   readonly leader: string
-  /** The leader is not to divide the partitions: it only watches the topics of the members. */
+  /** Tells the consumer group's leader to keep the current assignment, and only watch the members' topics. */
   readonly skipAssignment: boolean
-  /** All members, for the leader. */
+  /** All members of the consumer group. Only its leader receives them. */
   readonly members: readonly {
     readonly memberId: string
     readonly instanceId: string | null
@@ -42,7 +45,7 @@ export interface JoinAnswer {
   }[]
 }
 
-/** Who asks, as far as the group can check it. */
+/** The member identity and generation that a request claims. */
 export interface MemberPosition {
   readonly memberId: string
   readonly instanceId: string | null
@@ -50,10 +53,10 @@ export interface MemberPosition {
 }
 
 export interface SyncRequest extends MemberPosition {
-  /** Null: the client does not say it. */
+  /** Null if the client did not send the protocol type. */
   readonly protocolType: string | null
   readonly protocol: string | null
-  /** What each member reads, from the leader. */
+  /** Each member's assignment. Only the consumer group's leader sends them. */
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[]
 }
 
@@ -65,16 +68,16 @@ export interface SyncAnswer {
 }
 
 export const NOTHING: Uint8Array = new Uint8Array(0)
-/** Joins, and syncs, of one member that wait. The oldest of more is told to ask again. */
+/** Maximum pending join requests, and sync requests, per member. Beyond that, the oldest gets REBALANCE_IN_PROGRESS. */
 const WAITING_MAX = 4
 
 export class GroupMember {
   readonly id: string
   request: JoinRequest
   assignment: Uint8Array = NOTHING
-  /** When it is lost without another sign of life. */
+  /** When the member's session expires unless it sends another request. */
   #silentMs: number
-  /** Requests that wait, several where a client did not wait for the answer to the first. All get the same. */
+  /** Callbacks of pending join requests. A client that retries has several, and all get the same response. */
   #joined: ((answer: JoinAnswer) => void)[] = []
   #synced: ((answer: SyncAnswer) => void)[] = []
 
@@ -92,7 +95,7 @@ export class GroupMember {
     return this.#synced.length > 0
   }
 
-  /** When the member is lost. One that waits for an answer has nothing to say. */
+  /** When the member's session expires. It never expires while a join or sync request is pending. */
   get lostMs(): number {
     return this.isJoining || this.isSyncing ? Number.POSITIVE_INFINITY : this.#silentMs
   }
@@ -105,7 +108,7 @@ export class GroupMember {
     return this.request.protocols.find(({ name }) => name === protocol)?.metadata ?? NOTHING
   }
 
-  /** Whether it would say the same for each way to divide partitions. */
+  /** Whether a join request has the same protocols and metadata as the member's previous one. */
   saysTheSame({ protocols }: JoinRequest): boolean {
     const known = this.request.protocols
     const isSame = ({ name, metadata }: GroupProtocol, at: number): boolean =>
@@ -137,7 +140,7 @@ export class GroupMember {
     for (const tell of synced) tell(answer)
   }
 
-  /** Answers what the member waits for. */
+  /** Fails the member's pending join and sync requests. */
   refuse(error: KafkaError): void {
     const joined = this.#joined
     const synced = this.#synced

@@ -1,4 +1,4 @@
-/** Which versions a node serves, and where topics and groups are. */
+/** Schemas of Kafka's discovery APIs: ApiVersions, Metadata, DescribeCluster and FindCoordinator. */
 import {
   api,
   bool,
@@ -15,7 +15,7 @@ import {
   uuid,
 } from './fields.ts'
 
-/** Of permissions that were not asked for. */
+/** Kafka's value for authorized operations that were not requested. */
 const NO_OPERATIONS = -2_147_483_648
 
 const apiVersions = api({

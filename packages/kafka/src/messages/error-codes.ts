@@ -1,4 +1,4 @@
-/** Those of the protocol's error codes that Millrace answers with. */
+/** The Kafka error codes that Millrace returns. */
 export const KafkaError = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,

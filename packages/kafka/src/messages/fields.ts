@@ -1,6 +1,6 @@
 /**
- * How messages are described: the fields of each in their order, and the versions that have them. From this follow the
- * types of messages, and how they are read and written.
+ * Builders for Kafka message schemas: ordered fields, each with a version range. Types and codecs are derived from the
+ * schemas.
  */
 import { KafkaError } from './error-codes.ts'
 
@@ -9,35 +9,35 @@ export type Scalar = 'bool' | 'int8' | 'int16' | 'int32' | 'int64' | 'uuid' | 't
 /** The versions that have a field. Default: all. */
 export interface Presence {
   readonly since?: number
-  /** The last one. */
+  /** The last protocol version that has the field. */
   readonly until?: number
-  /** Sent only where it differs from its initial value, with this number. */
+  /** The tag number, if this is one of Kafka's optional tagged fields. */
   readonly tag?: number
 }
 
 interface Initial<T> extends Presence {
-  /** What it is in versions that do not have it, and in answers that do not say it. */
+  /** The field's default, used if the protocol version lacks it or the writer omits it. */
   readonly initial?: T
 }
 
-/** `D`: what may be given to write it. */
+/** A field of a Kafka message. `T` is its decoded type, and `D` the type accepted for writing. */
 export interface Field<T, D = T> {
   readonly type: Scalar | 'list' | 'group'
   readonly since: number
   readonly until: number
   readonly tag: number | undefined
-  /** The first version in which it may be null; infinite: none. */
+  /** The first version in which the field is nullable; Infinity if it never is. */
   readonly nullSince: number
   readonly initial: T
-  /** Of a list. */
+  /** The item schema of an array field. */
   readonly item?: Field<unknown>
-  /** Of a group. */
+  /** The nested fields of a struct field. */
   readonly fields?: Fields
-  /** Only a type. */
+  /** A phantom property that only carries the type `D`. */
   readonly draft?: D
 }
 
-/** Whoever writes a message has to give it: a field that is absent would look like a success to one reader, and not to another. */
+/** A field that writers must set explicitly. An omitted error code would look like success to some readers only. */
 export interface RequiredField<T, D = T> extends Field<T, D> {
   readonly isRequired: true
 }
@@ -45,9 +45,9 @@ export interface RequiredField<T, D = T> extends Field<T, D> {
 export type Fields = Readonly<Record<string, Field<unknown>>>
 
 export type MessageOf<F extends Fields> = { readonly [K in keyof F]: F[K] extends Field<infer T, infer _> ? T : never }
-/** A message to be written. What it does not say has its initial value. */
+/** A message to be written. Omitted fields get their defaults. */
 export type DraftOf<F extends Fields> =
-  // Anything can be assigned to an intersection with an empty object, a promise too.
+  // Avoid an intersection with an empty object type, to which even a promise is assignable.
   [RequiredOf<F>] extends [never] ? OptionalDraft<F> : OptionalDraft<F> & RequiredDraft<F>
 type OptionalDraft<F extends Fields> = { readonly [K in Exclude<keyof F, RequiredOf<F>>]?: DraftOfField<F[K]> }
 type RequiredDraft<F extends Fields> = { readonly [K in RequiredOf<F>]: DraftOfField<F[K]> }
@@ -70,10 +70,10 @@ function number(type: Scalar) {
 export const int8 = number('int8')
 export const int16 = number('int16')
 export const int32 = number('int32')
-/** Not exact above 2^53. */
+/** A 64-bit integer as a JavaScript number, which loses precision above 2^53. */
 export const int64 = number('int64')
 
-/** Of an answer, or of a part of it. Readers may meet codes that this version of Millrace does not know. */
+/** An error code field. It decodes as a plain number, since the code may be unknown to Millrace. */
 export function errorCode(presence: Presence = {}): RequiredField<number, KafkaError> {
   return { ...field<number, KafkaError>('int16', KafkaError.NONE, presence), isRequired: true }
 }
@@ -82,7 +82,7 @@ export function bool({ initial = false, ...presence }: Initial<boolean> = {}): F
   return field('bool', initial, presence)
 }
 
-/** 32 hexadecimal digits. */
+/** A UUID field, represented as 32 hexadecimal digits. */
 export function uuid(presence: Presence = {}): Field<string> {
   return field('uuid', ZERO_UUID, presence)
 }
@@ -91,7 +91,7 @@ export function text({ initial = '', ...presence }: Initial<string> = {}): Field
   return field('text', initial, presence)
 }
 
-/** @param nullSince first version in which it may be null. Default: as long as it is there */
+/** @param nullSince first version in which the field is nullable; by default, the first that has the field */
 export function textOrNull({ nullSince, ...presence }: Presence & { nullSince?: number } = {}): Field<string | null> {
   return field<string | null>('text', null, presence, { nullSince: nullSince ?? presence.since ?? 0 })
 }
@@ -104,7 +104,7 @@ export function bytesOrNull(presence: Presence = {}): Field<Uint8Array | null> {
   return field<Uint8Array | null>('bytes', null, presence, { nullSince: presence.since ?? 0 })
 }
 
-/** Several fields together. */
+/** A nested struct field. */
 export function group<F extends Fields>(fields: F, presence: Presence = {}): Field<MessageOf<F>, DraftOf<F>> {
   return field('group', initialOf(fields), presence, { fields })
 }
@@ -113,7 +113,7 @@ export function list<T, D>(item: Field<T, D>, presence: Presence = {}): Field<re
   return field('list', [] as readonly T[], presence, { item: item as Field<unknown> })
 }
 
-/** @param nullSince first version in which it may be null. Default: as long as it is there */
+/** @param nullSince first version in which the field is nullable; by default, the first that has the field */
 export function listOrNull<T, D>(
   item: Field<T, D>,
   { nullSince, ...presence }: Presence & { nullSince?: number } = {},
@@ -126,13 +126,13 @@ export function initialOf<F extends Fields>(fields: F): MessageOf<F> {
   return Object.fromEntries(Object.entries(fields).map(([name, { initial }]) => [name, initial])) as MessageOf<F>
 }
 
-/** A request and its answer. */
+/** The request and response schemas of one Kafka API. */
 export interface Api<Q extends Fields = Fields, A extends Fields = Fields> {
   readonly key: number
-  /** As the protocol calls it. */
+  /** The API's name in Kafka's protocol specification. */
   readonly name: string
   readonly versions: readonly [lowest: number, highest: number]
-  /** The first version with short lengths and tagged fields. */
+  /** The first version with compact lengths and tagged fields. */
   readonly flexibleSince: number
   readonly request: Q
   readonly answer: A

@@ -1,4 +1,4 @@
-/** Members of consumer groups, and what each of them reads. */
+/** Schemas of Kafka's consumer group APIs. */
 import { api, bool, bytes, errorCode, group, int32, list, text, textOrNull } from './fields.ts'
 
 const joinGroup = api({

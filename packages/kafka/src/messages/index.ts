@@ -1,4 +1,4 @@
-/** The messages that Millrace knows, by the keys that the protocol gives them. */
+/** The Kafka APIs that Millrace supports, with lookup by API key. */
 import { CLUSTER } from './cluster.ts'
 import type { Api } from './fields.ts'
 import { GROUPS } from './groups.ts'

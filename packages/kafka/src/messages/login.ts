@@ -1,4 +1,4 @@
-/** Who calls, as SASL asks for it. */
+/** Schemas of Kafka's SASL authentication APIs. */
 import { api, bytes, errorCode, int64, list, text, textOrNull } from './fields.ts'
 
 const saslHandshake = api({

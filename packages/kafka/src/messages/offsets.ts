@@ -1,4 +1,4 @@
-/** How far consumer groups are. */
+/** Schemas of Kafka's APIs for committed offsets. */
 import { api, bool, errorCode, group, int32, int64, list, listOrNull, text, textOrNull } from './fields.ts'
 
 const offsetCommit = api({

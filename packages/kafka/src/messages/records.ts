@@ -1,4 +1,4 @@
-/** Records: appended, read, found by time, and removed. */
+/** Schemas of Kafka's record APIs: Produce, Fetch, ListOffsets, InitProducerId and DeleteRecords. */
 import {
   api,
   bytesOrNull,
@@ -21,7 +21,7 @@ const currentLeader = (presence: Presence) =>
   group({ leaderId: int32({ initial: -1 }), leaderEpoch: int32({ initial: -1 }) }, presence)
 const nodeEndpoints = (presence: Presence) =>
   list(group({ nodeId: int32(), host: text(), port: int32(), rack: textOrNull() }), presence)
-/** As a number of later versions, which Millrace does not serve. */
+/** A topic name field, which versions after `last` replace with a topic id. */
 const untilIds = (last: number): Field<string> => text({ until: last })
 
 const produce = api({

@@ -1,16 +1,16 @@
 /**
- * How much a request may contain. Every list of a request has a limit, by the name of its field. A list inside another one
- * counts with its total in the request. A cluster has up to 10,000 topics and 100,000 partitions.
+ * Limits on Kafka requests. Each array is limited by its field name, and nested arrays count in total across the
+ * request. The limits allow for a cluster of 10,000 topics and 100,000 partitions.
  */
 
 export const REQUEST_LIMITS = {
-  /** For each list that the table below does not name: topics, groups, members. */
+  /** Default item limit of an array, such as topics, consumer groups or members. */
   itemsMax: 20_000,
-  /** All of them, in the head and in the body. */
+  /** Maximum tagged fields in a request's header and body together. */
   taggedFieldsMax: 10_000,
-  /** One text, as in Kafka. */
+  /** Maximum size of one string, as in Kafka. */
   textBytesMax: 32_767,
-  /** All texts together. */
+  /** Maximum total size of a request's strings. */
   textsBytesMax: 8 * 1_048_576,
 } as const
 

@@ -1,4 +1,3 @@
-/** Topics and their settings. */
 import { api, bool, errorCode, group, int8, int16, int32, list, listOrNull, text, textOrNull, uuid } from './fields.ts'
 
 const createTopics = api({

@@ -1,4 +1,7 @@
-/** `millrace cluster lost-range`: goes on without records that no replica can read, or an entry that none can apply. Loud on purpose. */
+/**
+ * `millrace cluster lost-range`: abandons records that no replica can read, or skips an entry that none can apply. The
+ * output is deliberately alarming.
+ */
 import { ClusterService, type GiveUpRangeResponse } from '@millrace/proto'
 import { Command, Option } from 'commander'
 import { change } from '../../cluster/node-api.ts'
@@ -14,7 +17,7 @@ interface LostRangeFlags extends ClusterFlags {
   readonly acceptDataLoss?: boolean
 }
 
-/** The leader asks every replica, and then commits the decision. */
+/** Allows time for the leader to query every replica and commit the decision. */
 const TIMEOUT_MS = 30_000
 
 export function lostRangeCommand(terminal: Terminal): Command {

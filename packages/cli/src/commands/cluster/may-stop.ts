@@ -10,7 +10,7 @@ import { parseDuration } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 interface MayStopOptions extends JsonFlags {
-  /** Milliseconds. */
+  /** Maximum wait in milliseconds. */
   readonly wait?: number
 }
 
@@ -51,7 +51,7 @@ function printVerdict(terminal: Terminal, node: number, { mayStop, reason, pausi
   if (pausing.length > 0) terminal.print(terminal.paint('yellow', pausingWarning(pausing)))
 }
 
-/** Names the groups that have no majority while a node is down. */
+/** Formats a warning that lists the Raft groups that lose their majority while a node is down. */
 export function pausingWarning(pausing: readonly string[]): string {
   const more = pausing.length > NAMES_MAX ? `, and ${pausing.length - NAMES_MAX} more` : ''
   return `with fewer than three replicas, these stand still while it is down: ${pausing.slice(0, NAMES_MAX).join(', ')}${more}`

@@ -1,4 +1,4 @@
-/** `millrace cluster add-node`, `replace-node` and `remove-node`: who belongs to the cluster, changed while it runs. */
+/** `millrace cluster add-node`, `replace-node` and `remove-node`: change the membership of a running cluster. */
 import { ClusterService } from '@millrace/proto'
 import { Command, Option } from 'commander'
 import type { ClusterTarget } from '../../cluster/cluster-target.ts'
@@ -65,7 +65,7 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
-/** Says how far it is, until `describe` has nothing more to say. */
+/** Prints the progress of a node's membership change until `describe` returns undefined. */
 function watch(
   cluster: ClusterTarget,
   node: number,

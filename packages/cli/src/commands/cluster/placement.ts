@@ -1,4 +1,7 @@
-/** `millrace cluster balance`, `drain-node`, `move-leader` and `update-node`: which node has and leads what, and where. */
+/**
+ * `millrace cluster balance`, `drain-node`, `move-leader` and `update-node`: change replica placement, leadership and
+ * node addresses.
+ */
 import { type BalanceClusterResponse, ClusterService } from '@millrace/proto'
 import { NODE_FIELDS, NODE_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'

@@ -1,4 +1,7 @@
-/** `millrace cluster recover`: goes on with one surviving folder when the majority is gone for good. Loud on purpose. */
+/**
+ * `millrace cluster recover`: turns one surviving data folder into a new cluster after the permanent loss of a
+ * majority. The output is deliberately alarming.
+ */
 import type { Recovery } from '@millrace/broker'
 import { Command } from 'commander'
 import { jsonOption } from '../../options/common-options.ts'
@@ -26,7 +29,7 @@ export function recoverCommand(terminal: Terminal): Command {
 }
 
 async function recover(terminal: Terminal, { dataDir, acceptDataLoss = false, json }: RecoverFlags): Promise<void> {
-  // Loaded only here: the other commands start without the broker.
+  // Imported lazily, so that other commands start without loading the broker.
   const { loadConfig, recoverNode } = await import('@millrace/broker')
   const recovery = await recoverNode(loadConfig({ flags: { dataDir } }), { acceptDataLoss })
   if (json === true) terminal.print(JSON.stringify({ folder: dataDir, ...recovery }))

@@ -1,4 +1,4 @@
-/** `millrace cluster upgrade`: which nodes know the next feature level, and the step to it. */
+/** `millrace cluster upgrade`: shows each node's supported feature level, and raises the cluster's level. */
 import { ClusterService, type UpgradeClusterResponse } from '@millrace/proto'
 import { Command, Option } from 'commander'
 import type { ClusterTarget } from '../../cluster/cluster-target.ts'
@@ -31,7 +31,7 @@ export function upgradeCommand(terminal: Terminal): Command {
 
 async function upgrade(cluster: ClusterTarget, dryRun: boolean): Promise<UpgradeClusterResponse> {
   const answer = await change(cluster, ClusterService.method.upgradeCluster, { dryRun })
-  // A leader of an earlier version takes its own level for the highest one.
+  // An older leader assumes that its own feature level is the highest.
   const levels = { ...answer, target: Math.max(answer.target, ...answer.nodes.map(({ known }) => known)) }
   if (!dryRun && levels.featureLevel < levels.target) throw new CliError(summaryOf(levels))
   return levels

@@ -1,4 +1,4 @@
-/** `millrace login`: gets a token from the provider that the cluster names, keeps it, and tries it. */
+/** `millrace login`: gets a token from the cluster's OpenID provider, stores it, and tests it against the cluster. */
 import { variableText } from '@millrace/broker/text'
 import { readMaterial } from '@millrace/credentials'
 import { MillraceError } from '@millrace/record'
@@ -29,7 +29,7 @@ import { printCaller } from './whoami.ts'
 const TIMEOUT_MS = 600_000
 
 interface LoginFlags extends AddressFlags {
-  /** Undefined: where no browser can be opened. */
+  /** Whether to use the device flow. By default it is used if no browser can be opened. */
   readonly device?: boolean
   readonly port?: number
   readonly providerCa?: string
@@ -76,12 +76,12 @@ async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
   if (folder === undefined)
     throw new CliError('there is no home folder to keep a login in: set MILLRACE_LOGIN_DIR', EXIT.usage)
   const trust = { ca: providerCaOf(flags), plaintext: flags.plaintext === true }
-  // Whoever is on the way could name the provider, and would get the token.
+  // Without TLS, a man in the middle could choose the provider and steal the token.
   for (const url of urls) requireTls('node', new URL(url), trust, EXIT.usage)
   const offer = await signInOffer(clusterTarget(urls, address))
   if (offer === undefined)
     throw new CliError('this cluster offers no login, since it has no auth.openid.clientId: use --token or --cert')
-  // Before the user is asked for anything.
+  // Fail on an unusable login folder before prompting the user.
   const file = await prepareLoginFile(folder, urls)
   const { provider, tokens } = await askUser(terminal, offer, trust, flags)
   if (claimsOf(tokens.accessToken) === undefined) {
@@ -89,7 +89,7 @@ async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
       'let it issue JWTs for this client, or name the cluster in auth.openid.scopes or auth.openid.parameters'
     throw new CliError(`the provider has issued an opaque access token, which no cluster can verify: ${remedy}`)
   }
-  // An address has one login.
+  // Remove earlier logins for these addresses: each address has at most one.
   for (const earlier of loginFilesAt(folder, urls).filter(each => each !== file)) {
     await using _lock = await lockLogin(earlier)
     await removeLogin(earlier)
@@ -133,7 +133,7 @@ async function askUser(
   }
 }
 
-/** As PEM, so that later commands need neither the option nor the file. */
+/** Reads the provider's CA as PEM for the stored login, so that later commands need neither the option nor the file. */
 function providerCaOf({ providerCa, ca }: LoginFlags): string | undefined {
   const source = providerCa || ca
   try {

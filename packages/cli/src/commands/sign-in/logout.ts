@@ -19,7 +19,7 @@ async function logout(terminal: Terminal, flags: AddressFlags): Promise<void> {
   const revocations: (() => Promise<void>)[] = []
   for (const file of folder === undefined ? [] : loginFilesAt(folder, urls)) {
     await using _lock = await lockLogin(file)
-    // Another command may have renewed it meanwhile.
+    // Read the login under the lock, since another command may have refreshed its tokens.
     revocations.push(revocationOf(terminal, file))
     await removeLogin(file)
   }
@@ -33,7 +33,7 @@ async function logout(terminal: Terminal, flags: AddressFlags): Promise<void> {
   )
 }
 
-/** Reads the file now, and revokes its login later. */
+/** Reads a login file now, and returns a function that revokes its tokens. */
 function revocationOf(terminal: Terminal, file: string): () => Promise<void> {
   try {
     const login = readLogin(file)

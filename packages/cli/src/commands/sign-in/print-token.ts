@@ -4,7 +4,7 @@ import { type AddressFlags, addAddressOptions, addressOf, openLoginFor } from '.
 import { CliError } from '../../terminal/cli-error.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
-/** It ignores MILLRACE_TOKEN, which may hold what it has printed earlier. */
+/** The command ignores MILLRACE_TOKEN, which may hold its own earlier output. */
 export function printTokenCommand(terminal: Terminal): Command {
   const command = new Command('print').description('print the access token of your login, for curl, kcat or the SDK')
   return addAddressOptions(command).action(async (flags: AddressFlags) => {
@@ -12,7 +12,7 @@ export function printTokenCommand(terminal: Terminal): Command {
     const login = openLoginFor(urls)
     if (login === undefined) throw new CliError(`you are not logged in at ${urls.join(', ')}: run millrace login`)
     await login.token()
-    // A slow provider has answered by then.
+    // Closing waits for a token refresh that is still in progress.
     await login.close()
     if (login.problem !== undefined) throw new CliError(login.problem)
     terminal.print(await login.token())

@@ -1,4 +1,4 @@
-/** `millrace whoami`: who the cluster takes the caller for. */
+/** `millrace whoami`: shows the identity as which the cluster authenticates the caller. */
 import { ConsoleService } from '@millrace/proto'
 import type { Command } from 'commander'
 import type { ClusterTarget } from '../../cluster/cluster-target.ts'
@@ -13,7 +13,7 @@ export function whoamiCommand(terminal: Terminal): Command {
   )
 }
 
-/** @throws MillraceError, the refusal of the cluster */
+/** @throws MillraceError if the cluster rejects the caller */
 export async function printCaller(terminal: Terminal, cluster: ClusterTarget, json: boolean): Promise<void> {
   const { identity, username, expireTime } = await ask(cluster, ConsoleService.method.describeCaller, {})
   const end = expireTime === undefined || expireTime === 0n ? null : new Date(Number(expireTime)).toISOString()

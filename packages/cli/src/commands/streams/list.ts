@@ -76,7 +76,7 @@ function noneText(topic: string, { prefix, since }: ListFlags): string {
   return `found no stream in ${topic}${named}${since === undefined ? '' : `, created since ${since.toISOString()}`}`
 }
 
-/** The widths are fixed, so that pages line up. */
+/** Formats a table row with fixed column widths, so that successive pages line up. */
 function rowOf(created: string, updated: string, state: string, name: string): string {
   return `${created.padEnd(24)}  ${updated.padEnd(24)}  ${state.padEnd(9)}  ${name}\n`
 }
@@ -86,7 +86,7 @@ function tableLine({ createTime, updateTime, isClosed, isAbandoned, name }: Stre
   return rowOf(time(createTime), time(updateTime), stateName({ isClosed, isAbandoned }), printable(name))
 }
 
-/** The same as `describe --json` prints. */
+/** Formats a stream in the same way as `streams describe --json`. */
 function jsonLine(info: StreamInfo): string {
   return `${JSON.stringify(streamDescription(info))}\n`
 }

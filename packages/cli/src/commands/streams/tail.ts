@@ -10,7 +10,7 @@ import { isJson, type StreamWork, withStream } from './with-stream.ts'
 
 interface TailFlags extends JsonFlags {
   readonly from: string
-  /** Undefined: as the terminal is. */
+  /** Whether to wait for new data. Defaults to true on a terminal. */
   readonly follow?: boolean
 }
 
@@ -46,7 +46,7 @@ async function tail(terminal: Terminal, { open, signal }: StreamWork, flags: Tai
       await terminal.write(output)
     }
   } finally {
-    // The prompt or an error follows.
+    // End the line before the shell prompt or an error is printed.
     if (terminal.interactive && isInLine) await terminal.write('\n')
   }
 }
@@ -58,7 +58,7 @@ function renderer(contentType: string, { json }: TailFlags, { interactive }: Ter
   }
   if (isJson(contentType)) return ({ value }) => `${onOneLine(Buffer.from(value).toString())}\n`
   if (!interactive) return ({ value }) => value
-  // A character may lie in two items. In what calls itself text, a wrong byte is only replaced.
+  // A UTF-8 character may span two items. Invalid bytes are replaced in text/* streams, and are an error in others.
   const decoder = new TextDecoder('utf-8', { fatal: !/^text\//i.test(contentType) })
   return ({ value }) => {
     try {

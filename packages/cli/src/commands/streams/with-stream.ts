@@ -1,4 +1,4 @@
-/** Connects for a command about one stream, whose data stays bytes. */
+/** Opens a connection for a command that works on one stream's raw bytes. */
 import type { Stream } from '@millrace/client'
 import { MillraceError } from '@millrace/record'
 import { describeCluster } from '../../cluster/node-api.ts'
@@ -9,13 +9,13 @@ import { noteConnectionProblems } from '../../terminal/connection-notes.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 export interface StreamWork {
-  /** @param contentType of what is appended */
+  /** @param contentType content type of the appended data */
   readonly open: (contentType?: string) => Stream<Uint8Array>
-  /** Fires at Ctrl-C. */
+  /** Aborted when the user presses Ctrl-C. */
   readonly signal: AbortSignal
 }
 
-/** @throws Interrupted, and what `work` throws */
+/** @throws Interrupted after Ctrl-C */
 export async function withStream<T>(
   terminal: Terminal,
   flags: ClusterFlags,
@@ -25,9 +25,9 @@ export async function withStream<T>(
 ): Promise<T> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
-  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  // Fail fast if the cluster is down; the SDK would wait for it.
   await describeCluster(cluster).catch((error: unknown) => {
-    // A signed token is good for its streams only. The refusal shows that a node answers.
+    // A signed token is valid only for its streams. The refusal still proves that a node is up.
     if (!(error instanceof MillraceError && error.code === 'PERMISSION_DENIED')) throw error
   })
   const { bytes, connect } = await import('@millrace/client')
@@ -42,7 +42,7 @@ export async function withStream<T>(
   }
 }
 
-/** Whether a stream of this type holds messages. */
+/** Whether a stream of this content type holds JSON messages instead of raw bytes. */
 export function isJson(contentType: string): boolean {
   return /^application\/json\s*(;|$)/i.test(contentType)
 }

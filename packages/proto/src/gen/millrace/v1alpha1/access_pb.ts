@@ -24,9 +24,9 @@ export type Grant = Message<"millrace.v1alpha1.Grant"> & {
   permission: Permission;
 
   /**
-   * The name of a topic, or the beginning of names, followed by `*`. Empty for PERMISSION_MONITOR and PERMISSION_ADMINISTER.
-   * For PERMISSION_CONSUME, `/` and the same for consumer groups may follow: `orders/billing`. Otherwise it is for all groups.
-   * For PERMISSION_STREAM, `/` and the streams must follow: `chats/*`, `chats/user-7/*`, or one name, `chats/user-7/a`.
+   * A topic name, or a prefix followed by `*`. Empty for PERMISSION_MONITOR and PERMISSION_ADMINISTER. For
+   * PERMISSION_CONSUME, `/` and a consumer group pattern may follow (`orders/billing`); the default is all groups. For
+   * PERMISSION_STREAM, `/` and a stream pattern must follow: `chats/*`, `chats/user-7/*` or `chats/user-7/a`.
    *
    * @generated from field: string topics = 2;
    */
@@ -41,13 +41,13 @@ export const GrantSchema: GenMessage<Grant> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_access, 0);
 
 /**
- * Counted by each node. 0: no limit.
+ * An identity's quotas, which each node enforces separately. 0 means unlimited.
  *
  * @generated from message millrace.v1alpha1.IdentityLimits
  */
 export type IdentityLimits = Message<"millrace.v1alpha1.IdentityLimits"> & {
   /**
-   * Of records, appended and read.
+   * Record bytes per second, appended and read.
    *
    * @generated from field: uint64 bytes_per_second = 1;
    */
@@ -64,7 +64,7 @@ export type IdentityLimits = Message<"millrace.v1alpha1.IdentityLimits"> & {
   connections: number;
 
   /**
-   * Open reads and members of consumer groups.
+   * Maximum open reads and consumer group members.
    *
    * @generated from field: uint32 reads = 4;
    */
@@ -98,28 +98,28 @@ export type Identity = Message<"millrace.v1alpha1.Identity"> & {
   limits?: IdentityLimits | undefined;
 
   /**
-   * Identified by a client certificate with this name, instead of a token.
+   * Whether the identity authenticates with a client certificate of this name instead of a token.
    *
    * @generated from field: bool uses_certificate = 4;
    */
   usesCertificate: boolean;
 
   /**
-   * Milliseconds since 1970.
+   * Creation time in Unix milliseconds.
    *
    * @generated from field: int64 create_time = 5;
    */
   createTime: bigint;
 
   /**
-   * Milliseconds since 1970, from which on it is refused. Absent: none.
+   * Expiry in Unix milliseconds. Absent if the identity never expires.
    *
    * @generated from field: optional int64 expire_time = 6;
    */
   expireTime?: bigint | undefined;
 
   /**
-   * The last day on which a node accepted it, in days since 1970 (UTC). Absent: none is known.
+   * The last day on which a node accepted the identity, in days since 1970 (UTC). Absent if no use is known.
    *
    * @generated from field: optional uint32 last_used_day = 7;
    */
@@ -145,7 +145,7 @@ export const IdentitySchema: GenMessage<Identity> = /*@__PURE__*/
  */
 export type CreateIdentityRequest = Message<"millrace.v1alpha1.CreateIdentityRequest"> & {
   /**
-   * `create_time` and `last_used_day` are ignored.
+   * The identity to create. Its `create_time` and `last_used_day` are ignored.
    *
    * @generated from field: millrace.v1alpha1.Identity identity = 1;
    */
@@ -159,7 +159,7 @@ export type CreateIdentityRequest = Message<"millrace.v1alpha1.CreateIdentityReq
   tokenHash: Uint8Array;
 
   /**
-   * Only if there has never been an identity: for the token that `init` makes.
+   * Creates the identity only if the cluster has never had one. `init` uses this for the first administrator.
    *
    * @generated from field: bool only_first = 3;
    */
@@ -213,21 +213,21 @@ export type ListIdentitiesResponse = Message<"millrace.v1alpha1.ListIdentitiesRe
   identities: Identity[];
 
   /**
-   * From when on uses are known, in milliseconds since 1970. Absent: they are not noted yet.
+   * When the cluster began to track the use of identities, in Unix milliseconds. Absent if it has not yet.
    *
    * @generated from field: optional int64 uses_since_time = 2;
    */
   usesSinceTime?: bigint | undefined;
 
   /**
-   * Sorted by name.
+   * The revoked OpenID accounts, sorted by name.
    *
    * @generated from field: repeated millrace.v1alpha1.RevokedAccount revoked_accounts = 3;
    */
   revokedAccounts: RevokedAccount[];
 
   /**
-   * Those in `auth.openid` of the node that answers: it revokes accounts of these only.
+   * The issuers in the responding node's `auth.openid`. Only their accounts can be revoked.
    *
    * @generated from field: repeated string issuers = 4;
    */
@@ -246,28 +246,28 @@ export const ListIdentitiesResponseSchema: GenMessage<ListIdentitiesResponse> = 
  */
 export type RevokedAccount = Message<"millrace.v1alpha1.RevokedAccount"> & {
   /**
-   * `ISSUER#SUB`
+   * The account's name, `ISSUER#SUB`.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Milliseconds since 1970.
+   * Time of the revocation in Unix milliseconds.
    *
    * @generated from field: int64 revoke_time = 2;
    */
   revokeTime: bigint;
 
   /**
-   * The node that answers has seen a token of it lately.
+   * Whether the responding node has recently seen a token of this account.
    *
    * @generated from field: bool is_seen = 3;
    */
   isSeen: boolean;
 
   /**
-   * Otherwise an account that it has seen, and whose user name stands in the place of SUB. Empty: none.
+   * If the account was not seen: a seen account whose user name equals the given SUB. Empty if there is none.
    *
    * @generated from field: string likely_meant = 4;
    */
@@ -286,7 +286,7 @@ export const RevokedAccountSchema: GenMessage<RevokedAccount> = /*@__PURE__*/
  */
 export type RevokeIdentityRequest = Message<"millrace.v1alpha1.RevokeIdentityRequest"> & {
   /**
-   * Of an identity, or `ISSUER#SUB` for an account: the claims `iss` and `sub` of its tokens.
+   * An identity's name, or `ISSUER#SUB` for an account, from the claims `iss` and `sub` of its tokens.
    *
    * @generated from field: string name = 1;
    */
@@ -318,7 +318,7 @@ export const RevokeIdentityResponseSchema: GenMessage<RevokeIdentityResponse> = 
  */
 export type ReadmitAccountRequest = Message<"millrace.v1alpha1.ReadmitAccountRequest"> & {
   /**
-   * `ISSUER#SUB`
+   * The account's name, `ISSUER#SUB`.
    *
    * @generated from field: string name = 1;
    */
@@ -357,7 +357,7 @@ export type NoteUsesRequest = Message<"millrace.v1alpha1.NoteUsesRequest"> & {
   day: number;
 
   /**
-   * Their ids.
+   * Ids of the identities that were used.
    *
    * @generated from field: repeated uint64 identities = 2;
    */
@@ -385,13 +385,13 @@ export const NoteUsesResponseSchema: GenMessage<NoteUsesResponse> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_access, 13);
 
 /**
- * Who may use the cluster while `auth.enabled` is set.
+ * Manages the identities that may use the cluster while `auth.enabled` is set.
  *
  * @generated from service millrace.v1alpha1.AccessService
  */
 export const AccessService: GenService<{
   /**
-   * Adds an identity. The caller makes its token and keeps it: only the hash of the token gets here.
+   * Adds an identity. The caller generates and keeps the token, and sends only its hash.
    *
    * @generated from rpc millrace.v1alpha1.AccessService.CreateIdentity
    */
@@ -409,8 +409,8 @@ export const AccessService: GenService<{
     output: typeof ListIdentitiesResponseSchema;
   },
   /**
-   * From now on its token and certificate are refused, also on connections that are open. So is every token of an account
-   * of an OpenID provider, also one that is issued later, until ReadmitAccount. Revoking an account again is no error.
+   * Invalidates an identity's token or certificate, even on open connections. For an OpenID account, all present and
+   * future tokens are refused until ReadmitAccount. Revoking an account twice is not an error.
    *
    * @generated from rpc millrace.v1alpha1.AccessService.RevokeIdentity
    */
@@ -420,7 +420,7 @@ export const AccessService: GenService<{
     output: typeof RevokeIdentityResponseSchema;
   },
   /**
-   * Lifts the revocation of an account. Its tokens count again, also earlier ones that have not ended.
+   * Lifts the revocation of an account. Its unexpired tokens become valid again.
    *
    * @generated from rpc millrace.v1alpha1.AccessService.ReadmitAccount
    */
@@ -430,7 +430,7 @@ export const AccessService: GenService<{
     output: typeof ReadmitAccountResponseSchema;
   },
   /**
-   * Asked by nodes: which identities were used on a day.
+   * Node-to-node: records which identities were used on a day.
    *
    * @generated from rpc millrace.v1alpha1.AccessService.NoteUses
    */

@@ -21,28 +21,28 @@ export const file_millrace_v1alpha1_checkpoint_rows: GenFile = /*@__PURE__*/
  */
 export type ResultsRow = Message<"millrace.v1alpha1.ResultsRow"> & {
   /**
-   * The last number that the outbox has given.
+   * The last sequence number assigned to an outbox item.
    *
    * @generated from field: uint64 last_number = 1;
    */
   lastNumber: bigint;
 
   /**
-   * When the caller that was forgotten last had made its last call.
+   * Time of the last call by the most recently evicted AppendAll caller.
    *
    * @generated from field: int64 forgotten_time = 2;
    */
   forgottenTime: bigint;
 
   /**
-   * Entries were given up, and the leader has not said yet which rows there are.
+   * True after log entries were abandoned, until the leader has resynced this state.
    *
    * @generated from field: bool is_restoring = 3;
    */
   isRestoring: boolean;
 
   /**
-   * A decision that waits for the next entry.
+   * An AppendAll decision that takes effect with the next entry.
    *
    * @generated from field: millrace.v1alpha1.Decision staged = 4;
    */
@@ -71,7 +71,7 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
   records?: AddressedRecords | undefined;
 
   /**
-   * Of a call of AppendAll: where the place of the records is to be noted. Empty: nowhere.
+   * The AppendAll caller whose call is to record the offsets of these records. Empty if there is none.
    *
    * @generated from field: bytes caller = 2;
    */
@@ -88,7 +88,7 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
   part: number;
 
   /**
-   * Absent: the records are not the results of a job, or were accepted below feature level 16.
+   * The job that produced these results. Absent if there is none, or if they were accepted below feature level 16.
    *
    * @generated from field: millrace.v1alpha1.AcknowledgedJob job = 5;
    */
@@ -148,7 +148,7 @@ export const AcknowledgedJobSchema: GenMessage<AcknowledgedJob> = /*@__PURE__*/
  */
 export type CallerRow = Message<"millrace.v1alpha1.CallerRow"> & {
   /**
-   * Of the entry of its last call.
+   * Log index of the caller's last call.
    *
    * @generated from field: uint64 index = 1;
    */
@@ -187,7 +187,7 @@ export type DecidedCall = Message<"millrace.v1alpha1.DecidedCall"> & {
   number: bigint;
 
   /**
-   * For each part. -1: it is on its way. -2: its topic was deleted.
+   * The offset of each part of the call; -1 while it is in transit, and -2 if its topic was deleted.
    *
    * @generated from field: repeated sint64 offsets = 2;
    */
@@ -207,7 +207,7 @@ export const DecidedCallSchema: GenMessage<DecidedCall> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 4);
 
 /**
- * A flow in the partition where its last record waits.
+ * A flow's row in its home partition.
  *
  * @generated from message millrace.v1alpha1.FlowRow
  */
@@ -223,14 +223,14 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
   after: FlowCondition[];
 
   /**
-   * Only while it waits.
+   * The flow's last record. Present only while the flow waits.
    *
    * @generated from field: bytes record_set = 3;
    */
   recordSet: Uint8Array;
 
   /**
-   * Of the entry that has started it, or ended it.
+   * Index of the entry that started or ended the flow.
    *
    * @generated from field: uint64 index = 4;
    */
@@ -247,7 +247,7 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
   endTime: bigint;
 
   /**
-   * As in FlowEnd.
+   * The ended flow's job counts. This field and the next two are copied from FlowEnd.
    *
    * @generated from field: repeated millrace.v1alpha1.JobCounts counts = 7;
    */
@@ -264,14 +264,14 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
   rights: string[];
 
   /**
-   * Once it is over: the hash of the key of its last record, 0 for none. Absent: unknown.
+   * For an ended flow, the key hash of its last record, or 0 without a key. Absent if unknown.
    *
    * @generated from field: optional fixed32 key_hash = 10;
    */
   keyHash?: number | undefined;
 
   /**
-   * As in WaitingFlow.
+   * The partition of the flow's last record. If absent, the record's key decides.
    *
    * @generated from field: optional uint32 partition = 11;
    */
@@ -286,7 +286,7 @@ export const FlowRowSchema: GenMessage<FlowRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
 
 /**
- * The latest reports about a flow, in its home. When the flow is over: the partitions that have not confirmed that yet.
+ * The latest job reports of a flow, in its home. After the flow ends, the partitions that have not confirmed the end.
  *
  * @generated from message millrace.v1alpha1.CountsRow
  */
@@ -297,7 +297,7 @@ export type CountsRow = Message<"millrace.v1alpha1.CountsRow"> & {
   sources: JobSource[];
 
   /**
-   * As in FlowEnd.
+   * The outer flow whose cancellation cascaded to this one, in the format of AddedJobs.key.
    *
    * @generated from field: string cancelled_by = 2;
    */
@@ -312,8 +312,8 @@ export const CountsRowSchema: GenMessage<CountsRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
 
 /**
- * A flow in a partition that has jobs of it. A set of offsets lists alternately how many are left out, from 0 on, and how
- * many follow each other.
+ * A flow's row in a partition that has its jobs. Offset sets are run lengths from offset 0, alternating between skipped
+ * and included offsets.
  *
  * @generated from message millrace.v1alpha1.JobsRow
  */
@@ -324,7 +324,7 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
   jobs: bigint[];
 
   /**
-   * When a job was last appended, or has ended.
+   * When a job was last appended or ended.
    *
    * @generated from field: int64 time = 2;
    */
@@ -336,7 +336,7 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
   groups: EndedJobs[];
 
   /**
-   * As in JobsReport.
+   * This field and the next three have the same meaning as in JobsReport.
    *
    * @generated from field: repeated millrace.v1alpha1.AddedJobs sent = 4;
    */
@@ -382,14 +382,14 @@ export type EndedJobs = Message<"millrace.v1alpha1.EndedJobs"> & {
   jobs: bigint[];
 
   /**
-   * Without `appended` and `parked`.
+   * The job counts, without `appended` and `parked`.
    *
    * @generated from field: millrace.v1alpha1.JobCounts counts = 3;
    */
   counts?: JobCounts | undefined;
 
   /**
-   * Empty: no entry has named the group.
+   * The consumer group's name. Empty if no entry has recorded it.
    *
    * @generated from field: string name = 4;
    */
@@ -411,7 +411,7 @@ export const EndedJobsSchema: GenMessage<EndedJobs> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
 
 /**
- * The checkpoint of a partition's waiting records and of the ids that it remembers, beside their pages
+ * Checkpoint metadata of a partition's scheduled records and remembered record ids, whose pages are stored separately
  * (docs/internals/state-machines.md).
  *
  * @generated from message millrace.v1alpha1.SchedulesCheckpoint
@@ -433,7 +433,7 @@ export type SchedulesCheckpoint = Message<"millrace.v1alpha1.SchedulesCheckpoint
   leaving: LeavingRecords[];
 
   /**
-   * Entries were given up, and the leader has not said yet which records wait.
+   * True after log entries were abandoned, until the leader has resynced this state.
    *
    * @generated from field: bool is_restoring = 4;
    */
@@ -480,7 +480,7 @@ export type ErasureRow = Message<"millrace.v1alpha1.ErasureRow"> & {
   offset: bigint;
 
   /**
-   * As in PurgeRequest.
+   * When the erasure was requested, in Unix milliseconds.
    *
    * @generated from field: int64 time = 2;
    */
@@ -499,7 +499,7 @@ export const ErasureRowSchema: GenMessage<ErasureRow> = /*@__PURE__*/
  */
 export type PurgeRow = Message<"millrace.v1alpha1.PurgeRow"> & {
   /**
-   * The oldest request since the last purge. It is urgent if any of them is.
+   * The oldest purge request since the last purge. It is urgent if any pending request is.
    *
    * @generated from field: millrace.v1alpha1.PurgeRequest waiting = 1;
    */
@@ -528,7 +528,7 @@ export type PurgeRow = Message<"millrace.v1alpha1.PurgeRow"> & {
   previousIndex: bigint;
 
   /**
-   * As `Fold.purged_below`, at that entry.
+   * The value of `Fold.purged_below` at the last purge's entry.
    *
    * @generated from field: uint64 purged_below = 6;
    */

@@ -23,7 +23,7 @@ export type ReadKeptRequest = Message<"millrace.v1alpha1.ReadKeptRequest"> & {
   group: bigint;
 
   /**
-   * Empty asks for the manifest.
+   * Name of the kept file. Empty requests the manifest.
    *
    * @generated from field: string file = 2;
    */
@@ -69,7 +69,7 @@ export const ReadKeptResponseSchema: GenMessage<ReadKeptResponse> = /*@__PURE__*
  */
 export type UpgradeClusterRequest = Message<"millrace.v1alpha1.UpgradeClusterRequest"> & {
   /**
-   * Only say which nodes know which level.
+   * Only reports the feature level that each node supports.
    *
    * @generated from field: bool dry_run = 1;
    */
@@ -88,14 +88,14 @@ export const UpgradeClusterRequestSchema: GenMessage<UpgradeClusterRequest> = /*
  */
 export type UpgradeClusterResponse = Message<"millrace.v1alpha1.UpgradeClusterResponse"> & {
   /**
-   * In force now.
+   * The cluster's current feature level.
    *
    * @generated from field: uint32 feature_level = 1;
    */
   featureLevel: number;
 
   /**
-   * The highest that the answering node knows.
+   * The highest feature level that the responding node supports.
    *
    * @generated from field: uint32 target = 2;
    */
@@ -124,14 +124,14 @@ export type NodeFeatureLevel = Message<"millrace.v1alpha1.NodeFeatureLevel"> & {
   node: number;
 
   /**
-   * The highest that the node has said to know; 0: it was not heard yet.
+   * The highest feature level that the node supports; 0 if it has not reported one yet.
    *
    * @generated from field: uint32 known = 2;
    */
   known: number;
 
   /**
-   * Its configuration keeps the cluster at the level that it has (`holdFeatureLevel`).
+   * Whether the node's `holdFeatureLevel` setting keeps the cluster at its current feature level.
    *
    * @generated from field: bool holds = 3;
    */
@@ -160,14 +160,14 @@ export type GiveUpRangeRequest = Message<"millrace.v1alpha1.GiveUpRangeRequest">
   partition: number;
 
   /**
-   * Nodes that are gone for good: they are not asked whether they have the records.
+   * Permanently lost nodes, which are not asked for the records.
    *
    * @generated from field: repeated uint32 without = 3;
    */
   without: number[];
 
   /**
-   * False: only say what would be given up.
+   * If false, only reports what would be abandoned.
    *
    * @generated from field: bool accept_data_loss = 4;
    */
@@ -198,14 +198,14 @@ export type GiveUpRangeResponse = Message<"millrace.v1alpha1.GiveUpRangeResponse
   nextOffset: bigint;
 
   /**
-   * The same as entries of the log.
+   * The abandoned range as log indexes.
    *
    * @generated from field: millrace.v1alpha1.LogHole entries = 3;
    */
   entries?: LogHole | undefined;
 
   /**
-   * If not empty, it is one entry that no replica can apply, for this reason. Its records can be read as before.
+   * If set, the range is one entry that no replica can apply, for this reason. Its records stay readable.
    *
    * @generated from field: string halt_reason = 4;
    */
@@ -357,7 +357,7 @@ export type DrainNodeRequest = Message<"millrace.v1alpha1.DrainNodeRequest"> & {
   node: number;
 
   /**
-   * The node takes part again.
+   * Ends the node's drain.
    *
    * @generated from field: bool undo = 2;
    */
@@ -401,14 +401,14 @@ export type AnnounceStopRequest = Message<"millrace.v1alpha1.AnnounceStopRequest
   stage: StopStage;
 
   /**
-   * What it waits for, for the log of the node.
+   * Why the node may not stop yet, for its log.
    *
    * @generated from field: string reason = 3;
    */
   reason: string;
 
   /**
-   * The caller has announced this stop before, so the call is no new event for the console.
+   * Whether this renews an earlier announcement. A renewal creates no console event.
    *
    * @generated from field: bool renews = 4;
    */
@@ -436,7 +436,7 @@ export const AnnounceStopResponseSchema: GenMessage<AnnounceStopResponse> = /*@_
   messageDesc(file_millrace_v1alpha1_cluster, 16);
 
 /**
- * Changes what is present.
+ * Changes a node's settings. Absent fields stay unchanged.
  *
  * @generated from message millrace.v1alpha1.UpdateNodeRequest
  */
@@ -457,7 +457,7 @@ export type UpdateNodeRequest = Message<"millrace.v1alpha1.UpdateNodeRequest"> &
   peerAddress?: string | undefined;
 
   /**
-   * Replicas of a partition are spread over racks. Empty: none.
+   * The node's rack; empty for none. Replicas of a partition are spread over racks.
    *
    * @generated from field: optional string rack = 4;
    */
@@ -573,7 +573,7 @@ export type DescribeMembersResponse = Message<"millrace.v1alpha1.DescribeMembers
   nodes: MemberNode[];
 
   /**
-   * The catalogue's own group where somebody ever changed it, and all partitions.
+   * The Raft groups of all partitions, plus the catalogue's if its membership was ever changed.
    *
    * @generated from field: repeated millrace.v1alpha1.MemberGroup groups = 2;
    */
@@ -636,7 +636,7 @@ export type MemberGroup = Message<"millrace.v1alpha1.MemberGroup"> & {
   group: bigint;
 
   /**
-   * Empty for the catalogue.
+   * Topic name; empty for the catalogue.
    *
    * @generated from field: string topic = 2;
    */
@@ -687,14 +687,14 @@ export const MemberReplicaSchema: GenMessage<MemberReplica> = /*@__PURE__*/
  */
 export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest"> & {
   /**
-   * 0 is the catalogue, whose state names the groups of all partitions.
+   * The Raft group. Group 0 is the catalogue, whose state lists the Raft groups of all partitions.
    *
    * @generated from field: uint64 group = 1;
    */
   group: bigint;
 
   /**
-   * The caller stores `kept`. Otherwise the call fails for a compacted partition.
+   * Whether the caller stores kept files. If not, the call fails for a compacted partition.
    *
    * @generated from field: bool with_kept = 2;
    */
@@ -723,7 +723,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
     case: "head";
   } | {
     /**
-     * The next bytes of the state at the point (docs/internals/state-machines.md, "Snapshots").
+     * The next chunk of the state at the backup point (docs/internals/state-machines.md, "Snapshots").
      *
      * @generated from field: bytes state = 2;
      */
@@ -775,7 +775,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
   group: bigint;
 
   /**
-   * What the log starts from: the frames begin after it.
+   * The log's base: the position before the first frame.
    *
    * @generated from field: millrace.v1alpha1.BackupPosition base = 4;
    */
@@ -817,7 +817,7 @@ export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 29);
 
 /**
- * Where a log stands after an entry.
+ * A log's position after an entry.
  *
  * @generated from message millrace.v1alpha1.BackupPosition
  */
@@ -878,7 +878,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
   clusterId: string;
 
   /**
-   * The node that answers.
+   * Id of the responding node.
    *
    * @generated from field: uint32 node = 2;
    */
@@ -912,14 +912,14 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
   now: bigint;
 
   /**
-   * In force in the cluster, as the answering node knows it. 0: the first release, which does not say.
+   * The cluster's feature level, as the responding node knows it. The first release sends 0.
    *
    * @generated from field: uint32 feature_level = 8;
    */
   featureLevel: number;
 
   /**
-   * Where Kafka clients find the answering node, as host:port. Empty: it has no port for them, or is of an earlier version.
+   * The responding node's Kafka listener, as host:port. Empty if it has none, or runs an older version.
    *
    * @generated from field: string kafka_address = 9;
    */
@@ -961,14 +961,14 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
   peerAddress: string;
 
   /**
-   * As seen by the node that answers.
+   * Whether the responding node can reach this node.
    *
    * @generated from field: bool reachable = 4;
    */
   reachable: boolean;
 
   /**
-   * Why the answering node cannot reach it, where it knows.
+   * Why the responding node cannot reach this node, if known.
    *
    * @generated from field: string unreachable_reason = 5;
    */
@@ -987,15 +987,15 @@ export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
  */
 export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> & {
   /**
-   * The node whose status is wanted, for callers that cannot reach it themselves; 0: the one that is called. Older nodes
-   * refuse the field in JSON, and ignore it otherwise.
+   * The node whose status to relay, for callers that cannot reach it; 0 means the called node. Older nodes refuse this
+   * field in JSON, and ignore it otherwise.
    *
    * @generated from field: uint32 node = 1;
    */
   node: number;
 
   /**
-   * The answer needs only `problems`. Older nodes treat the field as they do `node`.
+   * The caller needs only `problems`. Older nodes refuse this field in JSON, and ignore it otherwise.
    *
    * @generated from field: bool brief = 2;
    */
@@ -1044,7 +1044,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
   disk?: DiskStatus | undefined;
 
   /**
-   * Groups that this node refuses to run, and why.
+   * Raft groups that this node refuses to run, and why.
    *
    * @generated from field: repeated millrace.v1alpha1.RefusedGroup refused = 7;
    */
@@ -1061,7 +1061,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
   residentBytes: bigint;
 
   /**
-   * What somebody should look at, the worst first. Empty: nothing that the node knows of.
+   * The node's known problems, most severe first.
    *
    * @generated from field: repeated millrace.v1alpha1.NodeProblem problems = 10;
    */
@@ -1073,7 +1073,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
   storedData?: StoredDataCheck | undefined;
 
   /**
-   * See AnnounceStop. Absent: the node is older than that method.
+   * The stage set by AnnounceStop. Absent if the node predates that method.
    *
    * @generated from field: optional millrace.v1alpha1.StopStage stop_stage = 12;
    */
@@ -1092,14 +1092,14 @@ export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PUR
  */
 export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
   /**
-   * Does not change: CLOCK_IN_DOUBT, PEER_UNREACHABLE and others of docs/operate/troubleshooting.md.
+   * A stable problem code such as PEER_UNREACHABLE, listed in docs/operate/troubleshooting.md.
    *
    * @generated from field: string code = 1;
    */
   code: string;
 
   /**
-   * A sentence for people: what is wrong, and what to do.
+   * The problem and its remedy, as text for operators.
    *
    * @generated from field: string message = 2;
    */
@@ -1114,13 +1114,13 @@ export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 36);
 
 /**
- * Reads of stored segments in the background, which find damage before somebody needs the records.
+ * Progress of the background scrub, which finds damaged segments before their records are needed.
  *
  * @generated from message millrace.v1alpha1.StoredDataCheck
  */
 export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
   /**
-   * Of the round under way.
+   * Bytes verified in the current scrub pass.
    *
    * @generated from field: uint64 bytes_checked = 1;
    */
@@ -1132,14 +1132,14 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
   bytesTotal: bigint;
 
   /**
-   * Milliseconds since 1970; 0: no round has ended since the node started.
+   * When the last scrub pass ended, in Unix milliseconds; 0 if none has since the node started.
    *
    * @generated from field: int64 last_round_ended = 3;
    */
   lastRoundEnded: bigint;
 
   /**
-   * Damaged places that were found since the node started.
+   * Number of damaged ranges found since the node started.
    *
    * @generated from field: uint64 damaged = 4;
    */
@@ -1163,7 +1163,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
   group: bigint;
 
   /**
-   * Empty for the catalogue.
+   * Topic name; empty for the catalogue.
    *
    * @generated from field: string topic = 2;
    */
@@ -1175,7 +1175,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
   partition: number;
 
   /**
-   * follower, preCandidate, candidate or leader.
+   * The Raft role: follower, preCandidate, candidate or leader.
    *
    * @generated from field: string role = 4;
    */
@@ -1212,14 +1212,14 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
   highWatermark: bigint;
 
   /**
-   * On a leader: one per other replica.
+   * The status of each other replica. Only a leader sets it.
    *
    * @generated from field: repeated millrace.v1alpha1.FollowerStatus followers = 11;
    */
   followers: FollowerStatus[];
 
   /**
-   * The snapshot that is on its way to this replica, if one is.
+   * The snapshot that this replica is receiving, if any.
    *
    * @generated from field: millrace.v1alpha1.SnapshotTransfer receiving = 12;
    */
@@ -1233,22 +1233,22 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
   replica: number;
 
   /**
-   * Set where damage was found in its log since the node started.
+   * Set if damage was found in the replica's log since the node started.
    *
    * @generated from field: millrace.v1alpha1.LogDamage damage = 14;
    */
   damage?: LogDamage | undefined;
 
   /**
-   * Set where its state could not be made from its own disk since the node started.
+   * Set if the replica's state could not be rebuilt from its own disk since the node started.
    *
    * @generated from field: millrace.v1alpha1.StateRepair state = 15;
    */
   state?: StateRepair | undefined;
 
   /**
-   * The highest replica id that the group ever had: those up to it that are neither this replica nor in `followers` have
-   * left for good. 0: this is no leader, or a restart could still bring back earlier members.
+   * The highest replica id that the Raft group ever had. Ids up to it that are not current members have left
+   * permanently. 0 on a non-leader, or while a restart could restore an earlier membership.
    *
    * @generated from field: optional uint32 members_final_up_to = 16;
    */
@@ -1263,27 +1263,27 @@ export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 38);
 
 /**
- * A replica's state that is lost, or that comes from another replica.
+ * Progress of restoring a replica's lost state from another replica.
  *
  * @generated from message millrace.v1alpha1.StateRepair
  */
 export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
   /**
-   * There is none: the replica votes and stores, and neither applies, leads nor serves.
+   * True while the replica has no state. It votes and stores entries, but does not apply, lead or serve.
    *
    * @generated from field: bool missing = 1;
    */
   missing: boolean;
 
   /**
-   * Raft index that another state has to hold to help; 0: none is needed any more.
+   * The lowest Raft index that a replacement state must cover; 0 if none is needed.
    *
    * @generated from field: uint64 least = 2;
    */
   least: bigint;
 
   /**
-   * States that came from other replicas, and the node of the last of them; 0: none yet.
+   * Number of states restored from other replicas, and the node that sent the last one (0 if none).
    *
    * @generated from field: uint64 restored = 3;
    */
@@ -1303,20 +1303,20 @@ export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
- * What of a log cannot be read from its disk, and how far that is repaired from other replicas.
+ * The unreadable ranges of a log, and the progress of their repair from other replicas.
  *
  * @generated from message millrace.v1alpha1.LogDamage
  */
 export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
   /**
-   * Rising; none: everything is repaired.
+   * The remaining holes in ascending order. Empty once all are repaired.
    *
    * @generated from field: repeated millrace.v1alpha1.LogHole holes = 1;
    */
   holes: LogHole[];
 
   /**
-   * In all holes together.
+   * Total number of entries in all holes.
    *
    * @generated from field: uint64 entries_missing = 2;
    */
@@ -1328,7 +1328,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
   entriesRepaired: bigint;
 
   /**
-   * Node that the last of them came from; 0: none yet.
+   * The node that supplied the last repaired entries; 0 if none has.
    *
    * @generated from field: uint32 last_source = 4;
    */
@@ -1381,7 +1381,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
   match: bigint;
 
   /**
-   * probe, replicate or snapshot.
+   * The follower's replication state: probe, replicate or snapshot.
    *
    * @generated from field: string state = 3;
    */
@@ -1400,7 +1400,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
   recentlyActive: boolean;
 
   /**
-   * The snapshot that is on its way to it, if one is.
+   * The snapshot that this replica is receiving, if any.
    *
    * @generated from field: millrace.v1alpha1.SnapshotTransfer snapshot = 6;
    */
@@ -1412,7 +1412,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
   replica: number;
 
   /**
-   * It has no vote.
+   * Whether the replica is a non-voting learner.
    *
    * @generated from field: bool learner = 8;
    */
@@ -1431,14 +1431,14 @@ export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
  */
 export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
   /**
-   * Of the last entry that it stands for.
+   * Index of the last entry that the snapshot covers.
    *
    * @generated from field: uint64 index = 1;
    */
   index: bigint;
 
   /**
-   * What has arrived.
+   * Snapshot bytes received so far.
    *
    * @generated from field: uint64 bytes = 2;
    */
@@ -1487,7 +1487,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
   acceptsAppends: boolean;
 
   /**
-   * Appends are refused where less than this is free. 0 also where the node does not say.
+   * Appends are refused when free disk space falls below this. 0 if the node does not report it.
    *
    * @generated from field: uint64 reserve_bytes = 6;
    */
@@ -1528,7 +1528,7 @@ export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
  */
 export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeadershipRequest"> & {
   /**
-   * Empty: the catalogue.
+   * Topic name; empty for the catalogue.
    *
    * @generated from field: string topic = 1;
    */
@@ -1540,7 +1540,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
   partition: number;
 
   /**
-   * 0: any node that is up to date.
+   * The new leader node; 0 chooses any node that is up to date.
    *
    * @generated from field: uint32 to_node = 3;
    */
@@ -1572,21 +1572,21 @@ export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResp
  */
 export const StopStage = {
   /**
-   * Nobody has said that the node is going to stop.
+   * No stop has been announced.
    *
    * @generated from enum value: STOP_STAGE_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * It waits until the others can do without it.
+   * The node waits until the others have a majority without it.
    *
    * @generated from enum value: STOP_STAGE_WAITING = 1;
    */
   WAITING: 1,
 
   /**
-   * It may stop at any moment: others must not count on it.
+   * The node may stop at any moment, so others must not count it towards a majority.
    *
    * @generated from enum value: STOP_STAGE_LEAVING = 2;
    */
@@ -1605,13 +1605,13 @@ export const StopStageSchema: GenEnum<StopStage> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_cluster, 0);
 
 /**
- * The cluster as the node that answers sees it.
+ * Cluster status and administration, as the responding node sees the cluster.
  *
  * @generated from service millrace.v1alpha1.ClusterService
  */
 export const ClusterService: GenService<{
   /**
-   * Nodes and their addresses: what a client needs to find leaders.
+   * Lists the nodes and their addresses, which clients need to find leaders.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.DescribeCluster
    */
@@ -1621,7 +1621,7 @@ export const ClusterService: GenService<{
     output: typeof DescribeClusterResponseSchema;
   },
   /**
-   * This node and the replicas on it, for people and `cluster status`.
+   * Reports the status of this node and its replicas.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.NodeStatus
    */
@@ -1641,7 +1641,7 @@ export const ClusterService: GenService<{
     output: typeof TransferLeadershipResponseSchema;
   },
   /**
-   * Allows one new data folder to join as a node that comes (`replace` false), or whose folder was lost.
+   * Allows one new data folder to join as a new node or, with `replace`, as a node whose folder was lost.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.AdmitNode
    */
@@ -1651,7 +1651,7 @@ export const ClusterService: GenService<{
     output: typeof AdmitNodeResponseSchema;
   },
   /**
-   * A node with a new folder takes the place that it was admitted to. May be asked again with the same folder.
+   * Joins a new data folder as an admitted node. A retry with the same folder is safe.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.JoinCluster
    */
@@ -1671,7 +1671,8 @@ export const ClusterService: GenService<{
     output: typeof RemoveNodeResponseSchema;
   },
   /**
-   * Before maintenance: the node leads nothing any more, and its replicas go to other nodes where there is one for them.
+   * Drains a node for maintenance: it gets no leadership or new replicas, and its replicas move to other nodes where
+   * possible.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.DrainNode
    */
@@ -1681,8 +1682,8 @@ export const ClusterService: GenService<{
     output: typeof DrainNodeResponseSchema;
   },
   /**
-   * Notes for a short time, in the memory of a node, that somebody is going to stop it. NodeStatus shows it, so that two
-   * nodes are not both told that they may stop.
+   * Records briefly, in a node's memory, that the node is about to be stopped. NodeStatus reports this, so that two
+   * nodes are not both cleared to stop.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.AnnounceStop
    */
@@ -1692,7 +1693,7 @@ export const ClusterService: GenService<{
     output: typeof AnnounceStopResponseSchema;
   },
   /**
-   * Gives a node another address, or says in which rack it is.
+   * Changes a node's addresses or rack.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.UpdateNode
    */
@@ -1702,7 +1703,7 @@ export const ClusterService: GenService<{
     output: typeof UpdateNodeResponseSchema;
   },
   /**
-   * Spreads the replicas of all partitions evenly over the nodes, or only says what that would move.
+   * Spreads the replicas of all partitions evenly over the nodes. A dry run only lists the moves.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.BalanceCluster
    */
@@ -1712,7 +1713,7 @@ export const ClusterService: GenService<{
     output: typeof BalanceClusterResponseSchema;
   },
   /**
-   * Raises the feature level of the cluster to the highest that all of its nodes know, or only says what keeps it down.
+   * Raises the cluster's feature level to the highest that all nodes support. A dry run only reports the nodes' levels.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.UpgradeCluster
    */
@@ -1722,7 +1723,7 @@ export const ClusterService: GenService<{
     output: typeof UpgradeClusterResponseSchema;
   },
   /**
-   * Which replicas every group is to have, as the catalogue wishes it: what the groups have is in NodeStatus.
+   * Returns each Raft group's desired replicas from the catalogue. NodeStatus has the actual ones.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.DescribeMembers
    */
@@ -1732,8 +1733,8 @@ export const ClusterService: GenService<{
     output: typeof DescribeMembersResponseSchema;
   },
   /**
-   * Gives up records of one partition for good: damaged on every replica, in entries that none has applied. The partition
-   * takes no appends until then.
+   * Permanently abandons unapplied records that are damaged on every replica. Until then, the partition accepts no
+   * appends.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.GiveUpRange
    */
@@ -1743,8 +1744,8 @@ export const ClusterService: GenService<{
     output: typeof GiveUpRangeResponseSchema;
   },
   /**
-   * One group of this node up to a point that is committed, at or after the call: head, state, kept files, frames, in this
-   * order. For backups. A stream that ends without an error is whole.
+   * Streams a backup of one Raft group, up to a commit point no older than the call: head, state, kept files, then
+   * frames. A stream that ends without an error is complete.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.BackUpGroup
    */
@@ -1754,7 +1755,7 @@ export const ClusterService: GenService<{
     output: typeof BackUpGroupResponseSchema;
   },
   /**
-   * Asked by nodes: a chunk of a kept file of this node's replica.
+   * Node-to-node: reads a chunk of a kept file from this node's replica.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.ReadKept
    */

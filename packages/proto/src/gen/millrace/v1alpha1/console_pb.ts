@@ -29,7 +29,7 @@ export const file_millrace_v1alpha1_console: GenFile = /*@__PURE__*/
  */
 export type DescribeCallerRequest = Message<"millrace.v1alpha1.DescribeCallerRequest"> & {
   /**
-   * What `permissions` is about. Empty: the cluster.
+   * The topic for which to report permissions. Empty means the whole cluster.
    *
    * @generated from field: string topic = 1;
    */
@@ -53,35 +53,35 @@ export const DescribeCallerRequestSchema: GenMessage<DescribeCallerRequest> = /*
  */
 export type DescribeCallerResponse = Message<"millrace.v1alpha1.DescribeCallerResponse"> & {
   /**
-   * Empty: authentication is off.
+   * The caller's identity. Empty if authentication is off.
    *
    * @generated from field: string identity = 1;
    */
   identity: string;
 
   /**
-   * Those that can be granted, and that the caller has.
+   * The grantable permissions that the caller has.
    *
    * @generated from field: repeated millrace.v1alpha1.Permission permissions = 2;
    */
   permissions: Permission[];
 
   /**
-   * `console.label`, such as `production`.
+   * The cluster's `console.label` setting, such as `production`.
    *
    * @generated from field: string label = 3;
    */
   label: string;
 
   /**
-   * `console.traceUrl`, with `{traceId}` in it. Empty: none.
+   * The `console.traceUrl` setting, a URL template with `{traceId}`. Empty if unset.
    *
    * @generated from field: string trace_url = 4;
    */
   traceUrl: string;
 
   /**
-   * Milliseconds since 1970, as all times: ages are right where the clock of the browser is not.
+   * The node's clock, which corrects for the browser's clock skew. All times are Unix milliseconds.
    *
    * @generated from field: int64 now = 5;
    */
@@ -98,21 +98,21 @@ export type DescribeCallerResponse = Message<"millrace.v1alpha1.DescribeCallerRe
   version: string;
 
   /**
-   * Of all nodes, for the time in which this one does not answer.
+   * Client URLs of all nodes, as alternatives if this one becomes unreachable.
    *
    * @generated from field: repeated string client_urls = 8;
    */
   clientUrls: string[];
 
   /**
-   * What the provider of an account calls its user, for people to read. Empty: not an account, or its token does not say.
+   * The display name of an OpenID account. Empty for other identities, or if the token has no name.
    *
    * @generated from field: string username = 9;
    */
   username: string;
 
   /**
-   * When the token of an account expires, or another identity ends; 0: never. Absent: the node does not say.
+   * When the account's token or the identity expires; 0 means never. Absent if the node does not report it.
    *
    * @generated from field: optional int64 expire_time = 10;
    */
@@ -159,7 +159,7 @@ export type DescribeNodesResponse = Message<"millrace.v1alpha1.DescribeNodesResp
   partitionsWithoutLeader: number;
 
   /**
-   * With fewer replicas up to date than they should have.
+   * Number of partitions with too few in-sync replicas.
    *
    * @generated from field: uint32 partitions_under_replicated = 4;
    */
@@ -173,7 +173,7 @@ export type DescribeNodesResponse = Message<"millrace.v1alpha1.DescribeNodesResp
   lost: LostPartitions[];
 
   /**
-   * As the node that was asked sees it.
+   * Whether the responding node knows no leader of the catalogue.
    *
    * @generated from field: bool catalogue_without_leader = 6;
    */
@@ -202,7 +202,7 @@ export type LostPartitions = Message<"millrace.v1alpha1.LostPartitions"> & {
   partitions: number[];
 
   /**
-   * Nodes with replicas of them that do not answer.
+   * Unreachable nodes that have replicas of these partitions.
    *
    * @generated from field: repeated uint32 nodes_missing = 3;
    */
@@ -231,7 +231,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   clientUrl: string;
 
   /**
-   * False: it does not answer, and the rest is missing.
+   * False if the node did not respond. Its status fields are then unset.
    *
    * @generated from field: bool answers = 3;
    */
@@ -248,7 +248,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   startTime: bigint;
 
   /**
-   * Partitions that it leads, and those that it has a replica of.
+   * Number of partitions that the node leads, and of those that it replicates.
    *
    * @generated from field: uint32 leads = 6;
    */
@@ -265,7 +265,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   diskFreeBytes: bigint;
 
   /**
-   * 0: it keeps nothing on disk.
+   * Size of the node's disk; 0 for an in-memory node.
    *
    * @generated from field: uint64 disk_size_bytes = 9;
    */
@@ -282,7 +282,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   residentBytes: bigint;
 
   /**
-   * When its certificate ends. Absent: it has none.
+   * When the node's certificate expires. Absent if it has none.
    *
    * @generated from field: optional int64 certificate_end = 12;
    */
@@ -294,14 +294,14 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   drained: boolean;
 
   /**
-   * What somebody should look at, the worst first.
+   * The node's known problems, most severe first.
    *
    * @generated from field: repeated millrace.v1alpha1.NodeProblem problems = 14;
    */
   problems: NodeProblem[];
 
   /**
-   * Partitions without a leader that it knows of.
+   * Number of partitions for which the node knows no leader.
    *
    * @generated from field: uint32 partitions_without_leader = 15;
    */
@@ -313,7 +313,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   partitionsUnderReplicated: number;
 
   /**
-   * Records appended by it as leader, and sent to readers, since its start: the difference of two answers is a rate.
+   * Counters of the records that the node has appended as leader, and sent to readers, since it started.
    *
    * @generated from field: uint64 appended = 17;
    */
@@ -325,7 +325,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
   read: bigint;
 
   /**
-   * Between nodes only: the Raft groups of its partitions whose leader it does not know.
+   * Node-to-node only: the Raft groups for which the node knows no leader.
    *
    * @generated from field: repeated uint64 groups_without_leader = 19;
    */
@@ -344,14 +344,15 @@ export const NodeRowSchema: GenMessage<NodeRow> = /*@__PURE__*/
  */
 export type RowPage = Message<"millrace.v1alpha1.RowPage"> & {
   /**
-   * Part of a name, in any case.
+   * A case-insensitive substring of the name.
    *
    * @generated from field: string filter = 1;
    */
   filter: string;
 
   /**
-   * A column; `-` before it: falling. Empty: `name`. A second one after a comma orders rows that are equal in the first.
+   * The sort column, with a leading `-` for descending order; `name` by default. A second column after a comma breaks
+   * ties.
    *
    * @generated from field: string order = 2;
    */
@@ -363,7 +364,7 @@ export type RowPage = Message<"millrace.v1alpha1.RowPage"> & {
   offset: number;
 
   /**
-   * 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 size = 4;
    */
@@ -411,7 +412,7 @@ export type ListTopicRowsResponse = Message<"millrace.v1alpha1.ListTopicRowsResp
   topics: TopicRow[];
 
   /**
-   * That match the filter.
+   * Number of topics that match the filter.
    *
    * @generated from field: uint32 total = 2;
    */
@@ -445,14 +446,14 @@ export type TopicRow = Message<"millrace.v1alpha1.TopicRow"> & {
   records: bigint;
 
   /**
-   * Of one replica of each partition.
+   * The topic's size, counting one replica of each partition.
    *
    * @generated from field: uint64 bytes = 4;
    */
   bytes: bigint;
 
   /**
-   * Records that were ever appended: the difference of two answers is a rate.
+   * Counter of all records ever appended to the topic.
    *
    * @generated from field: uint64 appended = 5;
    */
@@ -471,14 +472,14 @@ export type TopicRow = Message<"millrace.v1alpha1.TopicRow"> & {
   groups: number;
 
   /**
-   * Scheduled records that wait.
+   * Number of scheduled records not yet released.
    *
    * @generated from field: uint64 scheduled = 8;
    */
   scheduled: bigint;
 
   /**
-   * Partitions whose leader does not answer: their numbers are missing in this row.
+   * Number of partitions that are missing from this row because their leader did not respond.
    *
    * @generated from field: uint32 partitions_missing = 9;
    */
@@ -509,7 +510,7 @@ export type ListGroupRowsRequest = Message<"millrace.v1alpha1.ListGroupRowsReque
   page?: RowPage | undefined;
 
   /**
-   * Empty: of all topics.
+   * Lists only this topic's consumer groups. Empty means all topics.
    *
    * @generated from field: string topic = 2;
    */
@@ -553,7 +554,7 @@ export const ListGroupRowsResponseSchema: GenMessage<ListGroupRowsResponse> = /*
   messageDesc(file_millrace_v1alpha1_console, 11);
 
 /**
- * All partitions together.
+ * A consumer group's totals across all partitions.
  *
  * @generated from message millrace.v1alpha1.GroupRow
  */
@@ -564,14 +565,14 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   group?: ConsumerGroup | undefined;
 
   /**
-   * Records that nobody has had yet.
+   * Number of records that have not been handed out yet.
    *
    * @generated from field: uint64 open = 2;
    */
   open: bigint;
 
   /**
-   * When the oldest record was appended that is neither done nor parked.
+   * Append time of the oldest record that is neither done nor parked.
    *
    * @generated from field: optional int64 oldest_time = 3;
    */
@@ -583,14 +584,14 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   handedOut: number;
 
   /**
-   * When a member got the record that it has had for longest.
+   * Time of the oldest hand-out that a member still holds.
    *
    * @generated from field: optional int64 held_since = 5;
    */
   heldSince?: bigint | undefined;
 
   /**
-   * That failed, and come again.
+   * Number of records that wait for a retry.
    *
    * @generated from field: uint32 waiting = 6;
    */
@@ -602,7 +603,7 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   parked: number;
 
   /**
-   * That retention removed before they were done.
+   * Number of records that retention removed before they were done.
    *
    * @generated from field: uint64 removed = 8;
    */
@@ -628,7 +629,7 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   stopped: number;
 
   /**
-   * Records that were ever appended to the topic, and those that the group is past: differences of two answers are rates.
+   * Counters of the records ever appended to the topic, and of those that the consumer group has finished.
    *
    * @generated from field: uint64 appended = 12;
    */
@@ -640,7 +641,7 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   done: bigint;
 
   /**
-   * As in TopicRow.
+   * Number of partitions that are missing from this row because their leader did not respond.
    *
    * @generated from field: uint32 partitions_missing = 14;
    */
@@ -654,7 +655,7 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
   rate: number;
 
   /**
-   * Of `waiting` and `open`: records that wait for a later time, and those of their keys behind them.
+   * Records among `waiting` and `open` that are not due yet, or are queued behind such a record of their key.
    *
    * @generated from field: uint32 delayed = 21;
    */
@@ -673,7 +674,7 @@ export const GroupRowSchema: GenMessage<GroupRow> = /*@__PURE__*/
  */
 export type ReadHistoryRequest = Message<"millrace.v1alpha1.ReadHistoryRequest"> & {
   /**
-   * `node/1/busy`, `topic/orders/appended`, `group/orders/packing/open` and the like; at most 200.
+   * Up to 200 metric names, such as `node/1/busy`, `topic/orders/appended` or `group/orders/packing/open`.
    *
    * @generated from field: repeated string series = 1;
    */
@@ -697,7 +698,7 @@ export const ReadHistoryRequestSchema: GenMessage<ReadHistoryRequest> = /*@__PUR
  */
 export type ReadHistoryResponse = Message<"millrace.v1alpha1.ReadHistoryResponse"> & {
   /**
-   * Time of the first values.
+   * Time of each series' first sample.
    *
    * @generated from field: int64 first_time = 1;
    */
@@ -714,7 +715,7 @@ export type ReadHistoryResponse = Message<"millrace.v1alpha1.ReadHistoryResponse
   series: HistorySeries[];
 
   /**
-   * Series were dropped to make room (`console.historyBytesMax`).
+   * Whether series were dropped to stay within `console.historyBytesMax`.
    *
    * @generated from field: bool is_cut = 4;
    */
@@ -738,7 +739,7 @@ export type HistorySeries = Message<"millrace.v1alpha1.HistorySeries"> & {
   name: string;
 
   /**
-   * NaN: not known.
+   * The samples; NaN marks a missing one.
    *
    * @generated from field: repeated float values = 2;
    */
@@ -762,64 +763,64 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
   topic: string;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 2;
    */
   topicId: bigint;
 
   /**
-   * What is left, as the answer before has said. Empty: the search begins.
+   * The remaining ranges from the previous response. Empty starts a new search.
    *
    * @generated from field: repeated millrace.v1alpha1.OffsetRange ranges = 3;
    */
   ranges: OffsetRange[];
 
   /**
-   * For a search that begins. Absent: all partitions.
+   * The partition for a new search. Absent means all partitions.
    *
    * @generated from field: optional uint32 partition = 4;
    */
   partition?: number | undefined;
 
   /**
-   * Records that were appended before it are left out.
+   * Excludes records appended before this time.
    *
    * @generated from field: optional int64 since = 5;
    */
   since?: bigint | undefined;
 
   /**
-   * Exact. Where the topic has `keys`, the index is asked, and what it rules out counts as looked at.
+   * Matches this exact key. The key index is used if the topic has one; records that it skips count as scanned.
    *
    * @generated from field: optional bytes key = 6;
    */
   key?: Uint8Array | undefined;
 
   /**
-   * All must match: text that the key, the value or a header contains, in any case; or a comparison of a field of JSON, such
-   * as `total > 100`. Without the spaces it is both, and either may match.
+   * Search terms, which must all match. A term is a case-insensitive substring of the key, the value or a header, or a
+   * JSON field comparison such as `total > 100`. Without the spaces, it may match in either way.
    *
    * @generated from field: repeated string terms = 7;
    */
   terms: string[];
 
   /**
-   * False: from the newest record backwards. True: what comes from now on; there is always something left.
+   * If true, searches new records indefinitely. If false, searches backwards from the newest record.
    *
    * @generated from field: bool live = 8;
    */
   live: boolean;
 
   /**
-   * 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 records_max = 9;
    */
   recordsMax: number;
 
   /**
-   * 0: 2,048.
+   * Values are truncated to this size. 0 means 2,048.
    *
    * @generated from field: uint32 value_bytes_max = 10;
    */
@@ -833,7 +834,7 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
   until?: bigint | undefined;
 
   /**
-   * Also find the control records of streams.
+   * Whether to include the control records of streams.
    *
    * @generated from field: bool with_control = 12;
    */
@@ -848,7 +849,7 @@ export const SearchRecordsRequestSchema: GenMessage<SearchRecordsRequest> = /*@_
   messageDesc(file_millrace_v1alpha1_console, 16);
 
 /**
- * Offsets from `first` up to the one before `end`. Absent: as the search says, and the end of the partition.
+ * The offsets [first, end). By default, the search determines `first`, and `end` is the end of the partition.
  *
  * @generated from message millrace.v1alpha1.OffsetRange
  */
@@ -886,7 +887,7 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
   records: FoundRecord[];
 
   /**
-   * By this call.
+   * Number of records that this call scanned.
    *
    * @generated from field: uint64 looked_at = 2;
    */
@@ -898,7 +899,7 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
   left: bigint;
 
   /**
-   * That match, and are not in `records`. Only in live searches.
+   * In a live search, the number of matches omitted from `records`.
    *
    * @generated from field: uint64 left_out = 4;
    */
@@ -910,14 +911,14 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
   ranges: OffsetRange[];
 
   /**
-   * All records since then were looked at, except in `partitions_missing`. Absent: nothing yet.
+   * All records since this time have been scanned, except in `partitions_missing`. Absent if none has been.
    *
    * @generated from field: optional int64 time = 6;
    */
   time?: bigint | undefined;
 
   /**
-   * That retention removed before they were looked at.
+   * Number of records that retention removed before they were scanned.
    *
    * @generated from field: uint64 removed = 7;
    */
@@ -929,14 +930,14 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
   nodesMissing: number[];
 
   /**
-   * That no node could read in this call. They stay in `ranges`.
+   * Partitions that no node could read in this call. They stay in `ranges`.
    *
    * @generated from field: repeated uint32 partitions_missing = 9;
    */
   partitionsMissing: number[];
 
   /**
-   * Whose index by key is being built. This call has read their records one by one.
+   * Partitions that were scanned in full because their key index is still being built.
    *
    * @generated from field: repeated uint32 partitions_indexing = 10;
    */
@@ -960,7 +961,7 @@ export type FoundRecord = Message<"millrace.v1alpha1.FoundRecord"> & {
   partition: number;
 
   /**
-   * The value may be cut.
+   * The record, whose value may be truncated.
    *
    * @generated from field: millrace.v1alpha1.ReadRecord record = 2;
    */
@@ -979,7 +980,7 @@ export type FoundRecord = Message<"millrace.v1alpha1.FoundRecord"> & {
   valueFrom: number;
 
   /**
-   * Its key is the name of its stream. Only GetRecords says so.
+   * Whether the record belongs to the stream that its key names. Only GetRecords sets this.
    *
    * @generated from field: bool is_in_stream = 5;
    */
@@ -1008,21 +1009,21 @@ export type GetRecordsRequest = Message<"millrace.v1alpha1.GetRecordsRequest"> &
   topicId: bigint;
 
   /**
-   * At most 100.
+   * The positions of up to 100 records.
    *
    * @generated from field: repeated millrace.v1alpha1.RecordAddress records = 3;
    */
   records: RecordAddress[];
 
   /**
-   * 0: whole values.
+   * Values are truncated to this size. 0 returns them whole.
    *
    * @generated from field: uint32 value_bytes_max = 4;
    */
   valueBytesMax: number;
 
   /**
-   * Answer with `lines` instead, for files.
+   * Returns `lines` instead of `records`, for downloads.
    *
    * @generated from field: bool as_lines = 5;
    */
@@ -1063,14 +1064,14 @@ export const RecordAddressSchema: GenMessage<RecordAddress> = /*@__PURE__*/
  */
 export type GetRecordsResponse = Message<"millrace.v1alpha1.GetRecordsResponse"> & {
   /**
-   * Those that are still there.
+   * The requested records that still exist.
    *
    * @generated from field: repeated millrace.v1alpha1.FoundRecord records = 1;
    */
   records: FoundRecord[];
 
   /**
-   * The same as JSON, as the HTTP route writes them.
+   * The records as JSON lines, in the HTTP API's format.
    *
    * @generated from field: repeated string lines = 2;
    */
@@ -1116,7 +1117,7 @@ export const DescribeRecordRequestSchema: GenMessage<DescribeRecordRequest> = /*
  */
 export type DescribeRecordResponse = Message<"millrace.v1alpha1.DescribeRecordResponse"> & {
   /**
-   * At most 100.
+   * The record's state in up to 100 consumer groups.
    *
    * @generated from field: repeated millrace.v1alpha1.RecordInGroup groups = 1;
    */
@@ -1167,14 +1168,14 @@ export type ViewStreamRequest = Message<"millrace.v1alpha1.ViewStreamRequest"> &
   stream: string;
 
   /**
-   * `offset` of the answer before; `now` for the end of the stream. Empty: its beginning.
+   * The previous response's `offset`, `now` for the stream's end, or empty for its beginning.
    *
    * @generated from field: string from = 3;
    */
   from: string;
 
   /**
-   * `id` of the answer before. If the name belongs to another stream now, that one is read from its beginning.
+   * The previous response's stream id. If the name now belongs to another stream, that one is read from its beginning.
    *
    * @generated from field: uint64 id = 4;
    */
@@ -1208,7 +1209,7 @@ export type ViewStreamResponse = Message<"millrace.v1alpha1.ViewStreamResponse">
   chunks: ViewedChunk[];
 
   /**
-   * Where to go on.
+   * The offset at which to resume reading.
    *
    * @generated from field: string offset = 4;
    */
@@ -1220,7 +1221,7 @@ export type ViewStreamResponse = Message<"millrace.v1alpha1.ViewStreamResponse">
   isUpToDate: boolean;
 
   /**
-   * The stream that it was forked from. Empty: none.
+   * The stream from which this one was forked. Empty if it is not a fork.
    *
    * @generated from field: string source = 6;
    */
@@ -1246,7 +1247,7 @@ export const ViewStreamResponseSchema: GenMessage<ViewStreamResponse> = /*@__PUR
  */
 export type ViewedChunk = Message<"millrace.v1alpha1.ViewedChunk"> & {
   /**
-   * Its data may be cut.
+   * The chunk, whose data may be truncated.
    *
    * @generated from field: millrace.v1alpha1.StreamChunk chunk = 1;
    */
@@ -1258,7 +1259,7 @@ export type ViewedChunk = Message<"millrace.v1alpha1.ViewedChunk"> & {
   dataBytes: number;
 
   /**
-   * It was appended to a stream that this one is a fork of.
+   * Whether this fork inherited the chunk from its source stream.
    *
    * @generated from field: bool is_inherited = 3;
    */
@@ -1287,7 +1288,7 @@ export type ListNextScheduledRequest = Message<"millrace.v1alpha1.ListNextSchedu
   partition: number;
 
   /**
-   * The page begins behind the record with this time and number. A record without `due` has the time 0.
+   * The page starts after the record with this due time and number. A record without `due` has the time 0.
    *
    * @generated from field: int64 after_due = 3;
    */
@@ -1299,7 +1300,7 @@ export type ListNextScheduledRequest = Message<"millrace.v1alpha1.ListNextSchedu
   after: bigint;
 
   /**
-   * 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 size = 5;
    */
@@ -1350,14 +1351,14 @@ export type RetryNowRequest = Message<"millrace.v1alpha1.RetryNowRequest"> & {
   group: string;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 3;
    */
   partition?: number | undefined;
 
   /**
-   * Empty: all.
+   * Restricts the call to these offsets. Empty means all.
    *
    * @generated from field: repeated uint64 offsets = 4;
    */
@@ -1393,7 +1394,7 @@ export const RetryNowResponseSchema: GenMessage<RetryNowResponse> = /*@__PURE__*
  */
 export type ListEventsRequest = Message<"millrace.v1alpha1.ListEventsRequest"> & {
   /**
-   * Part of who, what or where.
+   * A substring that an event's caller, message or subject must contain.
    *
    * @generated from field: string filter = 1;
    */
@@ -1412,14 +1413,14 @@ export const ListEventsRequestSchema: GenMessage<ListEventsRequest> = /*@__PURE_
  */
 export type ListEventsResponse = Message<"millrace.v1alpha1.ListEventsResponse"> & {
   /**
-   * The newest first, at most 1,000.
+   * Up to 1,000 events, newest first.
    *
    * @generated from field: repeated millrace.v1alpha1.ClusterEvent events = 1;
    */
   events: ClusterEvent[];
 
   /**
-   * That have answered.
+   * The nodes that responded.
    *
    * @generated from field: repeated uint32 nodes = 2;
    */
@@ -1443,14 +1444,14 @@ export type ClusterEvent = Message<"millrace.v1alpha1.ClusterEvent"> & {
   time: bigint;
 
   /**
-   * That has seen it.
+   * The node that recorded the event.
    *
    * @generated from field: uint32 node = 2;
    */
   node: number;
 
   /**
-   * CALL, NODE_LOST, NODE_BACK, LEADERS_MOVED, NODE_STARTED.
+   * The event type: CALL, NODE_LOST, NODE_BACK, LEADERS_MOVED or NODE_STARTED.
    *
    * @generated from field: string code = 3;
    */
@@ -1462,7 +1463,7 @@ export type ClusterEvent = Message<"millrace.v1alpha1.ClusterEvent"> & {
   message: string;
 
   /**
-   * Of who called.
+   * The identity of the caller that caused the event.
    *
    * @generated from field: string identity = 5;
    */
@@ -1484,7 +1485,7 @@ export type ClusterEvent = Message<"millrace.v1alpha1.ClusterEvent"> & {
   group: string;
 
   /**
-   * As in `DescribeCallerResponse`.
+   * The display name of an OpenID account. Empty for other identities, or if the token has no name.
    *
    * @generated from field: string username = 9;
    */
@@ -1499,14 +1500,14 @@ export const ClusterEventSchema: GenMessage<ClusterEvent> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_console, 35);
 
 /**
- * What people look at in the console. Any node takes these calls, asks the others where it has to, and names those that did
- * not answer. Lists hold what the caller may know; the rest is neither listed nor counted.
+ * The console's API. Any node serves it, queries other nodes as needed, and lists those that did not respond. Lists and
+ * totals include only what the caller may see.
  *
  * @generated from service millrace.v1alpha1.ConsoleService
  */
 export const ConsoleService: GenService<{
   /**
-   * Who calls, and what the page may offer.
+   * Returns the caller's identity and permissions.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.DescribeCaller
    */
@@ -1516,7 +1517,7 @@ export const ConsoleService: GenService<{
     output: typeof DescribeCallerResponseSchema;
   },
   /**
-   * The state of all nodes in one small answer.
+   * Returns a compact status of all nodes.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.DescribeNodes
    */
@@ -1542,7 +1543,7 @@ export const ConsoleService: GenService<{
     output: typeof ListGroupRowsResponseSchema;
   },
   /**
-   * The last hours, as the nodes remember them. Series of nodes need PERMISSION_MONITOR.
+   * Returns metric history for the last hours. Node metrics need PERMISSION_MONITOR.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.ReadHistory
    */
@@ -1552,7 +1553,7 @@ export const ConsoleService: GenService<{
     output: typeof ReadHistoryResponseSchema;
   },
   /**
-   * Looks through records of a topic for a moment, and says what is left to be looked at: the caller goes on with that.
+   * Scans a topic's records briefly, and returns the remaining ranges for the next call.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.SearchRecords
    */
@@ -1570,7 +1571,7 @@ export const ConsoleService: GenService<{
     output: typeof GetRecordsResponseSchema;
   },
   /**
-   * Where a record is for each consumer group of its topic.
+   * Returns a record's state in each consumer group of its topic.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.DescribeRecord
    */
@@ -1600,7 +1601,7 @@ export const ConsoleService: GenService<{
     output: typeof ListNextScheduledResponseSchema;
   },
   /**
-   * Ends the wait of records that have failed or were given back for later. Needs feature level 9.
+   * Makes failed or postponed records due immediately. Needs feature level 9.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.RetryNow
    */
@@ -1610,7 +1611,7 @@ export const ConsoleService: GenService<{
     output: typeof RetryNowResponseSchema;
   },
   /**
-   * What somebody has done, and what has happened to nodes. Each node remembers its last 1,000 events.
+   * Lists operator actions and node events. Each node keeps its last 1,000.
    *
    * @generated from rpc millrace.v1alpha1.ConsoleService.ListEvents
    */

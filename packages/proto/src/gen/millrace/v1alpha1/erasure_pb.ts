@@ -33,7 +33,7 @@ export type PrepareErasureRequest = Message<"millrace.v1alpha1.PrepareErasureReq
   key: Uint8Array;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 4;
    */
@@ -86,7 +86,7 @@ export type StoreErasureRequest = Message<"millrace.v1alpha1.StoreErasureRequest
   key: Uint8Array;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 4;
    */
@@ -98,7 +98,7 @@ export type StoreErasureRequest = Message<"millrace.v1alpha1.StoreErasureRequest
   tombstonePartitions: number[];
 
   /**
-   * As in PurgeRequest.
+   * When the erasure was requested, in Unix milliseconds.
    *
    * @generated from field: int64 time = 6;
    */
@@ -194,14 +194,14 @@ export type ReplicaPurge = Message<"millrace.v1alpha1.ReplicaPurge"> & {
   partition: number;
 
   /**
-   * When the key was erased here.
+   * When the key was erased in this partition.
    *
    * @generated from field: optional int64 erase_time = 2;
    */
   eraseTime?: bigint | undefined;
 
   /**
-   * The replica has purged all erasures from before this time. Absent: all.
+   * The replica has purged all erasures before this time. Absent if no purge is pending.
    *
    * @generated from field: optional int64 pending_since = 3;
    */
@@ -232,7 +232,7 @@ export type SenderLog = Message<"millrace.v1alpha1.SenderLog"> & {
   topic: string;
 
   /**
-   * The log has no older entry.
+   * Lower bound of the entry times in the sender's log.
    *
    * @generated from field: int64 start_time = 2;
    */

@@ -13,7 +13,7 @@ export const file_millrace_v1alpha1_errors: GenFile = /*@__PURE__*/
   fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9lcnJvcnMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIowCCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEisKB291dGNvbWUYAiABKA4yGi5taWxscmFjZS52MWFscGhhMS5PdXRjb21lEhEKCXJldHJ5YWJsZRgDIAEoCBIPCgdtZXNzYWdlGAQgASgJEjwKB2RldGFpbHMYBSADKAsyKy5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbC5EZXRhaWxzRW50cnkSMAoKbm90X2xlYWRlchgGIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLk5vdExlYWRlchouCgxEZXRhaWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJCCglOb3RMZWFkZXISEwoLbGVhZGVyX25vZGUYASABKA0SEgoKbGVhZGVyX3VybBgCIAEoCRIMCgR0ZXJtGAMgASgEKjoKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhYKEk9VVENPTUVfTk9UX1NUT1JFRBABYgZwcm90bzM");
 
 /**
- * Comes with every error as a detail. `code` is one of the closed table in docs/reference/errors.md.
+ * The detail attached to every error. `code` is one of those in docs/reference/errors.md.
  *
  * @generated from message millrace.v1alpha1.ErrorDetail
  */
@@ -24,7 +24,7 @@ export type ErrorDetail = Message<"millrace.v1alpha1.ErrorDetail"> & {
   code: string;
 
   /**
-   * What is known about a write that failed.
+   * Whether the failed write may have been stored.
    *
    * @generated from field: millrace.v1alpha1.Outcome outcome = 2;
    */
@@ -67,7 +67,7 @@ export const ErrorDetailSchema: GenMessage<ErrorDetail> = /*@__PURE__*/
  */
 export type NotLeader = Message<"millrace.v1alpha1.NotLeader"> & {
   /**
-   * 0: no leader is known.
+   * The leader's node id, or 0 if it is unknown.
    *
    * @generated from field: uint32 leader_node = 1;
    */
@@ -98,14 +98,14 @@ export const NotLeaderSchema: GenMessage<NotLeader> = /*@__PURE__*/
  */
 export const Outcome = {
   /**
-   * Stored or not: nobody can tell.
+   * The write may or may not have been stored.
    *
    * @generated from enum value: OUTCOME_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * Not stored, and it never will be.
+   * The write was not stored, and never will be.
    *
    * @generated from enum value: OUTCOME_NOT_STORED = 1;
    */

@@ -39,7 +39,7 @@ export type OpenKeysRequest = Message<"millrace.v1alpha1.OpenKeysRequest"> & {
   partition: number;
 
   /**
-   * Hashes, as in record sets.
+   * Key hashes, as stored in record sets.
    *
    * @generated from field: repeated fixed32 keys = 4;
    */
@@ -53,14 +53,14 @@ export type OpenKeysRequest = Message<"millrace.v1alpha1.OpenKeysRequest"> & {
   end?: bigint | undefined;
 
   /**
-   * The partition that asks. Absent: an older node does.
+   * The calling partition. Older nodes omit it.
    *
    * @generated from field: optional uint32 from = 6;
    */
   from?: number | undefined;
 
   /**
-   * Timestamp of the next record of each key there.
+   * Timestamp of each key's next record in the calling partition.
    *
    * @generated from field: repeated int64 times = 7;
    */
@@ -79,7 +79,7 @@ export const OpenKeysRequestSchema: GenMessage<OpenKeysRequest> = /*@__PURE__*/
  */
 export type OpenKeysResponse = Message<"millrace.v1alpha1.OpenKeysResponse"> & {
   /**
-   * Set by older nodes, as `pending` is: not all records before this offset were looked at yet.
+   * Only older nodes set this and `pending`, which means that records before this offset are still unscanned.
    *
    * @generated from field: uint64 end = 1;
    */
@@ -91,14 +91,14 @@ export type OpenKeysResponse = Message<"millrace.v1alpha1.OpenKeysResponse"> & {
   pending: boolean;
 
   /**
-   * Those that have to wait.
+   * Hashes of the keys that must wait.
    *
    * @generated from field: repeated fixed32 keys = 3;
    */
   keys: number[];
 
   /**
-   * No key has to wait for this partition, until it asks itself.
+   * No key needs to wait for this partition, until this partition itself calls OpenKeys.
    *
    * @generated from field: bool over = 4;
    */
@@ -112,7 +112,7 @@ export type OpenKeysResponse = Message<"millrace.v1alpha1.OpenKeysResponse"> & {
   later: number[];
 
   /**
-   * Whether the times of the question counted; older nodes do not know them.
+   * Whether the request's `times` were considered. Older nodes ignore them.
    *
    * @generated from field: bool in_order = 6;
    */
@@ -127,7 +127,7 @@ export const OpenKeysResponseSchema: GenMessage<OpenKeysResponse> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_groups, 1);
 
 /**
- * Offsets in rising order: `runs` has alternately how many follow each other and how many are left out.
+ * Run-length encoded ascending offsets. `runs` alternates between counts of included and skipped offsets.
  *
  * @generated from message millrace.v1alpha1.OffsetRuns
  */
@@ -151,13 +151,13 @@ export const OffsetRunsSchema: GenMessage<OffsetRuns> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 2);
 
 /**
- * What a group is created with. A group that exists keeps what it has.
+ * Options for creating a consumer group. An existing group ignores them.
  *
  * @generated from message millrace.v1alpha1.GroupOptions
  */
 export type GroupOptions = Message<"millrace.v1alpha1.GroupOptions"> & {
   /**
-   * Absent: from the earliest record on.
+   * The consumer group's start position. Defaults to the earliest record.
    *
    * @generated from field: millrace.v1alpha1.StartPosition start = 1;
    */
@@ -182,7 +182,7 @@ export const GroupOptionsSchema: GenMessage<GroupOptions> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 3);
 
 /**
- * Absent fields: the default, or unchanged.
+ * A consumer group's settings. Absent fields get their default, or stay unchanged.
  *
  * @generated from message millrace.v1alpha1.GroupSettings
  */
@@ -195,7 +195,7 @@ export type GroupSettings = Message<"millrace.v1alpha1.GroupSettings"> & {
   attemptsMax?: number | undefined;
 
   /**
-   * Wait after the first failure; doubles with each one.
+   * Backoff after the first failure. It doubles with each further one.
    *
    * @generated from field: optional uint32 backoff_min_ms = 2;
    */
@@ -207,36 +207,37 @@ export type GroupSettings = Message<"millrace.v1alpha1.GroupSettings"> & {
   backoffMaxMs?: number | undefined;
 
   /**
-   * Hand out nothing for now.
+   * Pauses all hand-outs.
    *
    * @generated from field: optional bool paused = 4;
    */
   paused?: boolean | undefined;
 
   /**
-   * Members that may be lost while they hold a record, until it is parked. Needs feature level 5.
+   * A record is parked after this many members were lost while holding it. Needs feature level 5.
    *
    * @generated from field: optional uint32 deaths_max = 5;
    */
   deathsMax?: number | undefined;
 
   /**
-   * Records handed out in a second at most, of all partitions together; 0: any number. Needs feature level 6.
+   * Maximum records handed out per second across all partitions; 0 is unlimited. Needs feature level 6.
    *
    * @generated from field: optional double rate_per_second = 6;
    */
   ratePerSecond?: number | undefined;
 
   /**
-   * Records of one key that members hold at a time; 0: any number. Only with CONSUMER_ORDER_NONE. Needs feature level 12.
+   * Maximum records of one key that members hold concurrently; 0 is unlimited. Needs CONSUMER_ORDER_NONE and feature
+   * level 12.
    *
    * @generated from field: optional uint32 key_concurrency = 7;
    */
   keyConcurrency?: number | undefined;
 
   /**
-   * Records of one key handed out in a second at most; 0: any number. Not with CONSUMER_ORDER_PARTITION. Needs feature
-   * level 12.
+   * Maximum records of one key handed out per second; 0 is unlimited. Not allowed with CONSUMER_ORDER_PARTITION. Needs
+   * feature level 12.
    *
    * @generated from field: optional double key_rate_per_second = 8;
    */
@@ -251,7 +252,7 @@ export const GroupSettingsSchema: GenMessage<GroupSettings> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 4);
 
 /**
- * The first message says who takes part in what; every message is a sign of life.
+ * The first message identifies the member and its consumer group. Every message counts as a heartbeat.
  *
  * @generated from message millrace.v1alpha1.ConsumeRequest
  */
@@ -267,7 +268,7 @@ export type ConsumeRequest = Message<"millrace.v1alpha1.ConsumeRequest"> & {
   topic: string;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 3;
    */
@@ -284,35 +285,35 @@ export type ConsumeRequest = Message<"millrace.v1alpha1.ConsumeRequest"> & {
   options?: GroupOptions | undefined;
 
   /**
-   * Random, below 2^53, and the same on all streams of the member.
+   * The member's id: random, below 2^53, and the same on all of its streams.
    *
    * @generated from field: uint64 member = 6;
    */
   member: bigint;
 
   /**
-   * The node that is meant. Another one passes the stream on. 0: the one that was asked.
+   * The target node, to which any other node forwards the stream. 0 means the called node.
    *
    * @generated from field: uint32 node = 7;
    */
   node: number;
 
   /**
-   * Partitions in which the member takes part from now on.
+   * Partitions that the member joins.
    *
    * @generated from field: repeated millrace.v1alpha1.PartitionJoin joins = 8;
    */
   joins: PartitionJoin[];
 
   /**
-   * So many more records may be sent.
+   * Grants credit for this many more records.
    *
    * @generated from field: uint32 grant = 9;
    */
   grant: number;
 
   /**
-   * So many records may be sent less, if they were not yet; the answer is in `withdrawn`.
+   * Withdraws up to this much unused credit. The response reports the amount in `withdrawn`.
    *
    * @generated from field: uint32 withdraw = 10;
    */
@@ -324,7 +325,7 @@ export type ConsumeRequest = Message<"millrace.v1alpha1.ConsumeRequest"> & {
   settlements: SettledRecords[];
 
   /**
-   * The member does not come back: what it holds is free at once.
+   * The member leaves permanently, so its records are freed immediately.
    *
    * @generated from field: bool leave = 12;
    */
@@ -339,29 +340,29 @@ export type ConsumeRequest = Message<"millrace.v1alpha1.ConsumeRequest"> & {
   groupId: bigint;
 
   /**
-   * Comes back at once as `pong`, after everything that was sent before.
+   * Echoed immediately as `pong`, after all earlier responses.
    *
    * @generated from field: uint64 ping = 14;
    */
   ping: bigint;
 
   /**
-   * Somebody waits until everything that was settled on this stream is committed.
+   * A caller is waiting for this stream's settlements to be committed.
    *
    * @generated from field: bool urgent = 15;
    */
   urgent: boolean;
 
   /**
-   * For people who look at the group. Counts in the first message only.
+   * Describes the member to operators. Read from the first message only.
    *
    * @generated from field: millrace.v1alpha1.MemberInfo info = 16;
    */
   info?: MemberInfo | undefined;
 
   /**
-   * How many records the member handles at a time. It then names those that it begins in `begun`, before it begins them.
-   * Counts in the first message only. 0: not known, so any record that it holds may have begun.
+   * The member's concurrency, read from the first message only. If set, the member lists records in `begun` before it
+   * starts them. If 0, any record that it holds may have been started.
    *
    * @generated from field: uint32 handlers = 17;
    */
@@ -373,21 +374,21 @@ export type ConsumeRequest = Message<"millrace.v1alpha1.ConsumeRequest"> & {
   begun: BegunRecords[];
 
   /**
-   * The member is being stopped: when it goes away, the records that it holds have not killed it.
+   * The member is shutting down, so its disconnect counts no death against the records that it holds.
    *
    * @generated from field: bool stopping = 19;
    */
   stopping: boolean;
 
   /**
-   * Handlers of the member, for records of any partition, that run on after their time limit. Absent: as many as before.
+   * Number of the member's timed-out handlers that are still running, across all partitions. Absent if unchanged.
    *
    * @generated from field: optional uint32 overdue_handlers = 20;
    */
   overdueHandlers?: number | undefined;
 
   /**
-   * Older nodes overlook them.
+   * Progress reports of running handlers. Older nodes ignore them.
    *
    * @generated from field: repeated millrace.v1alpha1.MemberReport reports = 21;
    */
@@ -402,7 +403,7 @@ export const ConsumeRequestSchema: GenMessage<ConsumeRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 5);
 
 /**
- * Counts only while the member holds the record under this fence.
+ * A progress report, which is accepted only while the member holds the record under this fence.
  *
  * @generated from message millrace.v1alpha1.MemberReport
  */
@@ -436,28 +437,28 @@ export const MemberReportSchema: GenMessage<MemberReport> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 6);
 
 /**
- * How far a handler is with its attempt. It replaces the last one. Only the leader keeps it, in memory.
+ * A handler's progress in its current attempt. The leader keeps only the latest report, in memory.
  *
  * @generated from message millrace.v1alpha1.RecordReport
  */
 export type RecordReport = Message<"millrace.v1alpha1.RecordReport"> & {
   /**
-   * From 0 to 100.
+   * Progress from 0 to 100.
    *
    * @generated from field: optional double percent = 1;
    */
   percent?: number | undefined;
 
   /**
-   * At most 200 characters count. In answers it is empty for callers that may neither read the topic nor consume it as this
-   * group, and below feature level 12.
+   * A progress note, truncated to 200 characters. Responses omit it below feature level 12, and for callers that may
+   * neither read the topic nor consume it as this group.
    *
    * @generated from field: string note = 2;
    */
   note: string;
 
   /**
-   * In answers: when the leader got it.
+   * When the leader received the report. Set only in responses.
    *
    * @generated from field: int64 time = 3;
    */
@@ -472,7 +473,7 @@ export const RecordReportSchema: GenMessage<RecordReport> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 7);
 
 /**
- * Records of one hand-out.
+ * Records of one hand-out that the member is starting to handle.
  *
  * @generated from message millrace.v1alpha1.BegunRecords
  */
@@ -501,20 +502,20 @@ export const BegunRecordsSchema: GenMessage<BegunRecords> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 8);
 
 /**
- * Who a member is.
+ * Describes a consumer group member to operators.
  *
  * @generated from message millrace.v1alpha1.MemberInfo
  */
 export type MemberInfo = Message<"millrace.v1alpha1.MemberInfo"> & {
   /**
-   * As it calls itself, such as its host name and process id. At most 256 characters count.
+   * The member's self-chosen name, such as host name and process id. Truncated to 256 characters.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Where it calls from, and as which identity. Only nodes that pass a call on say this.
+   * The member's address and identity. In requests, only a forwarding node sets them.
    *
    * @generated from field: string address = 2;
    */
@@ -543,7 +544,7 @@ export type PartitionJoin = Message<"millrace.v1alpha1.PartitionJoin"> & {
   partition: number;
 
   /**
-   * Hand-outs that the member holds, or of which it has settled records without an answer.
+   * Fences of the hand-outs that the member holds, or has settled without confirmation.
    *
    * @generated from field: repeated uint64 fences = 2;
    */
@@ -558,7 +559,7 @@ export const PartitionJoinSchema: GenMessage<PartitionJoin> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 10);
 
 /**
- * What became of records of one hand-out.
+ * The outcome of some records of one hand-out.
  *
  * @generated from message millrace.v1alpha1.SettledRecords
  */
@@ -584,7 +585,7 @@ export type SettledRecords = Message<"millrace.v1alpha1.SettledRecords"> & {
   outcome: SettledAs;
 
   /**
-   * Time until the next attempt. Absent: by the settings of the group.
+   * Time until the next attempt. Defaults to the consumer group's backoff.
    *
    * @generated from field: optional uint32 delay_ms = 5;
    */
@@ -596,21 +597,23 @@ export type SettledRecords = Message<"millrace.v1alpha1.SettledRecords"> & {
   error: string;
 
   /**
-   * At most 64, and 2 MiB together. The member must not begin a later record of the key before it has the answer.
+   * Up to 64 result batches, 2 MiB in total. The member must not start the key's next record before it has the
+   * response.
    *
    * @generated from field: repeated millrace.v1alpha1.AddressedRecords results = 7;
    */
   results: AddressedRecords[];
 
   /**
-   * With SETTLED_AS_RETURNED: no handler has started them, so they do not count for the rates of their keys.
+   * With SETTLED_AS_RETURNED: no handler has started the records, so they do not count towards their keys' rate limits.
    *
    * @generated from field: bool unstarted = 8;
    */
   unstarted: boolean;
 
   /**
-   * With SETTLED_AS_RETURNED and `delay_ms`: the key waits also in a group without order. Needs feature level 16.
+   * With SETTLED_AS_RETURNED and `delay_ms`: postpones the whole key, even in an unordered consumer group. Needs
+   * feature level 16.
    *
    * @generated from field: bool holds_key = 9;
    */
@@ -629,7 +632,7 @@ export const SettledRecordsSchema: GenMessage<SettledRecords> = /*@__PURE__*/
  */
 export type ConsumeResponse = Message<"millrace.v1alpha1.ConsumeResponse"> & {
   /**
-   * On the first message only; sent at once.
+   * The server's handshake, sent immediately and only in the first message.
    *
    * @generated from field: millrace.v1alpha1.ServerHello hello = 1;
    */
@@ -641,21 +644,21 @@ export type ConsumeResponse = Message<"millrace.v1alpha1.ConsumeResponse"> & {
   events: ConsumeEvent[];
 
   /**
-   * Answers one `withdraw` in the order in which they came.
+   * The credit actually withdrawn. Each `withdraw` gets one reply, in order.
    *
    * @generated from field: optional uint32 withdrawn = 3;
    */
   withdrawn?: number | undefined;
 
   /**
-   * Records wait here, and the member has no room granted.
+   * Records are available, but the member has no credit.
    *
    * @generated from field: bool waiting = 4;
    */
   waiting: boolean;
 
   /**
-   * With `hello`.
+   * The consumer group's id, sent with `hello`.
    *
    * @generated from field: uint64 group_id = 5;
    */
@@ -667,7 +670,7 @@ export type ConsumeResponse = Message<"millrace.v1alpha1.ConsumeResponse"> & {
   pong: bigint;
 
   /**
-   * With `hello`. In the order of the restores.
+   * The topic's timelines, oldest first, sent with `hello`.
    *
    * @generated from field: repeated millrace.v1alpha1.TimelineStarts timelines = 7;
    */
@@ -682,7 +685,7 @@ export const ConsumeResponseSchema: GenMessage<ConsumeResponse> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_groups, 12);
 
 /**
- * Where a restore or recovery ended the partitions of a topic. Partitions beyond the list begin in the timeline at 0.
+ * The offset at which a timeline starts in each partition. Partitions beyond the list start at 0.
  *
  * @generated from message millrace.v1alpha1.TimelineStarts
  */
@@ -715,7 +718,7 @@ export type ConsumeEvent = Message<"millrace.v1alpha1.ConsumeEvent"> & {
   partition: number;
 
   /**
-   * Term of the leader. What an earlier one says does not count any more.
+   * The leader's term. Events of earlier terms are stale.
    *
    * @generated from field: uint64 term = 2;
    */
@@ -748,7 +751,7 @@ export type ConsumeEvent = Message<"millrace.v1alpha1.ConsumeEvent"> & {
     case: "ended";
   } | {
     /**
-     * The member does not take part in the partition any more, for example because another node leads it.
+     * The member was removed from the partition, for example after a leader change.
      *
      * @generated from field: millrace.v1alpha1.ErrorDetail left = 6;
      */
@@ -756,7 +759,7 @@ export type ConsumeEvent = Message<"millrace.v1alpha1.ConsumeEvent"> & {
     case: "left";
   } | {
     /**
-     * Their key was put off: the member should give back those that it has not started.
+     * The key of these records was postponed, so the member should return those that it has not started.
      *
      * @generated from field: millrace.v1alpha1.HandOutPart recalled = 7;
      */
@@ -787,14 +790,14 @@ export type HandOutPart = Message<"millrace.v1alpha1.HandOutPart"> & {
   offsets?: OffsetRuns | undefined;
 
   /**
-   * In `ended`.
+   * How the records ended. Set only in an `ended` event.
    *
    * @generated from field: millrace.v1alpha1.EndedAs ended_as = 3;
    */
   endedAs: EndedAs;
 
   /**
-   * With ENDED_AS_REFUSED.
+   * Why the results were refused. Set with ENDED_AS_REFUSED.
    *
    * @generated from field: millrace.v1alpha1.ErrorDetail refusal = 4;
    */
@@ -825,28 +828,28 @@ export type HandedOut = Message<"millrace.v1alpha1.HandedOut"> & {
   offsets?: OffsetRuns | undefined;
 
   /**
-   * Records with the same lock are handled one after the other; 0: at any time.
+   * Key locks. Records with the same lock are handled sequentially; 0 means no lock.
    *
    * @generated from field: repeated fixed32 locks = 3;
    */
   locks: number[];
 
   /**
-   * Earlier attempts.
+   * Each record's number of earlier attempts.
    *
    * @generated from field: repeated uint32 attempts = 4;
    */
   attempts: number[];
 
   /**
-   * Whole frames, as in FrameBatch, with some of these records and others.
+   * Whole frames that contain some of the handed-out records, and possibly others.
    *
    * @generated from field: bytes frames = 5;
    */
   frames: Uint8Array;
 
   /**
-   * The rest of these records.
+   * The handed-out records that are not in `frames`.
    *
    * @generated from field: repeated millrace.v1alpha1.ReadRecord records = 6;
    */
@@ -892,7 +895,7 @@ export type TakeRecordsRequest = Message<"millrace.v1alpha1.TakeRecordsRequest">
   options?: GroupOptions | undefined;
 
   /**
-   * 0: one.
+   * Maximum number of records. 0 means one.
    *
    * @generated from field: uint32 records_max = 5;
    */
@@ -906,7 +909,7 @@ export type TakeRecordsRequest = Message<"millrace.v1alpha1.TakeRecordsRequest">
   waitMs: number;
 
   /**
-   * How long the caller keeps the records unless it settles or extends them. 0: 60,000.
+   * Duration of the lease on the records. 0 means 60,000.
    *
    * @generated from field: uint32 lease_ms = 7;
    */
@@ -918,7 +921,7 @@ export type TakeRecordsRequest = Message<"millrace.v1alpha1.TakeRecordsRequest">
   info?: MemberInfo | undefined;
 
   /**
-   * Set by a node that passes the call on: the member that gets the records, as in ConsumeRequest.
+   * Id of the member that gets the records. Set by a forwarding node.
    *
    * @generated from field: uint64 member = 9;
    */
@@ -971,7 +974,7 @@ export const FinishTakeRequestSchema: GenMessage<FinishTakeRequest> = /*@__PURE_
  */
 export type FinishTakeResponse = Message<"millrace.v1alpha1.FinishTakeResponse"> & {
   /**
-   * False: the call is over, or has not arrived yet.
+   * False if the TakeRecords call has ended, or has not arrived yet.
    *
    * @generated from field: bool found = 1;
    */
@@ -990,7 +993,7 @@ export const FinishTakeResponseSchema: GenMessage<FinishTakeResponse> = /*@__PUR
  */
 export type TakenRecord = Message<"millrace.v1alpha1.TakenRecord"> & {
   /**
-   * Settles the record.
+   * An opaque handle with which the caller settles the record.
    *
    * @generated from field: string receipt = 1;
    */
@@ -1002,14 +1005,14 @@ export type TakenRecord = Message<"millrace.v1alpha1.TakenRecord"> & {
   partition: number;
 
   /**
-   * 1 for the first one.
+   * The attempt's number, from 1.
    *
    * @generated from field: uint32 attempt = 3;
    */
   attempt: number;
 
   /**
-   * Rises with every hand-out of records of this key.
+   * A fencing token that rises with every hand-out of this key's records.
    *
    * @generated from field: uint64 fence = 4;
    */
@@ -1070,7 +1073,7 @@ export type ReceiptSettlement = Message<"millrace.v1alpha1.ReceiptSettlement"> &
   receipt: string;
 
   /**
-   * Absent: the lease begins again.
+   * The record's outcome. If absent, its lease is renewed.
    *
    * @generated from field: millrace.v1alpha1.SettledAs outcome = 2;
    */
@@ -1087,21 +1090,22 @@ export type ReceiptSettlement = Message<"millrace.v1alpha1.ReceiptSettlement"> &
   error: string;
 
   /**
-   * As in SettledRecords. If they are refused, the call settles nothing in that partition.
+   * Results, with the limits of SettledRecords.results. If they are refused, the call settles nothing in that
+   * partition.
    *
    * @generated from field: repeated millrace.v1alpha1.AddressedRecords results = 5;
    */
   results: AddressedRecords[];
 
   /**
-   * Counts without an outcome only. Older nodes overlook it.
+   * A progress report, used only if there is no outcome. Older nodes ignore it.
    *
    * @generated from field: millrace.v1alpha1.RecordReport report = 6;
    */
   report?: RecordReport | undefined;
 
   /**
-   * As in SettledRecords.
+   * With SETTLED_AS_RETURNED: no handler has started the records, so they do not count towards their keys' rate limits.
    *
    * @generated from field: bool unstarted = 8;
    */
@@ -1125,14 +1129,14 @@ export const ReceiptSettlementSchema: GenMessage<ReceiptSettlement> = /*@__PURE_
  */
 export type SettleRecordsResponse = Message<"millrace.v1alpha1.SettleRecordsResponse"> & {
   /**
-   * Those that the caller no longer held: settled before, or taken back after the lease.
+   * Receipts of records that the caller no longer held, because they were already settled or their lease had expired.
    *
    * @generated from field: repeated string lost = 1;
    */
   lost: string[];
 
   /**
-   * Those with results, as in ENDED_AS_IN_DOUBT.
+   * Receipts of records whose results have an unknown outcome; see ENDED_AS_IN_DOUBT.
    *
    * @generated from field: repeated string in_doubt = 2;
    */
@@ -1171,7 +1175,7 @@ export type ConsumerGroup = Message<"millrace.v1alpha1.ConsumerGroup"> & {
   order: ConsumerOrder;
 
   /**
-   * All are set.
+   * The effective settings, with all fields set.
    *
    * @generated from field: millrace.v1alpha1.GroupSettings settings = 5;
    */
@@ -1239,7 +1243,7 @@ export const CreateGroupResponseSchema: GenMessage<CreateGroupResponse> = /*@__P
  */
 export type ListGroupsRequest = Message<"millrace.v1alpha1.ListGroupsRequest"> & {
   /**
-   * Empty: of all topics.
+   * Lists only this topic's consumer groups. Empty means all topics.
    *
    * @generated from field: string topic = 1;
    */
@@ -1285,7 +1289,7 @@ export type DescribeGroupRequest = Message<"millrace.v1alpha1.DescribeGroupReque
   group: string;
 
   /**
-   * Leave out `failed` and the records of each kind.
+   * Omits `failed` and the other record lists from the response.
    *
    * @generated from field: bool without_records = 3;
    */
@@ -1329,7 +1333,7 @@ export const DescribeGroupResponseSchema: GenMessage<DescribeGroupResponse> = /*
   messageDesc(file_millrace_v1alpha1_groups, 31);
 
 /**
- * A group in one partition, as its leader knows it.
+ * A consumer group's state in one partition, according to the leader.
  *
  * @generated from message millrace.v1alpha1.GroupPartition
  */
@@ -1340,7 +1344,7 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   partition: number;
 
   /**
-   * 0: no leader answers; then the rest is missing.
+   * The leader's node id. 0 if no leader responded; the remaining fields are then unset.
    *
    * @generated from field: uint32 leader_node = 2;
    */
@@ -1352,7 +1356,7 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   highWatermark: bigint;
 
   /**
-   * Every record below it is done, waits for another attempt, or is parked.
+   * Every record below this offset is done, waiting for a retry, or parked.
    *
    * @generated from field: uint64 cursor = 4;
    */
@@ -1366,7 +1370,7 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   unsettled: bigint;
 
   /**
-   * Time of the append of the oldest of them.
+   * Append time of the oldest record that is not done.
    *
    * @generated from field: optional int64 oldest_time = 6;
    */
@@ -1378,7 +1382,7 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   handedOut: number;
 
   /**
-   * That failed, and will be tried again.
+   * Number of records that wait for a retry.
    *
    * @generated from field: uint32 waiting = 8;
    */
@@ -1390,14 +1394,15 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   parked: number;
 
   /**
-   * That retention removed before they were done.
+   * Number of records that retention removed before they were done.
    *
    * @generated from field: uint64 removed = 10;
    */
   removed: bigint;
 
   /**
-   * Index of the entry that contradicts the state of the group, which hands out nothing here until a seek. 0: there is none.
+   * Index of an entry that contradicts the consumer group's state and stops its hand-outs until a seek; 0 if there is
+   * none.
    *
    * @generated from field: uint64 stopped_at = 11;
    */
@@ -1409,28 +1414,28 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   members: GroupMember[];
 
   /**
-   * The oldest of those that failed.
+   * The oldest failed records.
    *
    * @generated from field: repeated millrace.v1alpha1.FailedRecord failed = 13;
    */
   failed: FailedRecord[];
 
   /**
-   * So many records have failed or are held by members that no new one is handed out.
+   * True if no new records are handed out, because too many have failed or are held by members.
    *
    * @generated from field: bool full = 14;
    */
   full: boolean;
 
   /**
-   * Those that members have had for longest.
+   * The records that members have held longest.
    *
    * @generated from field: repeated millrace.v1alpha1.OpenRecord handed_out_records = 15;
    */
   handedOutRecords: OpenRecord[];
 
   /**
-   * The oldest of each kind.
+   * The oldest records that wait for a retry, and the oldest parked ones.
    *
    * @generated from field: repeated millrace.v1alpha1.OpenRecord waiting_records = 16;
    */
@@ -1442,14 +1447,14 @@ export type GroupPartition = Message<"millrace.v1alpha1.GroupPartition"> & {
   parkedRecords: OpenRecord[];
 
   /**
-   * Time of the append of the oldest record that is neither done nor parked.
+   * Append time of the oldest record that is neither done nor parked.
    *
    * @generated from field: optional int64 oldest_open_time = 18;
    */
   oldestOpenTime?: bigint | undefined;
 
   /**
-   * Why no replica of the partition can go on. The rest is not known then.
+   * Why the partition has halted. The other fields are then unknown.
    *
    * @generated from field: optional string halt_reason = 19;
    */
@@ -1483,42 +1488,42 @@ export type GroupMember = Message<"millrace.v1alpha1.GroupMember"> & {
   connected: boolean;
 
   /**
-   * Empty where the leader does not know it, as after a change of leaders.
+   * Empty if the leader does not know the member's details, as after a leader change.
    *
    * @generated from field: millrace.v1alpha1.MemberInfo info = 4;
    */
   info?: MemberInfo | undefined;
 
   /**
-   * When it began to take part here. Milliseconds since 1970, as all times.
+   * When the member joined this partition. All times are Unix milliseconds.
    *
    * @generated from field: optional int64 joined_time = 5;
    */
   joinedTime?: bigint | undefined;
 
   /**
-   * When it got the record that it has had for longest.
+   * Time of the member's oldest outstanding hand-out.
    *
    * @generated from field: optional int64 held_since = 6;
    */
   heldSince?: bigint | undefined;
 
   /**
-   * Its handlers that run on after their time limit, for records of any partition. Their records have failed.
+   * Number of the member's timed-out handlers that are still running, across all partitions. Their records have failed.
    *
    * @generated from field: uint32 overdue_handlers = 7;
    */
   overdueHandlers: number;
 
   /**
-   * Records that it has done, as far as the leader knows it: the difference of two answers is a rate.
+   * Counter of the records that the member has done, as far as this leader knows.
    *
    * @generated from field: uint64 done = 8;
    */
   done: bigint;
 
   /**
-   * Only in `kafka_members`: those that it reads.
+   * The partitions assigned to a Kafka consumer. Set only in `kafka_members`.
    *
    * @generated from field: repeated uint32 partitions = 9;
    */
@@ -1554,7 +1559,7 @@ export type FailedRecord = Message<"millrace.v1alpha1.FailedRecord"> & {
   deaths: number;
 
   /**
-   * Time of the next attempt. Absent: it is parked.
+   * Time of the next attempt in Unix milliseconds. Absent if the record is parked.
    *
    * @generated from field: optional int64 due_time = 4;
    */
@@ -1588,28 +1593,28 @@ export type ListOpenRecordsRequest = Message<"millrace.v1alpha1.ListOpenRecordsR
   group: string;
 
   /**
-   * Unspecified: all of them.
+   * Lists only records in this state. Unspecified means all states.
    *
    * @generated from field: millrace.v1alpha1.OpenRecordState state = 3;
    */
   state: OpenRecordState;
 
   /**
-   * Only records that failed for this reason. Of its numbers only codes count, as in `HTTP 404`. Empty: all.
+   * Filters by failure reason, unless empty. Numbers in the reason are ignored, except codes such as in `HTTP 404`.
    *
    * @generated from field: string error = 4;
    */
   error: string;
 
   /**
-   * 0: of all members.
+   * Restricts the call to this member's records. 0 means all members.
    *
    * @generated from field: uint64 member = 5;
    */
   member: bigint;
 
   /**
-   * Continue after this record. Absent: from the first one on.
+   * The page starts after this partition and offset. Absent for the first page.
    *
    * @generated from field: optional uint32 after_partition = 6;
    */
@@ -1621,7 +1626,7 @@ export type ListOpenRecordsRequest = Message<"millrace.v1alpha1.ListOpenRecordsR
   afterOffset: bigint;
 
   /**
-   * 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 size = 8;
    */
@@ -1640,21 +1645,21 @@ export const ListOpenRecordsRequestSchema: GenMessage<ListOpenRecordsRequest> = 
  */
 export type ListOpenRecordsResponse = Message<"millrace.v1alpha1.ListOpenRecordsResponse"> & {
   /**
-   * By partition and offset.
+   * The open records, sorted by partition and offset.
    *
    * @generated from field: repeated millrace.v1alpha1.OpenRecord records = 1;
    */
   records: OpenRecord[];
 
   /**
-   * Of all records of the state, the most frequent first, at most 100. With the first page only.
+   * The 100 most frequent failure reasons among all records in the state, in descending order. First page only.
    *
    * @generated from field: repeated millrace.v1alpha1.FailureReason reasons = 2;
    */
   reasons: FailureReason[];
 
   /**
-   * Leaders of partitions that did not answer, or are older than this call.
+   * Leader nodes that did not respond, or that predate this RPC.
    *
    * @generated from field: repeated uint32 nodes_missing = 3;
    */
@@ -1668,7 +1673,7 @@ export type ListOpenRecordsResponse = Message<"millrace.v1alpha1.ListOpenRecords
   more: boolean;
 
   /**
-   * That were looked at.
+   * The partitions that were searched.
    *
    * @generated from field: repeated uint32 partitions = 5;
    */
@@ -1699,7 +1704,7 @@ export type FailureReason = Message<"millrace.v1alpha1.FailureReason"> & {
   records: number;
 
   /**
-   * When the last of them failed or was parked; absent where that is not known.
+   * When a record last failed or was parked for this reason. Absent if unknown.
    *
    * @generated from field: optional int64 last_time = 3;
    */
@@ -1728,14 +1733,14 @@ export type OpenRecord = Message<"millrace.v1alpha1.OpenRecord"> & {
   record?: FailedRecord | undefined;
 
   /**
-   * When it was handed out, failed or was parked. Absent: parked before the cluster had feature level 5.
+   * When the record was handed out, failed or was parked. Absent if it was parked below feature level 5.
    *
    * @generated from field: optional int64 since = 3;
    */
   since?: bigint | undefined;
 
   /**
-   * Who has it.
+   * The member that holds the record.
    *
    * @generated from field: millrace.v1alpha1.GroupMember member = 4;
    */
@@ -1747,7 +1752,7 @@ export type OpenRecord = Message<"millrace.v1alpha1.OpenRecord"> & {
   state: OpenRecordState;
 
   /**
-   * What the handler that has it said last.
+   * The handler's latest progress report.
    *
    * @generated from field: millrace.v1alpha1.RecordReport report = 6;
    */
@@ -1825,14 +1830,14 @@ export type SeekGroupRequest = Message<"millrace.v1alpha1.SeekGroupRequest"> & {
   to?: StartPosition | undefined;
 
   /**
-   * Empty: all.
+   * Restricts the call to these partitions. Empty means all.
    *
    * @generated from field: repeated uint32 partitions = 4;
    */
   partitions: number[];
 
   /**
-   * Only say what would happen.
+   * Only reports the positions that the seek would set.
    *
    * @generated from field: bool dry_run = 5;
    */
@@ -1905,21 +1910,21 @@ export type ReleaseParkedRequest = Message<"millrace.v1alpha1.ReleaseParkedReque
   group: string;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 3;
    */
   partition?: number | undefined;
 
   /**
-   * Empty: all.
+   * Restricts the call to these offsets. Empty means all.
    *
    * @generated from field: repeated uint64 offsets = 4;
    */
   offsets: bigint[];
 
   /**
-   * Never hand them out again.
+   * Drops the parked records instead of retrying them.
    *
    * @generated from field: bool drop = 5;
    */
@@ -1951,7 +1956,7 @@ export const ReleaseParkedResponseSchema: GenMessage<ReleaseParkedResponse> = /*
   messageDesc(file_millrace_v1alpha1_groups, 45);
 
 /**
- * Not fields of ReleaseParkedRequest: an older node would leave them out, and release everything.
+ * Separate from ReleaseParkedRequest, because an older node would ignore these filters and release all parked records.
  *
  * @generated from message millrace.v1alpha1.ReleaseMatchingRequest
  */
@@ -1967,35 +1972,36 @@ export type ReleaseMatchingRequest = Message<"millrace.v1alpha1.ReleaseMatchingR
   group: string;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 3;
    */
   partition?: number | undefined;
 
   /**
-   * Only what failed for this reason, as in ListOpenRecordsRequest. With `drop` all numbers count; `#` stands for any.
+   * Filters by failure reason, like ListOpenRecordsRequest.error. With `drop`, all numbers must match; `#` matches any.
    *
    * @generated from field: string error = 4;
    */
   error: string;
 
   /**
-   * Only what was parked before this time, milliseconds since 1970: what somebody has looked at.
+   * Only records parked before this time, in Unix milliseconds, so that the caller affects only records that it has
+   * seen.
    *
    * @generated from field: optional int64 parked_before = 5;
    */
   parkedBefore?: bigint | undefined;
 
   /**
-   * 0: all.
+   * Maximum records to retry or drop. 0 means all.
    *
    * @generated from field: uint32 records_max = 6;
    */
   recordsMax: number;
 
   /**
-   * Never hand them out again.
+   * Drops the parked records instead of retrying them.
    *
    * @generated from field: bool drop = 7;
    */
@@ -2019,7 +2025,7 @@ export type ReleaseMatchingResponse = Message<"millrace.v1alpha1.ReleaseMatching
   released: number;
 
   /**
-   * There are more that match.
+   * Whether more parked records match.
    *
    * @generated from field: bool more = 2;
    */
@@ -2048,21 +2054,21 @@ export type TakeBackRequest = Message<"millrace.v1alpha1.TakeBackRequest"> & {
   group: string;
 
   /**
-   * 0: from all members.
+   * Restricts the call to this member's records. 0 means all members.
    *
    * @generated from field: uint64 member = 3;
    */
   member: bigint;
 
   /**
-   * Absent: in all partitions.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 4;
    */
   partition?: number | undefined;
 
   /**
-   * Empty: all that are held.
+   * Restricts the call to these offsets. Empty means all.
    *
    * @generated from field: repeated uint64 offsets = 5;
    */
@@ -2130,7 +2136,7 @@ export const CancelRecordRequestSchema: GenMessage<CancelRecordRequest> = /*@__P
  */
 export type CancelRecordResponse = Message<"millrace.v1alpha1.CancelRecordResponse"> & {
   /**
-   * False: it was over before.
+   * False if the record had already ended.
    *
    * @generated from field: bool cancelled = 1;
    */
@@ -2186,21 +2192,21 @@ export type FindRecordResponse = Message<"millrace.v1alpha1.FindRecordResponse">
   place: RecordPlace;
 
   /**
-   * Records of the partition before it that the group has not done.
+   * Number of earlier records in the partition that the consumer group has not done.
    *
    * @generated from field: uint64 before = 2;
    */
   before: bigint;
 
   /**
-   * Where a member has it, where it comes again, and where it is parked.
+   * Set if the record is handed out, waiting for a retry, or parked.
    *
    * @generated from field: millrace.v1alpha1.OpenRecord record = 3;
    */
   record?: OpenRecord | undefined;
 
   /**
-   * With RECORD_PLACE_DONE and RECORD_PLACE_REMOVED.
+   * How the record ended. Set with RECORD_PLACE_DONE and RECORD_PLACE_REMOVED.
    *
    * @generated from field: millrace.v1alpha1.RecordOutcome outcome = 4;
    */
@@ -2259,14 +2265,14 @@ export type CommitOffsetsRequest = Message<"millrace.v1alpha1.CommitOffsetsReque
   group: string;
 
   /**
-   * Of the catalogue's leader, which coordinates the group.
+   * Term of the catalogue's leader, which coordinates Kafka consumer groups.
    *
    * @generated from field: uint64 term = 2;
    */
   term: bigint;
 
   /**
-   * Of the members. Lower ones than the last of the term do not count.
+   * The consumer group's generation. Commits of a lower generation than the term's latest are rejected.
    *
    * @generated from field: uint32 generation = 3;
    */
@@ -2290,7 +2296,7 @@ export const CommitOffsetsRequestSchema: GenMessage<CommitOffsetsRequest> = /*@_
  */
 export type CommitOffsetsResponse = Message<"millrace.v1alpha1.CommitOffsetsResponse"> & {
   /**
-   * In the order of the request.
+   * One result for each item of the request, in the same order.
    *
    * @generated from field: repeated millrace.v1alpha1.GroupPosition positions = 1;
    */
@@ -2314,7 +2320,7 @@ export type CommittedOffsetsRequest = Message<"millrace.v1alpha1.CommittedOffset
   group: string;
 
   /**
-   * Without offsets.
+   * The partitions to query. Their offsets are unset.
    *
    * @generated from field: repeated millrace.v1alpha1.GroupPosition positions = 2;
    */
@@ -2333,7 +2339,7 @@ export const CommittedOffsetsRequestSchema: GenMessage<CommittedOffsetsRequest> 
  */
 export type CommittedOffsetsResponse = Message<"millrace.v1alpha1.CommittedOffsetsResponse"> & {
   /**
-   * In the order of the request.
+   * One result for each item of the request, in the same order.
    *
    * @generated from field: repeated millrace.v1alpha1.GroupPosition positions = 1;
    */
@@ -2348,7 +2354,7 @@ export const CommittedOffsetsResponseSchema: GenMessage<CommittedOffsetsResponse
   messageDesc(file_millrace_v1alpha1_groups, 59);
 
 /**
- * How far a group is in one partition.
+ * A consumer group's committed offset in one partition.
  *
  * @generated from message millrace.v1alpha1.GroupPosition
  */
@@ -2364,8 +2370,8 @@ export type GroupPosition = Message<"millrace.v1alpha1.GroupPosition"> & {
   partition: number;
 
   /**
-   * The next record. -1: the end of the partition, -2: its beginning. Absent: the group has none there. To commit
-   * that deletes its position; nodes below feature level 9 would take it for 0.
+   * The next offset to read; -1 is the partition's end, and -2 its beginning. Absent if the consumer group has no
+   * position. Committing an absent offset deletes the position; nodes below feature level 9 would read it as 0.
    *
    * @generated from field: optional sint64 offset = 3;
    */
@@ -2377,21 +2383,21 @@ export type GroupPosition = Message<"millrace.v1alpha1.GroupPosition"> & {
   metadata: string;
 
   /**
-   * Absent: it was kept, or found.
+   * Absent if the commit or lookup succeeded.
    *
    * @generated from field: millrace.v1alpha1.ErrorDetail error = 5;
    */
   error?: ErrorDetail | undefined;
 
   /**
-   * It was not kept, because a later generation of members has committed.
+   * The commit was rejected, because a later generation has committed.
    *
    * @generated from field: bool is_old = 6;
    */
   isOld: boolean;
 
   /**
-   * It was not deleted, because workers of the SDK take part there.
+   * The position was not deleted, because SDK workers are consuming the partition.
    *
    * @generated from field: bool is_in_use = 7;
    */
@@ -2410,21 +2416,21 @@ export const GroupPositionSchema: GenMessage<GroupPosition> = /*@__PURE__*/
  */
 export const ConsumerOrder = {
   /**
-   * Records of one key, one after the other.
+   * Records of one key are handled sequentially.
    *
    * @generated from enum value: CONSUMER_ORDER_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * All at the same time.
+   * All records may be handled concurrently.
    *
    * @generated from enum value: CONSUMER_ORDER_NONE = 1;
    */
   NONE: 1,
 
   /**
-   * All records of a partition, one after the other.
+   * All records of a partition are handled sequentially.
    *
    * @generated from enum value: CONSUMER_ORDER_PARTITION = 2;
    */
@@ -2457,29 +2463,29 @@ export const SettledAs = {
   DONE: 1,
 
   /**
-   * To be tried again.
+   * The attempt failed, and the record is to be retried.
    *
    * @generated from enum value: SETTLED_AS_FAILED = 2;
    */
   FAILED: 2,
 
   /**
-   * Kept aside until somebody releases it.
+   * The record is parked until it is retried or dropped.
    *
    * @generated from enum value: SETTLED_AS_PARKED = 3;
    */
   PARKED: 3,
 
   /**
-   * Given back, which counts no attempt. With `delay_ms` it waits so long, and its key with it.
+   * The record is returned without counting an attempt. `delay_ms` postpones the record and its key.
    *
    * @generated from enum value: SETTLED_AS_RETURNED = 4;
    */
   RETURNED: 4,
 
   /**
-   * A single record is done, and its `results` are appended: both or neither. Needs feature level 12. Older nodes refuse this
-   * outcome, where they would overlook the field.
+   * Marks a single record done and appends its `results` atomically. Needs feature level 12. It is a separate outcome
+   * so that older nodes refuse it instead of ignoring the results.
    *
    * @generated from enum value: SETTLED_AS_DONE_WITH_RESULTS = 5;
    */
@@ -2502,42 +2508,43 @@ export const SettledAsSchema: GenEnum<SettledAs> = /*@__PURE__*/
  */
 export const EndedAs = {
   /**
-   * Older nodes do not say it.
+   * Older nodes do not report how records ended.
    *
    * @generated from enum value: ENDED_AS_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * As the member has settled them.
+   * The records ended as the member settled them.
    *
    * @generated from enum value: ENDED_AS_SETTLED = 1;
    */
   SETTLED: 1,
 
   /**
-   * They do not come again until somebody releases them.
+   * The records are parked.
    *
    * @generated from enum value: ENDED_AS_PARKED = 2;
    */
   PARKED: 2,
 
   /**
-   * They were taken from the member: what it says about them does not count.
+   * The records were taken back, and the member's outcomes for them are ignored.
    *
    * @generated from enum value: ENDED_AS_TAKEN = 3;
    */
   TAKEN: 3,
 
   /**
-   * Its results were not accepted. The record comes again, or is parked after its last attempt.
+   * The record's results were refused. It is redelivered, or parked after its last attempt.
    *
    * @generated from enum value: ENDED_AS_REFUSED = 4;
    */
   REFUSED: 4,
 
   /**
-   * The leader no longer knows whether the results of this member have counted. The record is done, or the group was moved.
+   * The leader no longer knows whether this member's results were accepted. The record is done, or a seek moved the
+   * consumer group.
    *
    * @generated from enum value: ENDED_AS_IN_DOUBT = 5;
    */
@@ -2565,14 +2572,14 @@ export const OpenRecordState = {
   UNSPECIFIED: 0,
 
   /**
-   * A member has it.
+   * A member holds the record.
    *
    * @generated from enum value: OPEN_RECORD_STATE_HANDED_OUT = 1;
    */
   HANDED_OUT: 1,
 
   /**
-   * It failed, and will be tried again.
+   * The record failed, and waits for a retry.
    *
    * @generated from enum value: OPEN_RECORD_STATE_WAITING = 2;
    */
@@ -2596,13 +2603,13 @@ export const OpenRecordStateSchema: GenEnum<OpenRecordState> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_groups, 3);
 
 /**
- * How a record has ended for a group.
+ * How a record has ended for a consumer group.
  *
  * @generated from enum millrace.v1alpha1.RecordOutcome
  */
 export const RecordOutcome = {
   /**
-   * Not known.
+   * The record's outcome is unknown.
    *
    * @generated from enum value: RECORD_OUTCOME_UNSPECIFIED = 0;
    */
@@ -2614,21 +2621,21 @@ export const RecordOutcome = {
   DONE: 1,
 
   /**
-   * Also if a seek has passed it.
+   * The record was cancelled, or skipped by a seek.
    *
    * @generated from enum value: RECORD_OUTCOME_CANCELLED = 2;
    */
   CANCELLED: 2,
 
   /**
-   * After it was parked.
+   * The record was parked and then dropped.
    *
    * @generated from enum value: RECORD_OUTCOME_DROPPED = 3;
    */
   DROPPED: 3,
 
   /**
-   * By retention, before it was done.
+   * Retention removed the record before it was done.
    *
    * @generated from enum value: RECORD_OUTCOME_REMOVED = 4;
    */
@@ -2636,7 +2643,7 @@ export const RecordOutcome = {
 } as const;
 
 /**
- * How a record has ended for a group.
+ * How a record has ended for a consumer group.
  *
  * @generated from enum millrace.v1alpha1.RecordOutcome
  */
@@ -2658,28 +2665,28 @@ export const RecordPlace = {
   UNSPECIFIED: 0,
 
   /**
-   * It was not handed out yet.
+   * The record has not been handed out yet.
    *
    * @generated from enum value: RECORD_PLACE_AHEAD = 1;
    */
   AHEAD: 1,
 
   /**
-   * See `record`.
+   * The record is handed out, waiting or parked; see FindRecordResponse.record.
    *
    * @generated from enum value: RECORD_PLACE_OPEN = 2;
    */
   OPEN: 2,
 
   /**
-   * Done, dropped or cancelled.
+   * The record is done, dropped or cancelled.
    *
    * @generated from enum value: RECORD_PLACE_DONE = 3;
    */
   DONE: 3,
 
   /**
-   * Retention has removed it, or the group began after it.
+   * Retention has removed the record, or the consumer group started after it.
    *
    * @generated from enum value: RECORD_PLACE_REMOVED = 4;
    */
@@ -2698,14 +2705,14 @@ export const RecordPlaceSchema: GenEnum<RecordPlace> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_groups, 5);
 
 /**
- * Consumer groups: the leader of each partition hands out records to the members that have room.
+ * Consumer groups: each partition's leader hands out records to the members that have credit.
  *
  * @generated from service millrace.v1alpha1.GroupService
  */
 export const GroupService: GenService<{
   /**
-   * Takes part in a group in partitions that this node leads. A member has one stream to each such node; a stream that is
-   * meant for another node is passed on to it.
+   * Joins a consumer group in the partitions that a node leads. A member has one stream per leader node; a stream for
+   * another node is forwarded.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.Consume
    */
@@ -2715,7 +2722,7 @@ export const GroupService: GenService<{
     output: typeof ConsumeResponseSchema;
   },
   /**
-   * Takes records for a limited time, for callers without a stream. Any node takes this call and the following ones.
+   * Leases records to a polling member. Any node serves this call and the following ones.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.TakeRecords
    */
@@ -2725,7 +2732,7 @@ export const GroupService: GenService<{
     output: typeof TakeRecordsResponseSchema;
   },
   /**
-   * Asked by nodes: a call of TakeRecords that was passed on needs no more records, and answers with those that it has.
+   * Node-to-node: tells a forwarded TakeRecords call to return the records that it has so far.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.FinishTake
    */
@@ -2735,7 +2742,7 @@ export const GroupService: GenService<{
     output: typeof FinishTakeResponseSchema;
   },
   /**
-   * Settles records that were taken, or keeps them for longer.
+   * Settles records from TakeRecords, or extends their lease.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.SettleRecords
    */
@@ -2745,7 +2752,7 @@ export const GroupService: GenService<{
     output: typeof SettleRecordsResponseSchema;
   },
   /**
-   * Succeeds where the group exists; `created` says which it was.
+   * Creates a consumer group. If it already exists, the call succeeds with `created` false.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.CreateGroup
    */
@@ -2771,7 +2778,7 @@ export const GroupService: GenService<{
     output: typeof DescribeGroupResponseSchema;
   },
   /**
-   * Records of a group that members have, that wait for another attempt, or that are parked.
+   * Lists a consumer group's records that are handed out, waiting for a retry, or parked.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.ListOpenRecords
    */
@@ -2789,7 +2796,7 @@ export const GroupService: GenService<{
     output: typeof AlterGroupResponseSchema;
   },
   /**
-   * Continues elsewhere. Records that members hold are taken from them.
+   * Moves a consumer group to another position, and takes back the records that members hold.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.SeekGroup
    */
@@ -2809,7 +2816,7 @@ export const GroupService: GenService<{
     output: typeof ReleaseParkedResponseSchema;
   },
   /**
-   * The same for parked records that are chosen by their reason, in portions.
+   * Retries or drops a limited number of parked records, selected by failure reason.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.ReleaseMatching
    */
@@ -2819,7 +2826,7 @@ export const GroupService: GenService<{
     output: typeof ReleaseMatchingResponseSchema;
   },
   /**
-   * Takes records from members that have them for too long, and gives them to others.
+   * Takes records back from stuck members, and hands them to others.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.TakeBack
    */
@@ -2829,7 +2836,7 @@ export const GroupService: GenService<{
     output: typeof TakeBackResponseSchema;
   },
   /**
-   * Ends a record for a group, whether it waits, is parked or is being handled.
+   * Cancels a record for a consumer group, whether it is waiting, parked or handed out.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.CancelRecord
    */
@@ -2839,7 +2846,7 @@ export const GroupService: GenService<{
     output: typeof CancelRecordResponseSchema;
   },
   /**
-   * Where a record is for a group.
+   * Returns a record's state in a consumer group.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.FindRecord
    */
@@ -2857,7 +2864,7 @@ export const GroupService: GenService<{
     output: typeof DeleteGroupResponseSchema;
   },
   /**
-   * Asked by nodes: keeps how far the members of a Kafka group are, in partitions that the asked node leads.
+   * Node-to-node: commits a Kafka consumer group's offsets in partitions that the called node leads.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.CommitOffsets
    */
@@ -2867,7 +2874,7 @@ export const GroupService: GenService<{
     output: typeof CommitOffsetsResponseSchema;
   },
   /**
-   * Asked by nodes: how far a group is, in partitions that the asked node leads.
+   * Node-to-node: fetches a consumer group's committed offsets in partitions that the called node leads.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.CommittedOffsets
    */
@@ -2877,7 +2884,8 @@ export const GroupService: GenService<{
     output: typeof CommittedOffsetsResponseSchema;
   },
   /**
-   * Asked by nodes: for which keys another partition has to wait, because the group has not done their records here.
+   * Node-to-node: returns the keys for which the calling partition must wait, because they have unfinished records
+   * here.
    *
    * @generated from rpc millrace.v1alpha1.GroupService.OpenKeys
    */

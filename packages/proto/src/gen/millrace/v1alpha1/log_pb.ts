@@ -25,7 +25,7 @@ export type AppendRequest = Message<"millrace.v1alpha1.AppendRequest"> & {
   topic: string;
 
   /**
-   * Absent: by the key of the record, or in turn where it has none. With `record_set` it must be there.
+   * The target partition; required with `record_set`. If absent, records are routed by key, or round-robin without one.
    *
    * @generated from field: optional uint32 partition = 2;
    */
@@ -44,7 +44,7 @@ export type AppendRequest = Message<"millrace.v1alpha1.AppendRequest"> & {
     case: "recordSet";
   } | {
     /**
-     * Plain records, for callers without an encoder. All go to one partition each by its own key.
+     * Plain records, for callers without an encoder. Each is routed by its own key.
      *
      * @generated from field: millrace.v1alpha1.PlainRecords records = 4;
      */
@@ -63,22 +63,21 @@ export type AppendRequest = Message<"millrace.v1alpha1.AppendRequest"> & {
   expect?: Expectation | undefined;
 
   /**
-   * Give up after this many milliseconds, with the outcome `unknown`. 0: the server's default.
+   * Timeout after which the call fails with the outcome `unknown`. 0 uses the server's default.
    *
    * @generated from field: uint32 timeout_ms = 7;
    */
   timeoutMs: number;
 
   /**
-   * Id of the topic that is meant. Where the name now belongs to another topic, the call fails with TOPIC_REPLACED.
-   * 0: whichever topic has the name.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 8;
    */
   topicId: bigint;
 
   /**
-   * All records of the call must go to one partition then.
+   * If there are key conditions, all records of the call must go to one partition.
    *
    * @generated from field: repeated millrace.v1alpha1.KeyCondition key_conditions = 9;
    */
@@ -93,9 +92,9 @@ export const AppendRequestSchema: GenMessage<AppendRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_log, 0);
 
 /**
- * The batch is stored only if the partition has no record of a key behind an offset. Otherwise all of it is refused with
- * EXPECTATION_FAILED, whose detail `records` names the conditions that do not hold. A condition also fails if its offset is
- * beyond the end, or if only another partition has the key. The topic needs `keys`.
+ * The batch is stored only if the partition has no record of a key after an offset. Otherwise the whole batch is
+ * refused with EXPECTATION_FAILED, whose detail `records` names the failed conditions. A condition also fails if its
+ * offset is beyond the end, or if only another partition has the key. The topic needs `keys`.
  *
  * @generated from message millrace.v1alpha1.KeyCondition
  */
@@ -108,14 +107,14 @@ export type KeyCondition = Message<"millrace.v1alpha1.KeyCondition"> & {
   record: number;
 
   /**
-   * How many records, from that one on, stand under the condition. All have its key. 0: one.
+   * Number of consecutive records that the condition covers, all with the same key. 0 means one.
    *
    * @generated from field: uint32 count = 2;
    */
   count: number;
 
   /**
-   * Absent: the partition must have no record of the key at all.
+   * The key must have no record after this offset. If absent, it must have no record at all.
    *
    * @generated from field: optional uint64 after = 3;
    */
@@ -170,7 +169,7 @@ export type PlainRecord = Message<"millrace.v1alpha1.PlainRecord"> & {
   key?: Uint8Array | undefined;
 
   /**
-   * Absent: a tombstone.
+   * The record's value. Absent for a tombstone.
    *
    * @generated from field: optional bytes value = 2;
    */
@@ -187,14 +186,14 @@ export type PlainRecord = Message<"millrace.v1alpha1.PlainRecord"> & {
   headers: { [key: string]: Uint8Array };
 
   /**
-   * Milliseconds since 1970. 0: now.
+   * Creation time in Unix milliseconds. 0 means now.
    *
    * @generated from field: int64 create_time = 5;
    */
   createTime: bigint;
 
   /**
-   * All headers in order, where a map cannot say them, as when a name repeats. `headers` does not count then.
+   * All headers in order, for cases that a map cannot express, such as repeated names. Overrides `headers`.
    *
    * @generated from field: repeated millrace.v1alpha1.RecordHeader header_list = 6;
    */
@@ -223,7 +222,7 @@ export type RecordHeader = Message<"millrace.v1alpha1.RecordHeader"> & {
   value: Uint8Array;
 
   /**
-   * As in the Header of a record set.
+   * Marks a null header value, which only Kafka clients distinguish from an empty one.
    *
    * @generated from field: bool is_null = 3;
    */
@@ -244,7 +243,7 @@ export const RecordHeaderSchema: GenMessage<RecordHeader> = /*@__PURE__*/
  */
 export type ProducerPosition = Message<"millrace.v1alpha1.ProducerPosition"> & {
   /**
-   * 16 bytes, chosen by the client.
+   * The producer id: 16 bytes, chosen by the client.
    *
    * @generated from field: bytes id = 1;
    */
@@ -263,15 +262,15 @@ export type ProducerPosition = Message<"millrace.v1alpha1.ProducerPosition"> & {
   sequence: number;
 
   /**
-   * The sender cannot rule out that an earlier attempt of this batch was stored: one that was not answered, or with an
-   * outcome of `unknown`. A partition that may have forgotten the producer refuses it with PRODUCER_UNKNOWN.
+   * True if an earlier attempt of this batch has an unknown outcome. A partition that may have forgotten the producer
+   * then refuses the batch with PRODUCER_UNKNOWN.
    *
    * @generated from field: bool retry = 4;
    */
   retry: boolean;
 
   /**
-   * If jobs of a batch are refused for their flows, the sender sends the other records again.
+   * Whether the producer resends a batch's other records if some jobs are refused because of their flows.
    *
    * @generated from field: bool splits_batches = 5;
    */
@@ -286,7 +285,7 @@ export const ProducerPositionSchema: GenMessage<ProducerPosition> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_log, 5);
 
 /**
- * A conditional append: refused unless it holds when the leader takes the batch.
+ * A condition that must hold when the leader accepts the batch.
  *
  * @generated from message millrace.v1alpha1.Expectation
  */
@@ -304,7 +303,7 @@ export type Expectation = Message<"millrace.v1alpha1.Expectation"> & {
     case: "partitionOffset";
   } | {
     /**
-     * No record with the key of the batch's first record lies behind this offset. See KeyCondition.
+     * The key of the batch's first record has no record after this offset. See KeyCondition.
      *
      * @generated from field: uint64 key_offset = 2;
      */
@@ -333,7 +332,7 @@ export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
  */
 export type AppendResponse = Message<"millrace.v1alpha1.AppendResponse"> & {
   /**
-   * One per partition that took records.
+   * One result for each partition that received records.
    *
    * @generated from field: repeated millrace.v1alpha1.Appended appended = 1;
    */
@@ -374,21 +373,22 @@ export type Appended = Message<"millrace.v1alpha1.Appended"> & {
   timestamp: bigint;
 
   /**
-   * The batch had been stored before; this is where.
+   * True if the batch was already stored. The position is then that of the original.
    *
    * @generated from field: bool duplicate = 5;
    */
   duplicate: boolean;
 
   /**
-   * Records that were not stored, because the partition has one with the same id. Those after one of them follow without a gap.
+   * Records that were deduplicated by id. They use no offsets.
    *
    * @generated from field: repeated millrace.v1alpha1.KnownRecord known = 6;
    */
   known: KnownRecord[];
 
   /**
-   * When scheduled records are due next, milliseconds since 1970; `count` is 0 then. 8.64e15: the record has ended.
+   * Next due time of each scheduled record, in Unix milliseconds; `count` is then 0. 8.64e15 means that the schedule
+   * has ended.
    *
    * @generated from field: repeated int64 due_times = 7;
    */
@@ -407,14 +407,14 @@ export const AppendedSchema: GenMessage<Appended> = /*@__PURE__*/
  */
 export type KnownRecord = Message<"millrace.v1alpha1.KnownRecord"> & {
   /**
-   * Which record of the batch, from 0.
+   * The record's index in the batch.
    *
    * @generated from field: uint32 record = 1;
    */
   record: number;
 
   /**
-   * Where the first one with its id is, and since when.
+   * Offset and timestamp of the original record with the same id.
    *
    * @generated from field: uint64 offset = 2;
    */
@@ -426,7 +426,7 @@ export type KnownRecord = Message<"millrace.v1alpha1.KnownRecord"> & {
   timestamp: bigint;
 
   /**
-   * The partition of that one, where its key has moved since then. Absent: the one that answers.
+   * The original record's partition, if its key has since moved. Absent if it is the responding partition.
    *
    * @generated from field: optional uint32 partition = 4;
    */
@@ -450,7 +450,7 @@ export type LatestRequest = Message<"millrace.v1alpha1.LatestRequest"> & {
   topic: string;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 2;
    */
@@ -462,7 +462,7 @@ export type LatestRequest = Message<"millrace.v1alpha1.LatestRequest"> & {
   key: Uint8Array;
 
   /**
-   * Empty: all partitions.
+   * Restricts the call to these partitions. Empty means all.
    *
    * @generated from field: repeated uint32 partitions = 4;
    */
@@ -476,7 +476,7 @@ export type LatestRequest = Message<"millrace.v1alpha1.LatestRequest"> & {
   moreKeys: Uint8Array[];
 
   /**
-   * Control records of streams count, too. Otherwise they are passed over.
+   * Whether to include the control records of streams, which are otherwise skipped.
    *
    * @generated from field: bool with_control = 6;
    */
@@ -495,15 +495,13 @@ export const LatestRequestSchema: GenMessage<LatestRequest> = /*@__PURE__*/
  */
 export type LatestResponse = Message<"millrace.v1alpha1.LatestResponse"> & {
   /**
-   * Absent: there is none. Where several partitions have the key, the one that was appended last, by its timestamp.
+   * The key's newest record, chosen by timestamp if several partitions have the key. Absent if there is none.
    *
    * @generated from field: millrace.v1alpha1.ReadRecord record = 1;
    */
   record?: ReadRecord | undefined;
 
   /**
-   * Where the record is.
-   *
    * @generated from field: uint32 partition = 2;
    */
   partition: number;
@@ -514,7 +512,7 @@ export type LatestResponse = Message<"millrace.v1alpha1.LatestResponse"> & {
   topicId: bigint;
 
   /**
-   * The answers for `more_keys`, in their order. The list ends early where records are large: ask again for the rest.
+   * The results for `more_keys`, in order. Large records may cut the list short; request the rest again.
    *
    * @generated from field: repeated millrace.v1alpha1.LatestResponse more = 4;
    */
@@ -550,21 +548,21 @@ export type FindIdsRequest = Message<"millrace.v1alpha1.FindIdsRequest"> & {
   partition: number;
 
   /**
-   * The partition that asks.
+   * The calling partition.
    *
    * @generated from field: uint32 from = 3;
    */
   from: number;
 
   /**
-   * Of ids and keys, 16 bytes each.
+   * 16-byte hashes of record id and key.
    *
    * @generated from field: repeated bytes hashes = 4;
    */
   hashes: Uint8Array[];
 
   /**
-   * Asks for `flows`.
+   * Whether the response should include `flows`.
    *
    * @generated from field: bool with_flows = 5;
    */
@@ -583,15 +581,15 @@ export const FindIdsRequestSchema: GenMessage<FindIdsRequest> = /*@__PURE__*/
  */
 export type FindIdsResponse = Message<"millrace.v1alpha1.FindIdsResponse"> & {
   /**
-   * `record` is the place in the question.
+   * The records found. `record` is the index in the request's `hashes`.
    *
    * @generated from field: repeated millrace.v1alpha1.KnownRecord known = 1;
    */
   known: KnownRecord[];
 
   /**
-   * The flow of each known record, by its place in the question: topic, a space, and id. Empty: the record is in no flow.
-   * Absent: the flow is unknown.
+   * Each found record's flow, as topic, space and id, by index in the request. Empty if the record is in no flow;
+   * absent if that is unknown.
    *
    * @generated from field: map<uint32, string> flows = 2;
    */
@@ -620,7 +618,7 @@ export type CancelScheduledRequest = Message<"millrace.v1alpha1.CancelScheduledR
   id: string;
 
   /**
-   * Absent: the record has none.
+   * The scheduled record's key, if it has one.
    *
    * @generated from field: optional bytes key = 3;
    */
@@ -639,7 +637,7 @@ export const CancelScheduledRequestSchema: GenMessage<CancelScheduledRequest> = 
  */
 export type CancelScheduledResponse = Message<"millrace.v1alpha1.CancelScheduledResponse"> & {
   /**
-   * Whether one waited.
+   * Whether a scheduled record existed.
    *
    * @generated from field: bool cancelled = 1;
    */
@@ -668,14 +666,14 @@ export type CancelScheduledByPrefixRequest = Message<"millrace.v1alpha1.CancelSc
   partition: number;
 
   /**
-   * Not empty.
+   * The id prefix, which must not be empty.
    *
    * @generated from field: string prefix = 3;
    */
   prefix: string;
 
   /**
-   * `next` of the last answer. 0: at the beginning.
+   * The previous response's `next`, or 0 for the first page.
    *
    * @generated from field: uint64 after = 4;
    */
@@ -694,14 +692,14 @@ export const CancelScheduledByPrefixRequestSchema: GenMessage<CancelScheduledByP
  */
 export type CancelScheduledByPrefixResponse = Message<"millrace.v1alpha1.CancelScheduledByPrefixResponse"> & {
   /**
-   * By this call.
+   * Number of records that this call cancelled.
    *
    * @generated from field: uint32 cancelled = 1;
    */
   cancelled: number;
 
   /**
-   * Absent: the partition is done.
+   * Cursor for the next call. Absent when the partition is finished.
    *
    * @generated from field: optional uint64 next = 2;
    */
@@ -752,7 +750,7 @@ export const FindUnfinishedRequestSchema: GenMessage<FindUnfinishedRequest> = /*
  */
 export type FindUnfinishedResponse = Message<"millrace.v1alpha1.FindUnfinishedResponse"> & {
   /**
-   * Those of the request that are neither done, parked nor removed.
+   * The requested offsets that are not done, parked or removed.
    *
    * @generated from field: repeated uint64 offsets = 1;
    */
@@ -781,14 +779,14 @@ export type ListScheduledRequest = Message<"millrace.v1alpha1.ListScheduledReque
   partition: number;
 
   /**
-   * The page begins behind this number: that of the last record of the one before. 0: at the beginning.
+   * The number of the previous page's last record, or 0 for the first page.
    *
    * @generated from field: uint64 after = 3;
    */
   after: bigint;
 
   /**
-   * Records of the page. 0: 100.
+   * Page size. 0 means 100.
    *
    * @generated from field: uint32 size = 4;
    */
@@ -829,7 +827,7 @@ export const ListScheduledResponseSchema: GenMessage<ListScheduledResponse> = /*
  */
 export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
   /**
-   * Under which it waits in its partition.
+   * The scheduled record's sequence number in its partition.
    *
    * @generated from field: uint64 number = 1;
    */
@@ -846,7 +844,7 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
   key?: Uint8Array | undefined;
 
   /**
-   * Milliseconds since 1970. Absent: the next time is being worked out.
+   * Due time in Unix milliseconds. Absent while the next occurrence is being computed.
    *
    * @generated from field: optional int64 due = 4;
    */
@@ -868,7 +866,7 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
   everyMs: bigint;
 
   /**
-   * As in ScheduleRules.
+   * This field and the next two come from ScheduleRules.
    *
    * @generated from field: optional int64 until = 8;
    */
@@ -885,21 +883,21 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
   overlapGroup: string;
 
   /**
-   * Of `times`. If none is left the record is only remembered, and `due` says until when.
+   * Remaining releases out of `times`. At 0 the schedule has ended, and `due` is when it is forgotten.
    *
    * @generated from field: uint32 times_left = 11;
    */
   timesLeft: number;
 
   /**
-   * Times that were skipped for `overlap_group` since the record came last.
+   * Occurrences skipped because of `overlap_group` since the last release.
    *
    * @generated from field: uint32 skipped = 12;
    */
   skipped: number;
 
   /**
-   * The limit that `at_latest_ms` has set, milliseconds since 1970.
+   * The latest possible due time, set by `at_latest_ms`, in Unix milliseconds.
    *
    * @generated from field: optional int64 latest_due = 13;
    */
@@ -918,14 +916,14 @@ export const ScheduledRecordSchema: GenMessage<ScheduledRecord> = /*@__PURE__*/
  */
 export type AppendStreamRequest = Message<"millrace.v1alpha1.AppendStreamRequest"> & {
   /**
-   * On the first message only.
+   * The client's handshake, sent only in the first message.
    *
    * @generated from field: millrace.v1alpha1.ClientHello hello = 1;
    */
   hello?: ClientHello | undefined;
 
   /**
-   * Chosen by the client; comes back with the answer.
+   * A correlation id that the caller chooses and the response echoes.
    *
    * @generated from field: uint64 id = 2;
    */
@@ -971,7 +969,7 @@ export type AppendStreamRequest = Message<"millrace.v1alpha1.AppendStreamRequest
   codec: number;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 10;
    */
@@ -1000,7 +998,7 @@ export const AppendStreamRequestSchema: GenMessage<AppendStreamRequest> = /*@__P
  */
 export type AppendStreamResponse = Message<"millrace.v1alpha1.AppendStreamResponse"> & {
   /**
-   * On the first message only; sent at once.
+   * The server's handshake, sent immediately and only in the first message.
    *
    * @generated from field: millrace.v1alpha1.ServerHello hello = 1;
    */
@@ -1104,7 +1102,7 @@ export type ServerHello = Message<"millrace.v1alpha1.ServerHello"> & {
   clusterId: string;
 
   /**
-   * Bytes of batches that may be unanswered on this stream.
+   * Maximum bytes of unacknowledged batches on this stream.
    *
    * @generated from field: uint64 inflight_bytes_max = 4;
    */
@@ -1143,14 +1141,14 @@ export type ReadRequest = Message<"millrace.v1alpha1.ReadRequest"> & {
   format: Format;
 
   /**
-   * Go on waiting for new records at the end. Otherwise the stream ends at the high watermark of its start.
+   * Whether to wait for new records. Otherwise the read ends at the high watermark as of its start.
    *
    * @generated from field: bool live = 5;
    */
   live: boolean;
 
   /**
-   * 0: no limit.
+   * Maximum records to read. 0 means unlimited.
    *
    * @generated from field: uint64 records_max = 6;
    */
@@ -1169,22 +1167,22 @@ export type ReadRequest = Message<"millrace.v1alpha1.ReadRequest"> & {
   hello?: ClientHello | undefined;
 
   /**
-   * Read from the node that was asked even if it does not lead (committed records only, perhaps behind). One that is to
-   * hold no replica passes the read on to the leader.
+   * Allows reading committed records from a follower, which may lag. A node that is assigned no replica forwards the
+   * read to the leader.
    *
    * @generated from field: bool any_replica = 9;
    */
   anyReplica: boolean;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 10;
    */
   topicId: bigint;
 
   /**
-   * Only records with this key, always as `records`, whatever `format` says. The topic needs `keys`.
+   * Reads only records with this key. They are always sent decoded, regardless of `format`. The topic needs `keys`.
    *
    * @generated from field: optional bytes key = 11;
    */
@@ -1222,7 +1220,7 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
   topic: string;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 2;
    */
@@ -1239,7 +1237,7 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
   format: Format;
 
   /**
-   * As in ReadRequest.
+   * Whether to wait for new records. Otherwise the read ends at the high watermark as of its start.
    *
    * @generated from field: bool live = 5;
    */
@@ -1261,7 +1259,7 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
   anyReplica: boolean;
 
   /**
-   * As in ReadRequest.
+   * Reads only records with this key. They are always sent decoded, regardless of `format`. The topic needs `keys`.
    *
    * @generated from field: optional bytes key = 9;
    */
@@ -1308,7 +1306,7 @@ export const PartitionStartSchema: GenMessage<PartitionStart> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_log, 30);
 
 /**
- * Something of one partition. Partitions take turns; within one, events come as in Read.
+ * One partition's event. Partitions are interleaved, and each has the same event order as in Read.
  *
  * @generated from message millrace.v1alpha1.ReadPartitionsResponse
  */
@@ -1329,7 +1327,7 @@ export type ReadPartitionsResponse = Message<"millrace.v1alpha1.ReadPartitionsRe
     case: "read";
   } | {
     /**
-     * The partition's read failed. The others go on.
+     * This partition's read failed. The other partitions continue.
      *
      * @generated from field: millrace.v1alpha1.ErrorDetail failed = 3;
      */
@@ -1459,7 +1457,7 @@ export type ReadResponse = Message<"millrace.v1alpha1.ReadResponse"> & {
     case: "records";
   } | {
     /**
-     * Nothing new for a while; the stream is alive.
+     * A keep-alive, sent when there have been no new records for a while.
      *
      * @generated from field: millrace.v1alpha1.Idle idle = 4;
      */
@@ -1500,21 +1498,21 @@ export type Subscribed = Message<"millrace.v1alpha1.Subscribed"> & {
   highWatermark: bigint;
 
   /**
-   * Of the topic that is read. 0: the node does not say.
+   * Id of the topic being read. 0 if the node does not report it.
    *
    * @generated from field: uint64 topic_id = 5;
    */
   topicId: bigint;
 
   /**
-   * The node has understood `key`. One of an earlier version sends all records instead.
+   * Confirms that the node filters by `key`. Older versions send all records instead.
    *
    * @generated from field: bool by_key = 6;
    */
   byKey: boolean;
 
   /**
-   * In the order of the restores.
+   * The timelines that restores and recoveries have started, oldest first.
    *
    * @generated from field: repeated millrace.v1alpha1.TimelineStart timelines = 7;
    */
@@ -1575,8 +1573,8 @@ export type RecordBatch = Message<"millrace.v1alpha1.RecordBatch"> & {
   nextOffset: bigint;
 
   /**
-   * Set if compaction has left gaps. Such records come decoded and with `next_offset`, whatever `format` says. The records that
-   * replace the missing ones lie below this offset, so a read that is not live goes on at least up to it.
+   * Set if compaction has left gaps. The records are then decoded and have `next_offset`, regardless of `format`. The
+   * records that replace the missing ones lie below this offset, so even a non-live read continues up to it.
    *
    * @generated from field: uint64 compacted_below = 4;
    */
@@ -1630,22 +1628,22 @@ export type ReadRecord = Message<"millrace.v1alpha1.ReadRecord"> & {
   headers: { [key: string]: Uint8Array };
 
   /**
-   * When a record that was scheduled was due, milliseconds since 1970.
+   * Due time of a released scheduled record, in Unix milliseconds.
    *
    * @generated from field: optional int64 scheduled_for = 8;
    */
   scheduledFor?: bigint | undefined;
 
   /**
-   * As in PlainRecord. `headers` then has the last one of each name, for callers that do not know this list.
+   * All headers in order, if a map cannot express them. `headers` then has each name's last value, for older callers.
    *
    * @generated from field: repeated millrace.v1alpha1.RecordHeader header_list = 9;
    */
   headerList: RecordHeader[];
 
   /**
-   * A tombstone that says what has happened to a stream. Reads send those, so that offsets have no gaps; the caller leaves
-   * them out.
+   * Marks a tombstone that records a stream event. Reads include these to keep offsets contiguous, and the caller
+   * filters them out.
    *
    * @generated from field: bool is_control = 10;
    */
@@ -1669,7 +1667,7 @@ export type Idle = Message<"millrace.v1alpha1.Idle"> & {
   highWatermark: bigint;
 
   /**
-   * As in RecordBatch.
+   * In a read by key: the reader has all of the key's records below this offset.
    *
    * @generated from field: uint64 next_offset = 2;
    */
@@ -1693,35 +1691,35 @@ export type ListOffsetsRequest = Message<"millrace.v1alpha1.ListOffsetsRequest">
   topic: string;
 
   /**
-   * Empty: all partitions.
+   * Restricts the call to these partitions. Empty means all.
    *
    * @generated from field: repeated uint32 partitions = 2;
    */
   partitions: number[];
 
   /**
-   * Also answer the first offset at or after this time.
+   * Requests the first offset at or after this time.
    *
    * @generated from field: optional int64 time = 3;
    */
   time?: bigint | undefined;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 4;
    */
   topicId: bigint;
 
   /**
-   * Also answer where control records of streams are, from this offset on. Only for a single partition.
+   * Requests the offsets of stream control records from this offset on. Needs a single partition.
    *
    * @generated from field: optional uint64 control_from = 5;
    */
   controlFrom?: bigint | undefined;
 
   /**
-   * The end of that search. 0: the high watermark.
+   * End offset of the search for control records. 0 means the high watermark.
    *
    * @generated from field: uint64 control_end = 6;
    */
@@ -1777,28 +1775,28 @@ export type PartitionOffsets = Message<"millrace.v1alpha1.PartitionOffsets"> & {
   timeOffset?: bigint | undefined;
 
   /**
-   * A difference of offsets may include control records of streams, or gaps.
+   * Whether an offset range may include stream control records or gaps, and so overstate the record count.
    *
    * @generated from field: bool may_have_control = 5;
    */
   mayHaveControl: boolean;
 
   /**
-   * Those from `control_from` on and below `control_next`, rising.
+   * Ascending offsets of the control records in [`control_from`, `control_next`).
    *
    * @generated from field: repeated uint64 control_offsets = 6;
    */
   controlOffsets: bigint[];
 
   /**
-   * One call searches only a part of a long range: ask again from here.
+   * The offset at which to resume the search, since one call covers only part of a long range.
    *
    * @generated from field: uint64 control_next = 7;
    */
   controlNext: bigint;
 
   /**
-   * The gaps that compaction has left in the same range: for each its first offset, and the offset after it.
+   * The compaction gaps in the searched range, as pairs of start offset and exclusive end offset.
    *
    * @generated from field: repeated uint64 gap_bounds = 8;
    */
@@ -1827,7 +1825,7 @@ export type EraseRequest = Message<"millrace.v1alpha1.EraseRequest"> & {
   key: Uint8Array;
 
   /**
-   * The nodes begin to remove the bytes at once.
+   * Starts the purge immediately.
    *
    * @generated from field: bool now = 3;
    */
@@ -1881,14 +1879,14 @@ export const DescribeErasureRequestSchema: GenMessage<DescribeErasureRequest> = 
  */
 export type DescribeErasureResponse = Message<"millrace.v1alpha1.DescribeErasureResponse"> & {
   /**
-   * In milliseconds since 1970. Absent: the key was never erased, or its tombstone has expired.
+   * When the key was erased, in Unix milliseconds. Absent if it never was, or its tombstone has expired.
    *
    * @generated from field: optional int64 erase_time = 1;
    */
   eraseTime?: bigint | undefined;
 
   /**
-   * The replicas that have not removed the bytes yet, or cannot say.
+   * The replicas that have not purged the key's bytes yet, or whose state is unknown.
    *
    * @generated from field: repeated millrace.v1alpha1.PendingReplica pending = 2;
    */
@@ -1974,8 +1972,8 @@ export const FormatSchema: GenEnum<Format> = /*@__PURE__*/
  */
 export const LogService: GenService<{
   /**
-   * Appends one batch to one partition, or plain records to a topic. Any node takes it: one that does not lead passes
-   * it on, one hop. This is the call for curl and browsers.
+   * Appends one batch to one partition, or plain records to a topic. A node that is not the leader forwards the call,
+   * at most one hop. Intended for curl and browsers.
    *
    * @generated from rpc millrace.v1alpha1.LogService.Append
    */
@@ -1985,8 +1983,8 @@ export const LogService: GenService<{
     output: typeof AppendResponseSchema;
   },
   /**
-   * Appends many batches, several in flight, answered in order per partition. Only the leader takes a batch; another
-   * node answers it with NOT_LEADER.
+   * Appends pipelined batches, with responses in order per partition. A node that is not the leader responds with
+   * NOT_LEADER.
    *
    * @generated from rpc millrace.v1alpha1.LogService.AppendStream
    */
@@ -2026,8 +2024,8 @@ export const LogService: GenService<{
     output: typeof ListOffsetsResponseSchema;
   },
   /**
-   * The newest record of a key, with everything that was acknowledged before the call. Any node takes it, and asks the
-   * leaders of the partitions, with one call for each node. The topic needs `keys`.
+   * Returns a key's newest record, reflecting all writes acknowledged before the call. Any node serves it, with one
+   * request to each leader node. The topic needs `keys`.
    *
    * @generated from rpc millrace.v1alpha1.LogService.Latest
    */
@@ -2057,7 +2055,7 @@ export const LogService: GenService<{
     output: typeof DescribeErasureResponseSchema;
   },
   /**
-   * Asked by nodes: which records a partition has stored lately under some ids. Their keys have moved since then.
+   * Node-to-node: looks up recent record ids in a partition from which their keys have since moved.
    *
    * @generated from rpc millrace.v1alpha1.LogService.FindIds
    */
@@ -2067,7 +2065,7 @@ export const LogService: GenService<{
     output: typeof FindIdsResponseSchema;
   },
   /**
-   * Ends the waiting of a scheduled record.
+   * Cancels a scheduled record.
    *
    * @generated from rpc millrace.v1alpha1.LogService.CancelScheduled
    */
@@ -2077,8 +2075,8 @@ export const LogService: GenService<{
     output: typeof CancelScheduledResponseSchema;
   },
   /**
-   * Ends the waiting of the records in a partition whose ids begin with a prefix, a portion with each call. The permission
-   * to append is not enough, since this also removes records whose ids the caller does not know.
+   * Cancels a partition's scheduled records by id prefix, one page per call. The append permission is not enough, since
+   * the caller need not know the ids.
    *
    * @generated from rpc millrace.v1alpha1.LogService.CancelScheduledByPrefix
    */
@@ -2088,7 +2086,8 @@ export const LogService: GenService<{
     output: typeof CancelScheduledByPrefixResponseSchema;
   },
   /**
-   * Asked by nodes: which of some records a consumer group has still to handle. Repeated records are skipped meanwhile.
+   * Node-to-node: returns the given offsets that a consumer group has not finished. Recurring schedules skip
+   * occurrences meanwhile.
    *
    * @generated from rpc millrace.v1alpha1.LogService.FindUnfinished
    */
@@ -2098,7 +2097,7 @@ export const LogService: GenService<{
     output: typeof FindUnfinishedResponseSchema;
   },
   /**
-   * The records that wait in a partition, page by page.
+   * Lists a partition's scheduled records, page by page.
    *
    * @generated from rpc millrace.v1alpha1.LogService.ListScheduled
    */

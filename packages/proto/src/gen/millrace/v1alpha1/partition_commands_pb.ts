@@ -17,20 +17,20 @@ export const file_millrace_v1alpha1_partition_commands: GenFile = /*@__PURE__*/
   fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIpQFChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABInCgRmb2xkGB4gASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRm9sZEgAEjgKDXJlcXVlc3RfcHVyZ2UYHyABKAsyHy5taWxscmFjZS52MWFscGhhMS5QdXJnZVJlcXVlc3RIAEIJCgdjb21tYW5kIooCCgRGb2xkEg0KBXN0YXJ0GAEgASgEEgsKA2VuZBgCIAEoBBIYChB0b21ic3RvbmVzX2JlbG93GAMgASgEEhMKC2FnaW5nX2JlbG93GAQgASgEEhMKC2FnaW5nX3NpbmNlGAUgASgDEgwKBHNlZWQYBiADKAcSGQoMbGF0ZXN0X2JlbG93GAcgASgESACIAQESFAoMcHVyZ2VkX2JlbG93GAggASgEEhYKDmVyYXN1cmVzX2JlbG93GAkgASgEEhwKFGVyYXN1cmVzX2FnaW5nX2JlbG93GAogASgEEhwKFGVyYXN1cmVzX2FnaW5nX3NpbmNlGAsgASgDQg8KDV9sYXRlc3RfYmVsb3ciLwoMUHVyZ2VSZXF1ZXN0EgwKBHRpbWUYASABKAMSEQoJaXNfdXJnZW50GAIgASgIIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCL8BQoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIABIxCgpyYWlzZV9zZW50GA4gASgLMhsubWlsbHJhY2UudjFhbHBoYTEuU2VudEpvYnNIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciIXCgdSb3dLZXlzEgwKBGtleXMYASADKAkihAEKC1dhaXRpbmdGbG93EgoKAmlkGAEgASgJEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQipwIKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAYgAygJEi4KCG5vdGlmaWVkGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgIIAEoCRIPCgdzdW1tYXJ5GAkgASgJIkAKDUZvcmdvdHRlbkpvYnMSLwoFZmxvd3MYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5GbG93IjwKDUZvcmdvdHRlbkZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoIYXBwZW5kZWQYAyABKAQiVAoMUmVzdGF0ZWRSb3dzEgwKBGZyb20YASABKAkSEAoDZW5kGAIgASgJSACIAQESDAoEa2V5cxgDIAMoCRIOCgZ2YWx1ZXMYBCADKAxCBgoEX2VuZCJ9CglKb2JTb3VyY2USDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg0KBWluZGV4GAQgASgEEi0KBnJlcG9ydBgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQiaAoKSm9iUmVwb3J0cxIsCgZzb3VyY2UYASABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USLAoFZmxvd3MYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0IlkKD0ZvcmdvdHRlbkNvdW50cxIzCgdzb3VyY2VzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuU291cmNlEhEKCXRvcGljX2lkcxgCIAMoBCJMCg9Gb3Jnb3R0ZW5Tb3VyY2USLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEgsKA2lkcxgCIAMoCSIsCglGbG93VG9waWMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQicAoNQW5ub3VuY2VkSm9icxIOCgZzb3VyY2UYASABKAQSDgoGbnVtYmVyGAIgASgEEhIKCnNvdXJjZV9rZXkYAyABKAkSKwoFYWRkZWQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiSwoIU2VudEpvYnMSEgoKdGFyZ2V0X2tleRgBIAEoCRIrCgVmbG93cxgCIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9ic2IGcHJvdG8z", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
 
 /**
- * Records that wait in a partition until they are due, and what ends their waiting: the payload of its `command` frames.
- * From feature level 6 on. Empty: takes the producer's number, and changes nothing.
+ * The payload of a partition's `command` frames, from feature level 6 on. An empty command only consumes the producer's
+ * sequence number.
  *
  * @generated from message millrace.v1alpha1.PartitionCommand
  */
 export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
   /**
-   * None of these is a field of RecordSet: a leader of older software finds a set without records, and refuses it.
+   * No field number here is one of RecordSet's, so an older leader sees a set without records, and refuses it.
    *
    * @generated from oneof millrace.v1alpha1.PartitionCommand.command
    */
   command: {
     /**
-     * Comes from clients, in place of a record set.
+     * Schedules records. Clients send it instead of a record set.
      *
      * @generated from field: millrace.v1alpha1.ScheduledRecords schedule = 20;
      */
@@ -44,7 +44,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "cancel";
   } | {
     /**
-     * Waiting records that stand in a part of the log which is about to be removed.
+     * Copies scheduled records forward from a part of the log that is about to be trimmed.
      *
      * @generated from field: millrace.v1alpha1.CopiedRecords copy = 22;
      */
@@ -64,7 +64,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "leave";
   } | {
     /**
-     * Numbers of records that their new partition has.
+     * Numbers of the due records that their target partition has stored.
      *
      * @generated from field: millrace.v1alpha1.NumberList left = 25;
      */
@@ -72,7 +72,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "left";
   } | {
     /**
-     * After entries were given up, replicas may know different records. The leader tells them which ones wait.
+     * Resyncs the scheduled records, on which replicas may disagree after entries were abandoned.
      *
      * @generated from field: millrace.v1alpha1.WaitingPages pages = 26;
      */
@@ -80,7 +80,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "pages";
   } | {
     /**
-     * Changes the outbox and the flows instead of what waits for a time.
+     * Changes the outbox and the flows.
      *
      * @generated from field: millrace.v1alpha1.ResultsCommand results = 27;
      */
@@ -88,7 +88,8 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "results";
   } | {
     /**
-     * As `schedule`, where some of the records have rules. Older leaders refuse it; in `schedule` they would ignore the rules.
+     * Schedules records of which some have ScheduleRules. Older leaders refuse this, whereas in `schedule` they would
+     * ignore the rules.
      *
      * @generated from field: millrace.v1alpha1.ScheduledRecords schedule_with_rules = 28;
      */
@@ -96,7 +97,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
     case: "scheduleWithRules";
   } | {
     /**
-     * Repeated records that are due, and do not come this time.
+     * Recurring records whose current occurrence is skipped.
      *
      * @generated from field: millrace.v1alpha1.NumberList skip = 29;
      */
@@ -131,7 +132,7 @@ export const PartitionCommandSchema: GenMessage<PartitionCommand> = /*@__PURE__*
  */
 export type Fold = Message<"millrace.v1alpha1.Fold"> & {
   /**
-   * Of the records in [start, end), the replicas keep the newest one of each key.
+   * Replicas keep each key's newest record in [start, end).
    *
    * @generated from field: uint64 start = 1;
    */
@@ -162,7 +163,7 @@ export type Fold = Message<"millrace.v1alpha1.Fold"> & {
   agingSince: bigint;
 
   /**
-   * Two words that key the hashes in kept files.
+   * Two 32-bit words that seed the hashes in kept files.
    *
    * @generated from field: repeated fixed32 seed = 6;
    */
@@ -183,7 +184,7 @@ export type Fold = Message<"millrace.v1alpha1.Fold"> & {
   purgedBelow: bigint;
 
   /**
-   * As fields 3 to 5, for erasing tombstones.
+   * The counterparts of `tombstones_below`, `aging_below` and `aging_since` for erasing tombstones.
    *
    * @generated from field: uint64 erasures_below = 9;
    */
@@ -214,7 +215,7 @@ export const FoldSchema: GenMessage<Fold> = /*@__PURE__*/
  */
 export type PurgeRequest = Message<"millrace.v1alpha1.PurgeRequest"> & {
   /**
-   * When the erasure was called, in milliseconds since 1970.
+   * When the erasure was requested, in Unix milliseconds.
    *
    * @generated from field: int64 time = 1;
    */
@@ -238,7 +239,7 @@ export const PurgeRequestSchema: GenMessage<PurgeRequest> = /*@__PURE__*/
  */
 export type CancelledRecords = Message<"millrace.v1alpha1.CancelledRecords"> & {
   /**
-   * Each 16 bytes.
+   * 16-byte hashes that identify the scheduled records.
    *
    * @generated from field: repeated bytes hashes = 1;
    */
@@ -262,7 +263,7 @@ export type CopiedRecords = Message<"millrace.v1alpha1.CopiedRecords"> & {
   records?: ScheduledRecords | undefined;
 
   /**
-   * Under which they wait. Each record that still does gets a new number.
+   * The scheduled records' current numbers. Each record that is still scheduled gets a new number.
    *
    * @generated from field: repeated uint64 numbers = 2;
    */
@@ -277,7 +278,7 @@ export const CopiedRecordsSchema: GenMessage<CopiedRecords> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 4);
 
 /**
- * All waiting records with numbers of the pages [first, end), in the form of checkpoints.
+ * All scheduled records in the pages [first, end), in checkpoint format.
  *
  * @generated from message millrace.v1alpha1.WaitingPages
  */
@@ -298,7 +299,7 @@ export type WaitingPages = Message<"millrace.v1alpha1.WaitingPages"> & {
   pages: WaitingPage[];
 
   /**
-   * These were the last ones: the highest number that was given. Absent: more follow.
+   * The highest number assigned to a scheduled record. Set only in the last message of a resync.
    *
    * @generated from field: optional uint64 last_number = 4;
    */
@@ -327,14 +328,14 @@ export type WaitingPage = Message<"millrace.v1alpha1.WaitingPage"> & {
   rows: Uint8Array;
 
   /**
-   * Two bits for each of its numbers.
+   * Two state bits for each scheduled record of the page.
    *
    * @generated from field: bytes states = 3;
    */
   states: Uint8Array;
 
   /**
-   * The page with the same numbers that says how far the records with rules are. Absent: none has rules.
+   * A parallel page with the progress of records that have ScheduleRules. Absent if none has.
    *
    * @generated from field: millrace.v1alpha1.WaitingPage rule_states = 4;
    */
@@ -358,7 +359,7 @@ export type NumberList = Message<"millrace.v1alpha1.NumberList"> & {
   numbers: bigint[];
 
   /**
-   * In `left`: where each record is now. Empty: not known, or none of them has rules.
+   * In `left`: each record's new partition and offset. Empty if unknown, or if no record has ScheduleRules.
    *
    * @generated from field: repeated uint32 partitions = 2;
    */
@@ -378,7 +379,7 @@ export const NumberListSchema: GenMessage<NumberList> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 7);
 
 /**
- * When repeated records come again.
+ * The next due times of recurring records.
  *
  * @generated from message millrace.v1alpha1.NextOccurrences
  */
@@ -389,7 +390,7 @@ export type NextOccurrences = Message<"millrace.v1alpha1.NextOccurrences"> & {
   numbers: bigint[];
 
   /**
-   * 0: never.
+   * Each record's next due time; 0 if its schedule has ended.
    *
    * @generated from field: repeated int64 due_ms = 2;
    */
@@ -404,7 +405,7 @@ export const NextOccurrencesSchema: GenMessage<NextOccurrences> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 8);
 
 /**
- * Records that are due, and whose key belongs to another partition since there are more.
+ * Due records whose key has moved to another partition because partitions were added.
  *
  * @generated from message millrace.v1alpha1.LeavingRecords
  */
@@ -428,7 +429,7 @@ export const LeavingRecordsSchema: GenMessage<LeavingRecords> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 9);
 
 /**
- * Empty: changes nothing. When it is applied, so is everything that was proposed before.
+ * A command for the outbox or flows. An empty one is a barrier: once it is applied, so are all earlier proposals.
  *
  * @generated from message millrace.v1alpha1.ResultsCommand
  */
@@ -476,7 +477,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "forgetJobs";
   } | {
     /**
-     * After entries were given up, replicas may have different rows. The leader tells them its own.
+     * Resyncs the rows, on which replicas may disagree after entries were abandoned.
      *
      * @generated from field: millrace.v1alpha1.RestatedRows restate = 7;
      */
@@ -484,7 +485,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "restate";
   } | {
     /**
-     * In the home of flows.
+     * Stores job reports in the flows' home partition.
      *
      * @generated from field: millrace.v1alpha1.JobReports count_jobs = 8;
      */
@@ -498,7 +499,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "forgetCounts";
   } | {
     /**
-     * In a partition of jobs. Without flows it removes expired refusals.
+     * Closes ended flows in a partition with their jobs. With an empty list, it removes expired refusals of new jobs.
      *
      * @generated from field: millrace.v1alpha1.ClosedFlows close_jobs = 10;
      */
@@ -512,7 +513,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "bindTopic";
   } | {
     /**
-     * The topic was deleted. Counts only if the partition is bound to it.
+     * Forgets a deleted flow topic. Applies only if the partition is bound to that topic.
      *
      * @generated from field: millrace.v1alpha1.FlowTopic forget_topic = 12;
      */
@@ -528,7 +529,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "announce";
   } | {
     /**
-     * After a restore in which a target is ahead of this partition.
+     * Raises the counts of sent jobs after a restore in which a target is ahead of this partition.
      *
      * @generated from field: millrace.v1alpha1.SentJobs raise_sent = 14;
      */
@@ -545,13 +546,13 @@ export const ResultsCommandSchema: GenMessage<ResultsCommand> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 10);
 
 /**
- * A call of AppendAll. It counts if the next entry holds the records of the deciding partition, and with that entry.
+ * An AppendAll call. It takes effect with the next entry, if that holds the deciding partition's records.
  *
  * @generated from message millrace.v1alpha1.Decision
  */
 export type Decision = Message<"millrace.v1alpha1.Decision"> & {
   /**
-   * As in AppendAllRequest.
+   * This field and the next two identify the call; see AppendAllRequest.
    *
    * @generated from field: bytes caller = 1;
    */
@@ -598,7 +599,7 @@ export const DeliveriesSchema: GenMessage<Deliveries> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 12);
 
 /**
- * A partition has all records that were addressed to it, up to a number.
+ * A target partition has stored all of its outbox items up to a sequence number.
  *
  * @generated from message millrace.v1alpha1.Delivered
  */
@@ -614,7 +615,7 @@ export type Delivered = Message<"millrace.v1alpha1.Delivered"> & {
   partition: number;
 
   /**
-   * Absent: its topic was deleted, so all records for it are dropped.
+   * Absent if the target's topic was deleted, so that all of its outbox items are dropped.
    *
    * @generated from field: millrace.v1alpha1.LastTransfer last = 3;
    */
@@ -655,7 +656,7 @@ export type WaitingFlow = Message<"millrace.v1alpha1.WaitingFlow"> & {
   id: string;
 
   /**
-   * All of them must hold.
+   * The flow's conditions, which must all hold.
    *
    * @generated from field: repeated millrace.v1alpha1.FlowCondition after = 2;
    */
@@ -669,7 +670,7 @@ export type WaitingFlow = Message<"millrace.v1alpha1.WaitingFlow"> & {
   recordSet: Uint8Array;
 
   /**
-   * Where the last record goes. Absent: to the partition of its key.
+   * The partition of the flow's last record. If absent, the record's key decides.
    *
    * @generated from field: optional uint32 partition = 4;
    */
@@ -701,7 +702,7 @@ export const FlowEndsSchema: GenMessage<FlowEnds> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 16);
 
 /**
- * Counts only if the flow still waits as the entry `start_index` has said.
+ * Ends a flow, unless it has ended or been replaced since the entry at `start_index`.
  *
  * @generated from message millrace.v1alpha1.FlowEnd
  */
@@ -712,21 +713,21 @@ export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
   id: string;
 
   /**
-   * 0: its last record was not scheduled.
+   * Index of the entry that scheduled the flow's last record; 0 if there is none.
    *
    * @generated from field: uint64 start_index = 2;
    */
   startIndex: bigint;
 
   /**
-   * Where the last record goes, without `record_set`. Absent: the flow is cancelled.
+   * The destination of the last record, without `record_set`. Absent if the flow is cancelled.
    *
    * @generated from field: millrace.v1alpha1.AddressedRecords target = 3;
    */
   target?: AddressedRecords | undefined;
 
   /**
-   * One for each condition.
+   * The job counts of each condition.
    *
    * @generated from field: repeated millrace.v1alpha1.JobCounts counts = 4;
    */
@@ -740,28 +741,28 @@ export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
   cancels: FlowCondition[];
 
   /**
-   * As in ClosedFlow. Limits `cancels`, unless it is empty.
+   * The canceller's consume grants (see ClosedFlow.rights). Unless empty, they restrict `cancels`.
    *
    * @generated from field: repeated string rights = 6;
    */
   rights: string[];
 
   /**
-   * Partitions that have to hear of the cancel even if they have reported no jobs.
+   * Partitions to notify of the cancellation even if they have reported no jobs.
    *
    * @generated from field: repeated millrace.v1alpha1.JobSource notified = 7;
    */
   notified: JobSource[];
 
   /**
-   * The outer flow whose cancel has passed down to this one, as in AddedJobs.key.
+   * The outer flow whose cancellation cascaded to this one, in the format of AddedJobs.key.
    *
    * @generated from field: string cancelled_by = 8;
    */
   cancelledBy: string;
 
   /**
-   * The value of the header that the last record gets.
+   * The value of the last record's `millrace-flow` header.
    *
    * @generated from field: string summary = 9;
    */
@@ -809,7 +810,7 @@ export type ForgottenFlow = Message<"millrace.v1alpha1.ForgottenFlow"> & {
   id: string;
 
   /**
-   * Counts only if the partition still has so many jobs of the flow.
+   * The flow is forgotten only if the partition still has this many of its jobs.
    *
    * @generated from field: uint64 appended = 3;
    */
@@ -835,7 +836,7 @@ export type RestatedRows = Message<"millrace.v1alpha1.RestatedRows"> & {
   from: string;
 
   /**
-   * Absent: these are the last ones.
+   * Exclusive end key. Absent in the last message of a resync.
    *
    * @generated from field: optional string end = 2;
    */
@@ -881,14 +882,14 @@ export type JobSource = Message<"millrace.v1alpha1.JobSource"> & {
   partition: number;
 
   /**
-   * As ReportJobsRequest.from_index.
+   * The reporting partition's applied index, from ReportJobsRequest.from_index.
    *
    * @generated from field: uint64 index = 4;
    */
   index: bigint;
 
   /**
-   * Only in a CountsRow, and without its id.
+   * The partition's latest job report, without the flow id. Set only in a CountsRow.
    *
    * @generated from field: millrace.v1alpha1.JobsReport report = 5;
    */
@@ -934,7 +935,7 @@ export type ForgottenCounts = Message<"millrace.v1alpha1.ForgottenCounts"> & {
   sources: ForgottenSource[];
 
   /**
-   * After a restore: all reports from these topics, whose partitions report again.
+   * After a restore, all job reports from these topics are dropped, and their partitions report again.
    *
    * @generated from field: repeated uint64 topic_ids = 2;
    */
@@ -949,7 +950,7 @@ export const ForgottenCountsSchema: GenMessage<ForgottenCounts> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 23);
 
 /**
- * Counts for each flow unless the source has a later report than `source.index`.
+ * Drops a source's report for each flow, unless the report is newer than `source.index`.
  *
  * @generated from message millrace.v1alpha1.ForgottenSource
  */
@@ -973,7 +974,7 @@ export const ForgottenSourceSchema: GenMessage<ForgottenSource> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 24);
 
 /**
- * The topic that jobs mean by this name in `partOf`.
+ * Binds a topic name in jobs' `partOf` to a topic id.
  *
  * @generated from message millrace.v1alpha1.FlowTopic
  */
@@ -997,7 +998,8 @@ export const FlowTopicSchema: GenMessage<FlowTopic> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 25);
 
 /**
- * Counts if the next entry is this transfer. The fields are those of TransferRequest.
+ * Announces the child jobs in a transfer. Applies only if the next entry is that transfer. The fields are those of
+ * TransferRequest.
  *
  * @generated from message millrace.v1alpha1.AnnouncedJobs
  */
@@ -1031,7 +1033,7 @@ export const AnnouncedJobsSchema: GenMessage<AnnouncedJobs> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 26);
 
 /**
- * The added jobs that a target has from this partition, by flow.
+ * The child jobs that a target has received from this partition, by flow.
  *
  * @generated from message millrace.v1alpha1.SentJobs
  */

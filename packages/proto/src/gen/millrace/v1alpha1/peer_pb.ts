@@ -51,7 +51,7 @@ export type PeerHello = Message<"millrace.v1alpha1.PeerHello"> & {
   protocolMax: number;
 
   /**
-   * The sender's configuration keeps the cluster at its feature level.
+   * Whether the node's `holdFeatureLevel` setting keeps the cluster at its current feature level.
    *
    * @generated from field: bool holds_feature_level = 7;
    */
@@ -75,14 +75,14 @@ export type PeerWelcome = Message<"millrace.v1alpha1.PeerWelcome"> & {
   incarnation: bigint;
 
   /**
-   * The highest feature level that both know.
+   * The highest feature level that both nodes support.
    *
    * @generated from field: uint32 protocol = 2;
    */
   protocol: number;
 
   /**
-   * As in PeerHello.
+   * Whether the node's `holdFeatureLevel` setting keeps the cluster at its current feature level.
    *
    * @generated from field: bool holds_feature_level = 3;
    */
@@ -128,7 +128,7 @@ export type VoteRequest = Message<"millrace.v1alpha1.VoteRequest"> & {
   group: bigint;
 
   /**
-   * Replica ids.
+   * Replica ids of the sender and the receiver.
    *
    * @generated from field: uint32 from = 2;
    */
@@ -229,7 +229,7 @@ export type VoteResponse = Message<"millrace.v1alpha1.VoteResponse"> & {
   granted: boolean;
 
   /**
-   * On some refusals: an entry that the voter knows to be committed. Index 0: not said.
+   * With some rejections: an entry that the voter knows to be committed. Index 0 means none is given.
    *
    * @generated from field: uint64 committed_index = 7;
    */
@@ -307,7 +307,7 @@ export type GroupAppend = Message<"millrace.v1alpha1.GroupAppend"> & {
   commit: bigint;
 
   /**
-   * Chain of the frame at previous_index where the sender has it at hand; only with entries.
+   * Chain checksum of the frame at previous_index. Sent only with entries, and if the sender has it available.
    *
    * @generated from field: optional fixed32 previous_chain = 7;
    */
@@ -387,7 +387,7 @@ export type GroupAppendResponse = Message<"millrace.v1alpha1.GroupAppendResponse
   index: bigint;
 
   /**
-   * Rejected: the last place where the logs may still agree, and its term.
+   * On rejection: the last index at which the logs may still agree, and its term.
    *
    * @generated from field: uint64 conflict_index = 7;
    */
@@ -399,14 +399,14 @@ export type GroupAppendResponse = Message<"millrace.v1alpha1.GroupAppendResponse
   conflictTerm: bigint;
 
   /**
-   * Over its byte credit for this group; send again after the next heartbeat.
+   * The follower's byte credit for this Raft group is exhausted. The leader resends after the next heartbeat.
    *
    * @generated from field: bool busy = 9;
    */
   busy: boolean;
 
   /**
-   * This log lost entries that it had acknowledged: whatever match the leader remembers is void.
+   * The follower lost entries that it had acknowledged, so the leader must discard its match index.
    *
    * @generated from field: bool lost_tail = 10;
    */
@@ -458,34 +458,34 @@ export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_peer, 10);
 
 /**
- * Stands for the heartbeats of every group that is quiet between the two nodes, or answers one that does.
+ * One heartbeat, or its response, for all quiescent Raft groups between two nodes.
  *
  * @generated from message millrace.v1alpha1.QuietBeat
  */
 export type QuietBeat = Message<"millrace.v1alpha1.QuietBeat"> & {
   /**
-   * Random per start of the sender's process; not 0.
+   * A random non-zero id for each start of the sender's process.
    *
    * @generated from field: uint64 session = 1;
    */
   session: bigint;
 
   /**
-   * Of a beat: counts up. Of an answer: the beat that is answered.
+   * The heartbeat's sequence number. A response echoes it.
    *
    * @generated from field: uint64 number = 2;
    */
   number: bigint;
 
   /**
-   * Of a beat: the newest answer that has come.
+   * In a heartbeat: the sequence number of the latest response received.
    *
    * @generated from field: uint64 heard = 3;
    */
   heard: bigint;
 
   /**
-   * Groups that are no longer quiet at the sender; repeated until it is known that this was heard.
+   * Raft groups that are no longer quiescent at the sender. Repeated until the receiver confirms.
    *
    * @generated from field: repeated uint64 left = 4;
    */
@@ -524,7 +524,7 @@ export type GroupHeartbeatRequest = Message<"millrace.v1alpha1.GroupHeartbeatReq
   term: bigint;
 
   /**
-   * Capped at the follower's match.
+   * The leader's commit index, capped at the follower's match index.
    *
    * @generated from field: uint64 commit = 5;
    */
@@ -536,7 +536,7 @@ export type GroupHeartbeatRequest = Message<"millrace.v1alpha1.GroupHeartbeatReq
   context: bigint;
 
   /**
-   * Not 0: an offer to be quiet; from now on beats of this session stand for heartbeats of this group.
+   * If not 0, offers quiescence: this session's QuietBeats then replace the Raft group's heartbeats.
    *
    * @generated from field: uint64 quiet_session = 7;
    */
@@ -644,7 +644,7 @@ export type HeartbeatResponse = Message<"millrace.v1alpha1.HeartbeatResponse"> &
   quiet?: QuietBeat | undefined;
 
   /**
-   * Answers that came too late for the call that asked for them, because the voter's disk is slow.
+   * Vote responses that missed their RequestVote call because the voter's disk was slow.
    *
    * @generated from field: repeated millrace.v1alpha1.VoteResponse late_votes = 5;
    */
@@ -688,14 +688,14 @@ export type GroupHeartbeatResponse = Message<"millrace.v1alpha1.GroupHeartbeatRe
   context: bigint;
 
   /**
-   * As in GroupAppendResponse.
+   * The follower lost entries that it had acknowledged, so the leader must discard its match index.
    *
    * @generated from field: bool lost_tail = 6;
    */
   lostTail: boolean;
 
   /**
-   * Not 0: the offer is taken, in this session of the answering node.
+   * If not 0, accepts the offer of quiescence in this session of the responding node.
    *
    * @generated from field: uint64 quiet_session = 7;
    */
@@ -783,8 +783,8 @@ export type DescribePresenceResponse = Message<"millrace.v1alpha1.DescribePresen
   presence: GroupPresence;
 
   /**
-   * Checksum of the record that the group is, or is to be, born from; 0 where the node has or founds none, or its log does
-   * not reach back to it.
+   * Checksum of the Raft group's creation record. 0 if the node neither has nor is founding the group, or its log no
+   * longer has that record.
    *
    * @generated from field: fixed32 birth = 2;
    */
@@ -813,7 +813,7 @@ export type FetchFramesRequest = Message<"millrace.v1alpha1.FetchFramesRequest">
   group: bigint;
 
   /**
-   * Replica ids.
+   * Replica ids of the sender and the receiver.
    *
    * @generated from field: uint32 from = 3;
    */
@@ -825,7 +825,7 @@ export type FetchFramesRequest = Message<"millrace.v1alpha1.FetchFramesRequest">
   to: number;
 
   /**
-   * The entries that are wanted, of a log with this entry at `last`.
+   * The requested index range. The responder's entry at `last` must match `last_term` and `last_chain`.
    *
    * @generated from field: uint64 first = 5;
    */
@@ -847,7 +847,7 @@ export type FetchFramesRequest = Message<"millrace.v1alpha1.FetchFramesRequest">
   lastChain: number;
 
   /**
-   * About as many bytes of frames; at least one frame.
+   * Approximate size limit of the response, which has at least one frame.
    *
    * @generated from field: uint32 bytes_max = 9;
    */
@@ -900,7 +900,7 @@ export type FetchStateRequest = Message<"millrace.v1alpha1.FetchStateRequest"> &
   group: bigint;
 
   /**
-   * Replica ids.
+   * Replica ids of the sender and the receiver.
    *
    * @generated from field: uint32 from = 3;
    */
@@ -912,7 +912,7 @@ export type FetchStateRequest = Message<"millrace.v1alpha1.FetchStateRequest"> &
   to: number;
 
   /**
-   * The state has to hold everything up to here.
+   * The lowest log index that the state must cover.
    *
    * @generated from field: uint64 least = 5;
    */
@@ -953,21 +953,21 @@ export type InstallSnapshotRequest = Message<"millrace.v1alpha1.InstallSnapshotR
   hello?: PeerHello | undefined;
 
   /**
-   * With the hello, in the first message of a call; chunks follow.
+   * The snapshot's header, sent with the hello in the first message. Chunks follow.
    *
    * @generated from field: millrace.v1alpha1.SnapshotHeader header = 2;
    */
   header?: SnapshotHeader | undefined;
 
   /**
-   * Of the chunk in the content.
+   * The chunk's byte offset in the snapshot.
    *
    * @generated from field: uint64 offset = 3;
    */
   offset: bigint;
 
   /**
-   * Of the chunk: CRC-32.
+   * CRC-32 of the chunk.
    *
    * @generated from field: fixed32 crc = 4;
    */
@@ -1020,14 +1020,14 @@ export type SnapshotHeader = Message<"millrace.v1alpha1.SnapshotHeader"> & {
   term: bigint;
 
   /**
-   * Equal for equal content: a transfer goes on where one of the same id broke off, whoever sent that.
+   * Identifies the snapshot's content, so that any sender can resume an interrupted transfer with the same id.
    *
    * @generated from field: string snapshot_id = 5;
    */
   snapshotId: string;
 
   /**
-   * Where the log stood: everything up to `index` is in the content.
+   * The last log index that the snapshot covers.
    *
    * @generated from field: uint64 index = 6;
    */
@@ -1039,7 +1039,7 @@ export type SnapshotHeader = Message<"millrace.v1alpha1.SnapshotHeader"> & {
   indexTerm: bigint;
 
   /**
-   * In force at `index`, since `configuration_index`.
+   * The Raft configuration in force at `index`, and the index of its entry.
    *
    * @generated from field: uint64 configuration_index = 8;
    */
@@ -1051,7 +1051,7 @@ export type SnapshotHeader = Message<"millrace.v1alpha1.SnapshotHeader"> & {
   configuration?: GroupConfiguration | undefined;
 
   /**
-   * Of the content: bytes and CRC-32.
+   * Size and CRC-32 of the snapshot's content.
    *
    * @generated from field: uint64 length = 10;
    */
@@ -1080,7 +1080,7 @@ export type SnapshotHeader = Message<"millrace.v1alpha1.SnapshotHeader"> & {
   nextOffset: bigint;
 
   /**
-   * Asked for by FetchState: the content takes the place of the state, and the log stays as it is. `term` means nothing.
+   * Set in reply to FetchState: the snapshot replaces only the state, the log stays, and `term` is ignored.
    *
    * @generated from field: bool state_only = 15;
    */
@@ -1104,14 +1104,14 @@ export type InstallSnapshotResponse = Message<"millrace.v1alpha1.InstallSnapshot
   welcome?: PeerWelcome | undefined;
 
   /**
-   * Of the answering replica: above that of the header where the caller is no leader any more.
+   * The responder's term. It exceeds the header's if the caller is no longer the leader.
    *
    * @generated from field: uint64 term = 2;
    */
   term: bigint;
 
   /**
-   * Bytes of the content that are stored: the first chunk begins here, later answers say how far it is.
+   * Snapshot bytes stored so far. The sender starts at the value in the first response.
    *
    * @generated from field: uint64 received = 3;
    */
@@ -1125,7 +1125,7 @@ export type InstallSnapshotResponse = Message<"millrace.v1alpha1.InstallSnapshot
   done: boolean;
 
   /**
-   * Why the snapshot is not taken; the call is over.
+   * Why the snapshot was refused. A refusal ends the call.
    *
    * @generated from field: string refused = 5;
    */
@@ -1171,7 +1171,7 @@ export type GroupConfiguration = Message<"millrace.v1alpha1.GroupConfiguration">
   autoLeave: boolean;
 
   /**
-   * Where each replica lives.
+   * The node of each replica.
    *
    * @generated from field: repeated millrace.v1alpha1.ReplicaPlace places = 6;
    */
@@ -1188,14 +1188,14 @@ export type GroupConfiguration = Message<"millrace.v1alpha1.GroupConfiguration">
   transition: Transition;
 
   /**
-   * Leaders answer reads under a lease; the same in every configuration of a group.
+   * Whether leaders serve reads under a lease. It never changes for a Raft group.
    *
    * @generated from field: bool lease_reads = 9;
    */
   leaseReads: boolean;
 
   /**
-   * The highest replica id that the group ever had, where that is none of the members.
+   * The highest replica id that the Raft group ever had, if that replica is no longer a member.
    *
    * @generated from field: uint32 last_replica = 10;
    */
@@ -1224,7 +1224,7 @@ export type ReplicaPlace = Message<"millrace.v1alpha1.ReplicaPlace"> & {
   node: number;
 
   /**
-   * host:port for peers; empty where they know it from elsewhere.
+   * The peer address as host:port. Empty if peers learn it elsewhere.
    *
    * @generated from field: string address = 3;
    */
@@ -1275,21 +1275,21 @@ export const GroupPresence = {
   ABSENT: 1,
 
   /**
-   * The node founds it now, and waits for the others.
+   * The node is founding the Raft group, and waits for the other founders.
    *
    * @generated from enum value: GROUP_PRESENCE_FOUNDING = 2;
    */
   FOUNDING: 2,
 
   /**
-   * A replica as it was born: nothing has been voted or written.
+   * The replica was created, but has not voted or written anything.
    *
    * @generated from enum value: GROUP_PRESENCE_BORN = 3;
    */
   BORN: 3,
 
   /**
-   * The group works, or has worked; or its files are damaged.
+   * The Raft group is or was active, or its files are damaged.
    *
    * @generated from enum value: GROUP_PRESENCE_LIVE = 4;
    */
@@ -1322,28 +1322,28 @@ export const FetchFramesStatus = {
   FRAMES: 1,
 
   /**
-   * Too many ask; again in a moment.
+   * The responder has too many requests; retry shortly.
    *
    * @generated from enum value: FETCH_FRAMES_STATUS_BUSY = 2;
    */
   BUSY: 2,
 
   /**
-   * The log does not reach there, or no longer.
+   * The responder's log does not contain the range.
    *
    * @generated from enum value: FETCH_FRAMES_STATUS_ABSENT = 3;
    */
   ABSENT: 3,
 
   /**
-   * They cannot be read here either.
+   * The entries are damaged on the responder too.
    *
    * @generated from enum value: FETCH_FRAMES_STATUS_DAMAGED = 4;
    */
   DAMAGED: 4,
 
   /**
-   * The log here has another entry at `last`.
+   * The responder's log has a different entry at `last`.
    *
    * @generated from enum value: FETCH_FRAMES_STATUS_DIFFERS = 5;
    */
@@ -1371,14 +1371,14 @@ export const FetchStateStatus = {
   UNSPECIFIED: 0,
 
   /**
-   * It is on its way, or will be in its turn.
+   * The state transfer is running or queued.
    *
    * @generated from enum value: FETCH_STATE_STATUS_COMING = 1;
    */
   COMING: 1,
 
   /**
-   * The state here does not hold as much.
+   * The responder's state does not reach the requested index.
    *
    * @generated from enum value: FETCH_STATE_STATUS_BEHIND = 2;
    */
@@ -1449,7 +1449,7 @@ export const StepKindSchema: GenEnum<StepKind> = /*@__PURE__*/
  */
 export const Transition = {
   /**
-   * Joint only where it is needed, left automatically.
+   * Uses joint consensus only if needed, and leaves it automatically.
    *
    * @generated from enum value: TRANSITION_UNSPECIFIED = 0;
    */
@@ -1478,13 +1478,13 @@ export const TransitionSchema: GenEnum<Transition> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_peer, 4);
 
 /**
- * Between the nodes of a cluster, over gRPC. Nothing here is for clients. Every stream begins with a PeerHello.
+ * The node-to-node Raft transport, over gRPC. Every stream begins with a PeerHello.
  *
  * @generated from service millrace.v1alpha1.PeerService
  */
 export const PeerService: GenService<{
   /**
-   * Votes and pre-votes of many groups in one call; answered when each answer is durable.
+   * Votes and pre-votes of many Raft groups in one call. The response is sent once every vote is durable.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.RequestVote
    */
@@ -1494,7 +1494,7 @@ export const PeerService: GenService<{
     output: typeof RequestVoteResponseSchema;
   },
   /**
-   * Entries of all groups, pipelined. Answers come back in the order in which they become durable.
+   * Pipelined entries of all Raft groups. Responses arrive in the order in which the entries become durable.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.AppendEntries
    */
@@ -1504,7 +1504,7 @@ export const PeerService: GenService<{
     output: typeof AppendEntriesResponseSchema;
   },
   /**
-   * Heartbeats of all groups that share a pair of nodes, and other small messages that must not wait behind entries.
+   * Heartbeats of all Raft groups that two nodes share, and other small messages that must not queue behind entries.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.Heartbeat
    */
@@ -1514,7 +1514,8 @@ export const PeerService: GenService<{
     output: typeof HeartbeatResponseSchema;
   },
   /**
-   * The state of one group in chunks, on a connection of its own. The first answer says at which offset to go on.
+   * Sends one Raft group's snapshot in chunks, on its own connection. The first response gives the offset at which to
+   * resume.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.InstallSnapshot
    */
@@ -1524,7 +1525,7 @@ export const PeerService: GenService<{
     output: typeof InstallSnapshotResponseSchema;
   },
   /**
-   * What the node has of a group. Asked before the group is founded.
+   * Reports whether the node already has a replica of a Raft group. Called before founding the group.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.DescribePresence
    */
@@ -1534,7 +1535,7 @@ export const PeerService: GenService<{
     output: typeof DescribePresenceResponseSchema;
   },
   /**
-   * Entries that a replica cannot read of its own disk, a piece at a time. Any other replica of the group may be asked.
+   * Fetches, in chunks and from any other replica, entries that a replica cannot read from its own disk.
    *
    * @generated from rpc millrace.v1alpha1.PeerService.FetchFrames
    */

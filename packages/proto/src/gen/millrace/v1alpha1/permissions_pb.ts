@@ -34,7 +34,7 @@ export const Permission = {
   READ: 2,
 
   /**
-   * Take part in consumer groups of the topic, and create them.
+   * Join and create consumer groups of the topic.
    *
    * @generated from enum value: PERMISSION_CONSUME = 3;
    */
@@ -48,21 +48,21 @@ export const Permission = {
   MANAGE: 4,
 
   /**
-   * Status and metrics of the cluster.
+   * Read the cluster's status and metrics.
    *
    * @generated from enum value: PERMISSION_MONITOR = 5;
    */
   MONITOR: 5,
 
   /**
-   * Nodes, identities and backups; includes all other permissions.
+   * Manage nodes, identities and backups. Includes all other permissions.
    *
    * @generated from enum value: PERMISSION_ADMINISTER = 6;
    */
   ADMINISTER: 6,
 
   /**
-   * Read and write some streams of a topic, and nothing else of it. No call needs it: READ and APPEND include streams.
+   * Read and write only certain streams of a topic. No RPC declares it, since READ and APPEND include streams.
    *
    * @generated from enum value: PERMISSION_STREAM = 7;
    */
@@ -83,14 +83,14 @@ export const Permission = {
   KNOW_TOPIC: 100,
 
   /**
-   * Any identity, whatever it may do.
+   * Any authenticated identity, regardless of its grants.
    *
    * @generated from enum value: PERMISSION_KNOWN = 101;
    */
   KNOWN: 101,
 
   /**
-   * A node of the cluster.
+   * The caller must be a node of the cluster.
    *
    * @generated from enum value: PERMISSION_NODE = 102;
    */
@@ -123,8 +123,8 @@ export const PermissionSchema: GenEnum<Permission> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_permissions, 0);
 
 /**
- * What a call needs; every call of every service declares it. A permission for topics is needed for the one that the
- * request names, in its field `topic` or, in the TopicService, `name`; for the consumer group in its field `group`.
+ * The permission that an RPC needs; every RPC declares one. Topic permissions are checked against the request's
+ * `topic` field (`name` in TopicService), and its `group` field for consumer groups.
  *
  * @generated from extension: millrace.v1alpha1.Permission needs = 50700;
  */

@@ -20,7 +20,7 @@ export const file_millrace_v1alpha1_record: GenFile = /*@__PURE__*/
  */
 export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
   /**
-   * Number of records; every list below has this many items, or none where that is said.
+   * Number of records. Every per-record list has this many items, unless it is documented as possibly empty.
    *
    * @generated from field: uint32 count = 1;
    */
@@ -103,7 +103,7 @@ export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
   idWindowMs: number;
 
   /**
-   * Numbers under which the records have waited in the partition (state.proto). Written by its leader only.
+   * The numbers of the scheduled records that this batch releases. Only the partition's leader writes them.
    *
    * @generated from field: repeated uint64 released = 13;
    */
@@ -140,7 +140,7 @@ export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
   streamStates: Uint8Array;
 
   /**
-   * The flows of which records are jobs: for each the topic and the id of its last record, both as a length and UTF-8.
+   * The flows to which the records belong: for each, the topic and id of its last record, as length-prefixed UTF-8.
    *
    * @generated from field: bytes flow_names = 18;
    */
@@ -230,7 +230,7 @@ export type Header = Message<"millrace.v1alpha1.Header"> & {
   value: Uint8Array;
 
   /**
-   * There is no value, which only Kafka's clients tell from an empty one.
+   * Marks a null header value, which only Kafka clients distinguish from an empty one.
    *
    * @generated from field: bool is_null = 3;
    */

@@ -24,7 +24,7 @@ export type AddressedRecords = Message<"millrace.v1alpha1.AddressedRecords"> & {
   topic: string;
 
   /**
-   * As in AppendRequest. Never 0 where it is stored.
+   * The expected topic id. A request may send 0 for any topic of that name, but 0 is never stored.
    *
    * @generated from field: uint64 topic_id = 2;
    */
@@ -57,14 +57,14 @@ export const AddressedRecordsSchema: GenMessage<AddressedRecords> = /*@__PURE__*
  */
 export type LastTransfer = Message<"millrace.v1alpha1.LastTransfer"> & {
   /**
-   * Of its last item in the outbox of the sender. 0: there was none.
+   * Sequence number of the transfer's last item in the sender's outbox; 0 if there was no transfer.
    *
    * @generated from field: uint64 number = 1;
    */
   number: bigint;
 
   /**
-   * The offset behind its last record.
+   * The offset after the transfer's last record.
    *
    * @generated from field: uint64 end_offset = 2;
    */
@@ -84,13 +84,13 @@ export const LastTransferSchema: GenMessage<LastTransfer> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 1);
 
 /**
- * What the last record of a flow waits for: a consumer group has ended so many of the flow's jobs.
+ * A condition of a flow: a consumer group must have ended a given number of its jobs.
  *
  * @generated from message millrace.v1alpha1.FlowCondition
  */
 export type FlowCondition = Message<"millrace.v1alpha1.FlowCondition"> & {
   /**
-   * Of the jobs. Empty: any.
+   * The topic whose jobs count. Empty means any topic.
    *
    * @generated from field: string topic = 1;
    */
@@ -107,15 +107,15 @@ export type FlowCondition = Message<"millrace.v1alpha1.FlowCondition"> & {
   done: bigint;
 
   /**
-   * `done` is the number of jobs that callers add. The flow also waits for the jobs that these add by their results, and for
-   * every other job that is known to be open.
+   * If set, `done` is the number of jobs that callers append. The flow also waits for their child jobs, and for any
+   * other job known to be open.
    *
    * @generated from field: bool awaits_all = 4;
    */
   awaitsAll: boolean;
 
   /**
-   * A parked job has ended, as failed.
+   * Whether a parked job counts as ended, with the outcome failed.
    *
    * @generated from field: bool counts_parked = 5;
    */
@@ -130,7 +130,7 @@ export const FlowConditionSchema: GenMessage<FlowCondition> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 2);
 
 /**
- * The jobs of a flow, for one consumer group. Each job that has ended counts once, in the way in which it ended first.
+ * A flow's job counts for one consumer group. Each ended job counts once, under its first outcome.
  *
  * @generated from message millrace.v1alpha1.JobCounts
  */
@@ -146,28 +146,28 @@ export type JobCounts = Message<"millrace.v1alpha1.JobCounts"> & {
   done: bigint;
 
   /**
-   * Parked, and then dropped.
+   * Jobs that were parked and then dropped.
    *
    * @generated from field: uint64 dropped = 3;
    */
   dropped: bigint;
 
   /**
-   * Cancelled, or passed over by a seek.
+   * Jobs that were cancelled, or skipped by a seek.
    *
    * @generated from field: uint64 cancelled = 4;
    */
   cancelled: bigint;
 
   /**
-   * Removed by retention, or in front of the start of the group.
+   * Jobs that retention removed, or that lie before the consumer group's start.
    *
    * @generated from field: uint64 removed = 5;
    */
   removed: bigint;
 
   /**
-   * Parked now. These have not ended, unless the condition has `counts_parked`.
+   * Jobs that are currently parked. They have not ended, unless the condition has `counts_parked`.
    *
    * @generated from field: uint64 parked = 6;
    */
@@ -210,14 +210,14 @@ export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
   groups: GroupJobs[];
 
   /**
-   * Jobs that the flow's jobs in this partition have added to the flow, by the partition to which they go.
+   * Child jobs that this partition has produced, by target partition.
    *
    * @generated from field: repeated millrace.v1alpha1.AddedJobs sent = 4;
    */
   sent: AddedJobs[];
 
   /**
-   * The part of `appended` that was added so, by the partition from which it has come.
+   * The child jobs among `appended`, by source partition.
    *
    * @generated from field: repeated millrace.v1alpha1.AddedJobs received = 5;
    */
@@ -287,13 +287,13 @@ export const GroupJobsSchema: GenMessage<GroupJobs> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 5);
 
 /**
- * A number of jobs that jobs of the same flow have added by their results.
+ * A count of child jobs, for one partition or flow.
  *
  * @generated from message millrace.v1alpha1.AddedJobs
  */
 export type AddedJobs = Message<"millrace.v1alpha1.AddedJobs"> & {
   /**
-   * A partition, as `topic id/partition`; or a flow, as `topic id`, with the name of its topic.
+   * Either a partition, as `TOPIC_ID/PARTITION`, or a flow, as its topic's name, a space and its id.
    *
    * @generated from field: string key = 1;
    */
@@ -313,7 +313,7 @@ export const AddedJobsSchema: GenMessage<AddedJobs> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 6);
 
 /**
- * Flows of one topic that are over.
+ * Ended flows of one topic.
  *
  * @generated from message millrace.v1alpha1.ClosedFlows
  */
@@ -358,14 +358,14 @@ export type ClosedFlow = Message<"millrace.v1alpha1.ClosedFlow"> & {
   cancelGroups: string[];
 
   /**
-   * What the caller of the cancel may consume, as in Grant.topics. It limits the cancel of inner flows.
+   * The canceller's consume grants, in the format of Grant.topics. They restrict the cancellation of inner flows.
    *
    * @generated from field: repeated string rights = 3;
    */
   rights: string[];
 
   /**
-   * New jobs of the flow are refused until then.
+   * New jobs of the flow are refused until this time.
    *
    * @generated from field: int64 until_time = 4;
    */
@@ -396,7 +396,7 @@ export const FlowState = {
   WAITING: 1,
 
   /**
-   * Its last record has come, or is on its way.
+   * The flow's last record has been released, or is in transit.
    *
    * @generated from enum value: FLOW_STATE_FINISHED = 2;
    */

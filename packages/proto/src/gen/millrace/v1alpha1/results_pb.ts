@@ -18,7 +18,7 @@ export const file_millrace_v1alpha1_results: GenFile = /*@__PURE__*/
   fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9yZXN1bHRzLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLDAgoQQXBwZW5kQWxsUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIRCglwYXJ0aXRpb24YAyABKA0SEgoKcmVjb3JkX3NldBgEIAEoDBIuCgZleHBlY3QYBSABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhI3Cg5rZXlfY29uZGl0aW9ucxgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhIzCgZvdGhlcnMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEg4KBmNhbGxlchgIIAEoDBIOCgZudW1iZXIYCSABKAQSEQoJb3Blbl9mcm9tGAogASgEEhYKDnJldHJ5X2FmdGVyX21zGAsgASgNIkIKEUFwcGVuZEFsbFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiZAoVRGVzY3JpYmVPdXRib3hSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgAiAEBEhYKDndpdGhfcmVjZWl2ZXJzGAMgASgIQgwKCl9wYXJ0aXRpb24iXQoWRGVzY3JpYmVPdXRib3hSZXNwb25zZRIwCgd0YXJnZXRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuT3V0Ym94VGFyZ2V0EhEKCXJlY2VpdmVycxgCIAMoBCKMAQoMT3V0Ym94VGFyZ2V0EhYKDmZyb21fcGFydGl0aW9uGAEgASgNEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIPCgdyZWNvcmRzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhMKC29sZGVzdF90aW1lGAYgASgDEg0KBWVycm9yGAcgASgJIskBCg9UcmFuc2ZlclJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg4KBnNvdXJjZRgEIAEoBBINCgVhZnRlchgFIAEoBBIOCgZudW1iZXIYBiABKAQSEgoKcmVjb3JkX3NldBgHIAEoDBIrCgVhZGRlZBgIIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxISCgpzb3VyY2Vfa2V5GAkgASgJIkEKEFRyYW5zZmVyUmVzcG9uc2USLQoEbGFzdBgBIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciKkAQoERmxvdxINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIrCgVzdGF0ZRgDIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIuCgVhZnRlchgEIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dQcm9ncmVzcxISCgpzdGFydF90aW1lGAUgASgDEhAKCGVuZF90aW1lGAYgASgDIqEBCgxGbG93UHJvZ3Jlc3MSMwoJY29uZGl0aW9uGAEgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIsCgZjb3VudHMYAiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSLgoEb3BlbhgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkpvYnMiXwoNUGFydGl0aW9uSm9icxINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzIrQBChBTdGFydEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgoKAmlkGAMgASgJEi8KBWFmdGVyGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAUgASgMEhsKDmxhc3RfcGFydGl0aW9uGAYgASgNSACIAQFCEQoPX2xhc3RfcGFydGl0aW9uIjoKEVN0YXJ0Rmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93IjAKE0Rlc2NyaWJlRmxvd1JlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkiPQoURGVzY3JpYmVGbG93UmVzcG9uc2USJQoEZmxvdxgBIAEoCzIXLm1pbGxyYWNlLnYxYWxwaGExLkZsb3cipQEKEExpc3RGbG93c1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEiwKBnN0YXRlcxgDIAMoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIQCghhZnRlcl9pZBgEIAEoCRIMCgRzaXplGAUgASgNEhYKCXBhcnRpdGlvbhgGIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iSQoRTGlzdEZsb3dzUmVzcG9uc2USJgoFZmxvd3MYASADKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93EgwKBG1vcmUYAiABKAgikwEKDkVuZEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEg4KBmZpbmlzaBgDIAEoCBITCgtjYW5jZWxfam9icxgEIAEoCBIxCgdjYW5jZWxzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIOCgZyaWdodHMYBiADKAkiRwoPRW5kRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93Eg0KBWVuZGVkGAIgASgIIswBChFSZXBvcnRKb2JzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEgoKZnJvbV90b3BpYxgDIAEoCRIWCg5mcm9tX3BhcnRpdGlvbhgEIAEoDRIsCgVmbG93cxgFIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQSFQoNZnJvbV90b3BpY19pZBgGIAEoBBISCgpmcm9tX2luZGV4GAcgASgEEhAKCHRvcGljX2lkGAggASgEIkIKElJlcG9ydEpvYnNSZXNwb25zZRIsCgVmbG93cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNBbnN3ZXIiYwoKSm9ic0Fuc3dlchIrCgVzdGF0ZRgBIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJEhEKCWlzX3N0b3JlZBgDIAEoCCJ2ChBDbG9zZUpvYnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRIuCgZjbG9zZWQYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93cyIzChFDbG9zZUpvYnNSZXNwb25zZRINCgVpbmRleBgBIAEoBBIPCgdwZW5kaW5nGAIgAygJMrUCCg1SZXN1bHRTZXJ2aWNlElwKCUFwcGVuZEFsbBIjLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZEFsbFJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRBbGxSZXNwb25zZSIE4OAYARJrCg5EZXNjcmliZU91dGJveBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVzcG9uc2UiBODgGGQSWQoIVHJhbnNmZXISIi5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlc3BvbnNlIgTg4BhmMscECgtGbG93U2VydmljZRJcCglTdGFydEZsb3cSIy5taWxscmFjZS52MWFscGhhMS5TdGFydEZsb3dSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRGbG93UmVzcG9uc2UiBODgGAESZQoMRGVzY3JpYmVGbG93EiYubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVGbG93UmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlRmxvd1Jlc3BvbnNlIgTg4BhkElwKCUxpc3RGbG93cxIjLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RGbG93c1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5MaXN0Rmxvd3NSZXNwb25zZSIE4OAYZBJWCgdFbmRGbG93EiEubWlsbHJhY2UudjFhbHBoYTEuRW5kRmxvd1JlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5FbmRGbG93UmVzcG9uc2UiBODgGAESXwoKUmVwb3J0Sm9icxIkLm1pbGxyYWNlLnYxYWxwaGExLlJlcG9ydEpvYnNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVwb3J0Sm9ic1Jlc3BvbnNlIgTg4BhmElwKCUNsb3NlSm9icxIjLm1pbGxyYWNlLnYxYWxwaGExLkNsb3NlSm9ic1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5DbG9zZUpvYnNSZXNwb25zZSIE4OAYZmIGcHJvdG8z", [file_millrace_v1alpha1_log, file_millrace_v1alpha1_permissions, file_millrace_v1alpha1_result_state]);
 
 /**
- * The first fields are about the partition that decides, and mean the same as in AppendRequest.
+ * The first fields address the partition that decides the outcome, and mean the same as in AppendRequest.
  *
  * @generated from message millrace.v1alpha1.AppendAllRequest
  */
@@ -39,7 +39,7 @@ export type AppendAllRequest = Message<"millrace.v1alpha1.AppendAllRequest"> & {
   partition: number;
 
   /**
-   * Without ids.
+   * An encoded RecordSet without record ids.
    *
    * @generated from field: bytes record_set = 4;
    */
@@ -56,35 +56,35 @@ export type AppendAllRequest = Message<"millrace.v1alpha1.AppendAllRequest"> & {
   keyConditions: KeyCondition[];
 
   /**
-   * At most 64, and 2 MiB together.
+   * Up to 64 batches for other partitions, 2 MiB in total.
    *
    * @generated from field: repeated millrace.v1alpha1.AddressedRecords others = 7;
    */
   others: AddressedRecords[];
 
   /**
-   * 16 random bytes. With `number` it names the call, which counts once however often it is sent. Empty: it is sent once.
+   * The caller's id, 16 random bytes. With `number` it deduplicates retries. Empty if the call is never retried.
    *
    * @generated from field: bytes caller = 8;
    */
   caller: Uint8Array;
 
   /**
-   * Rises with each call of the caller to this partition.
+   * The call's sequence number, per caller and partition.
    *
    * @generated from field: uint64 number = 9;
    */
   number: bigint;
 
   /**
-   * The caller does not send calls with lower numbers again. At most 4,096 below `number`.
+   * The lowest call number that the caller may still retry. At most 4,096 below `number`.
    *
    * @generated from field: uint64 open_from = 10;
    */
   openFrom: bigint;
 
   /**
-   * Time since the first attempt that may have counted, at least 1. 0: there was none.
+   * Time since the first attempt with an unknown outcome, at least 1. 0 if there was none.
    *
    * @generated from field: uint32 retry_after_ms = 11;
    */
@@ -103,7 +103,7 @@ export const AppendAllRequestSchema: GenMessage<AppendAllRequest> = /*@__PURE__*
  */
 export type AppendAllResponse = Message<"millrace.v1alpha1.AppendAllResponse"> & {
   /**
-   * The deciding partition, then the others in their order.
+   * The deciding partition's result, followed by those of `others` in order.
    *
    * @generated from field: repeated millrace.v1alpha1.Appended appended = 1;
    */
@@ -127,7 +127,7 @@ export type DescribeOutboxRequest = Message<"millrace.v1alpha1.DescribeOutboxReq
   topic: string;
 
   /**
-   * Absent: all.
+   * Restricts the call to one partition. Absent means all.
    *
    * @generated from field: optional uint32 partition = 2;
    */
@@ -156,8 +156,8 @@ export type DescribeOutboxResponse = Message<"millrace.v1alpha1.DescribeOutboxRe
   targets: OutboxTarget[];
 
   /**
-   * Only `with_receivers`: ids of the topics that get or got results from here, and of those with flows that have jobs here.
-   * A backup copies them later.
+   * With `with_receivers`: ids of the topics that receive or received this topic's results, or whose flows have jobs in
+   * it. A backup copies them after this topic.
    *
    * @generated from field: repeated uint64 receivers = 2;
    */
@@ -172,13 +172,13 @@ export const DescribeOutboxResponseSchema: GenMessage<DescribeOutboxResponse> = 
   messageDesc(file_millrace_v1alpha1_results, 3);
 
 /**
- * What one partition still has for another one.
+ * One partition's outbox backlog for one target partition.
  *
  * @generated from message millrace.v1alpha1.OutboxTarget
  */
 export type OutboxTarget = Message<"millrace.v1alpha1.OutboxTarget"> & {
   /**
-   * The one that has the records.
+   * The partition whose outbox holds the records.
    *
    * @generated from field: uint32 from_partition = 1;
    */
@@ -205,14 +205,14 @@ export type OutboxTarget = Message<"millrace.v1alpha1.OutboxTarget"> & {
   bytes: bigint;
 
   /**
-   * When the oldest of them was accepted, milliseconds since 1970.
+   * When the oldest undelivered record was accepted, in Unix milliseconds.
    *
    * @generated from field: int64 oldest_time = 6;
    */
   oldestTime: bigint;
 
   /**
-   * Why the last transfer has failed. Empty: it has not.
+   * The error of the last transfer. Empty if it did not fail.
    *
    * @generated from field: string error = 7;
    */
@@ -270,7 +270,7 @@ export type TransferRequest = Message<"millrace.v1alpha1.TransferRequest"> & {
   recordSet: Uint8Array;
 
   /**
-   * By flow. Needs feature level 16.
+   * The transfer's child jobs, by flow. Needs feature level 16.
    *
    * @generated from field: repeated millrace.v1alpha1.AddedJobs added = 8;
    */
@@ -296,7 +296,7 @@ export const TransferRequestSchema: GenMessage<TransferRequest> = /*@__PURE__*/
  */
 export type TransferResponse = Message<"millrace.v1alpha1.TransferResponse"> & {
   /**
-   * Of this transfer if it was appended, else of the last one.
+   * This transfer if it was appended, and otherwise the source's last appended transfer.
    *
    * @generated from field: millrace.v1alpha1.LastTransfer last = 1;
    */
@@ -330,14 +330,15 @@ export type Flow = Message<"millrace.v1alpha1.Flow"> & {
   state: FlowState;
 
   /**
-   * Its conditions. Where it was not scheduled: one for each consumer group that has its jobs, with `done` 0.
+   * The progress of each condition. An unscheduled flow has one item, with `done` 0, for each consumer group with its
+   * jobs.
    *
    * @generated from field: repeated millrace.v1alpha1.FlowProgress after = 4;
    */
   after: FlowProgress[];
 
   /**
-   * Milliseconds since 1970. 0: not yet.
+   * When the flow started and ended, in Unix milliseconds; 0 if it has not yet.
    *
    * @generated from field: int64 start_time = 5;
    */
@@ -371,7 +372,7 @@ export type FlowProgress = Message<"millrace.v1alpha1.FlowProgress"> & {
   counts?: JobCounts | undefined;
 
   /**
-   * Those with jobs that have not ended. Only from DescribeFlow, and only until the flow is over.
+   * Partitions with open jobs. Only DescribeFlow lists them, and only until the flow ends.
    *
    * @generated from field: repeated millrace.v1alpha1.PartitionJobs open = 3;
    */
@@ -422,7 +423,7 @@ export type StartFlowRequest = Message<"millrace.v1alpha1.StartFlowRequest"> & {
   topic: string;
 
   /**
-   * As in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 2;
    */
@@ -434,7 +435,7 @@ export type StartFlowRequest = Message<"millrace.v1alpha1.StartFlowRequest"> & {
   id: string;
 
   /**
-   * 1 to 16. The caller must be allowed to know of the topics that they name.
+   * 1 to 16 conditions. The caller must be allowed to see the topics that they name.
    *
    * @generated from field: repeated millrace.v1alpha1.FlowCondition after = 4;
    */
@@ -448,7 +449,7 @@ export type StartFlowRequest = Message<"millrace.v1alpha1.StartFlowRequest"> & {
   recordSet: Uint8Array;
 
   /**
-   * Where the last record goes. Absent: to the partition of its key.
+   * The partition of the flow's last record. If absent, the record's key decides.
    *
    * @generated from field: optional uint32 last_partition = 6;
    */
@@ -506,7 +507,7 @@ export const DescribeFlowRequestSchema: GenMessage<DescribeFlowRequest> = /*@__P
  */
 export type DescribeFlowResponse = Message<"millrace.v1alpha1.DescribeFlowResponse"> & {
   /**
-   * Absent: nothing is known of it.
+   * Absent if the flow is unknown.
    *
    * @generated from field: millrace.v1alpha1.Flow flow = 1;
    */
@@ -530,35 +531,35 @@ export type ListFlowsRequest = Message<"millrace.v1alpha1.ListFlowsRequest"> & {
   topic: string;
 
   /**
-   * Only ids that begin so.
+   * Lists only flows whose id has this prefix.
    *
    * @generated from field: string prefix = 2;
    */
   prefix: string;
 
   /**
-   * Empty: all.
+   * Lists only flows in these states. Empty means all.
    *
    * @generated from field: repeated millrace.v1alpha1.FlowState states = 3;
    */
   states: FlowState[];
 
   /**
-   * The page begins behind this id. Empty: at the beginning.
+   * The page starts after this flow id. Empty for the first page.
    *
    * @generated from field: string after_id = 4;
    */
   afterId: string;
 
   /**
-   * 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 size = 5;
    */
   size: number;
 
   /**
-   * Set by the node that passes the call on.
+   * The partition to list. Set by a forwarding node.
    *
    * @generated from field: optional uint32 partition = 6;
    */
@@ -577,7 +578,7 @@ export const ListFlowsRequestSchema: GenMessage<ListFlowsRequest> = /*@__PURE__*
  */
 export type ListFlowsResponse = Message<"millrace.v1alpha1.ListFlowsResponse"> & {
   /**
-   * In the order of their ids.
+   * The flows, sorted by id.
    *
    * @generated from field: repeated millrace.v1alpha1.Flow flows = 1;
    */
@@ -611,7 +612,7 @@ export type EndFlowRequest = Message<"millrace.v1alpha1.EndFlowRequest"> & {
   id: string;
 
   /**
-   * The last record comes now. Otherwise it never comes.
+   * If true, releases the last record now. If false, discards it.
    *
    * @generated from field: bool finish = 3;
    */
@@ -626,14 +627,14 @@ export type EndFlowRequest = Message<"millrace.v1alpha1.EndFlowRequest"> & {
   cancelJobs: boolean;
 
   /**
-   * Set by the node that passes the call on: the conditions for which it has checked that.
+   * Set by a forwarding node: the conditions for which it has verified the caller's consume permission.
    *
    * @generated from field: repeated millrace.v1alpha1.FlowCondition cancels = 5;
    */
   cancels: FlowCondition[];
 
   /**
-   * Set by the same node. As in ClosedFlow.
+   * Set by a forwarding node: the caller's consume grants (see ClosedFlow.rights).
    *
    * @generated from field: repeated string rights = 6;
    */
@@ -652,14 +653,14 @@ export const EndFlowRequestSchema: GenMessage<EndFlowRequest> = /*@__PURE__*/
  */
 export type EndFlowResponse = Message<"millrace.v1alpha1.EndFlowResponse"> & {
   /**
-   * Absent: nothing is known of it.
+   * Absent if the flow is unknown.
    *
    * @generated from field: millrace.v1alpha1.Flow flow = 1;
    */
   flow?: Flow | undefined;
 
   /**
-   * False: it was over before.
+   * False if the flow had already ended.
    *
    * @generated from field: bool ended = 2;
    */
@@ -678,7 +679,7 @@ export const EndFlowResponseSchema: GenMessage<EndFlowResponse> = /*@__PURE__*/
  */
 export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> & {
   /**
-   * Of the flows.
+   * Topic and partition of the flows' home.
    *
    * @generated from field: string topic = 1;
    */
@@ -690,7 +691,7 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
   partition: number;
 
   /**
-   * Where the jobs are.
+   * Topic and partition of the jobs.
    *
    * @generated from field: string from_topic = 3;
    */
@@ -707,7 +708,7 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
   flows: JobsReport[];
 
   /**
-   * Tells that topic from an earlier one with its name.
+   * Distinguishes the jobs' topic from an earlier one with the same name.
    *
    * @generated from field: uint64 from_topic_id = 6;
    */
@@ -721,7 +722,7 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
   fromIndex: bigint;
 
   /**
-   * The id of `topic`, as in AppendRequest.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 8;
    */
@@ -740,7 +741,7 @@ export const ReportJobsRequestSchema: GenMessage<ReportJobsRequest> = /*@__PURE_
  */
 export type ReportJobsResponse = Message<"millrace.v1alpha1.ReportJobsResponse"> & {
   /**
-   * In the order of the request.
+   * One result for each item of the request, in the same order.
    *
    * @generated from field: repeated millrace.v1alpha1.JobsAnswer flows = 1;
    */
@@ -771,7 +772,8 @@ export type JobsAnswer = Message<"millrace.v1alpha1.JobsAnswer"> & {
   cancelGroups: string[];
 
   /**
-   * The report is stored, and CloseJobs follows when the flow is over. Otherwise the sender repeats it until then.
+   * True if the report is stored, so that CloseJobs follows when the flow ends. Otherwise the sender repeats the report
+   * until then.
    *
    * @generated from field: bool is_stored = 3;
    */
@@ -846,14 +848,14 @@ export const CloseJobsResponseSchema: GenMessage<CloseJobsResponse> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_results, 22);
 
 /**
- * Records of several partitions that count together. Needs feature level 12.
+ * Atomic appends across partitions. Needs feature level 12.
  *
  * @generated from service millrace.v1alpha1.ResultService
  */
 export const ResultService: GenService<{
   /**
-   * Appends to several partitions, all or none, and answers when all can be read. Any node takes it. The caller must be
-   * allowed to append to each topic.
+   * Appends atomically to several partitions, and responds when all records are readable. Any node serves it. The
+   * caller needs the append permission for each topic.
    *
    * @generated from rpc millrace.v1alpha1.ResultService.AppendAll
    */
@@ -863,7 +865,7 @@ export const ResultService: GenService<{
     output: typeof AppendAllResponseSchema;
   },
   /**
-   * Records that the partitions of a topic have accepted for other partitions, and that have not arrived there yet.
+   * Summarises the undelivered records in the outboxes of a topic's partitions.
    *
    * @generated from rpc millrace.v1alpha1.ResultService.DescribeOutbox
    */
@@ -873,7 +875,7 @@ export const ResultService: GenService<{
     output: typeof DescribeOutboxResponseSchema;
   },
   /**
-   * Asked by nodes: appends records from the outbox of another partition.
+   * Node-to-node: appends records from another partition's outbox.
    *
    * @generated from rpc millrace.v1alpha1.ResultService.Transfer
    */
@@ -886,14 +888,14 @@ export const ResultService: GenService<{
   serviceDesc(file_millrace_v1alpha1_results, 0);
 
 /**
- * A flow is a last record that waits until consumer groups have ended a number of jobs. It is named by the topic and the id
- * of that record. Any node takes these calls. They need feature level 12.
+ * A flow holds back a last record until consumer groups have ended its jobs. That record's topic and id name the flow.
+ * Any node serves these calls, which need feature level 12.
  *
  * @generated from service millrace.v1alpha1.FlowService
  */
 export const FlowService: GenService<{
   /**
-   * Replaces a last record that waits under the same id. A flow that is over stays so, and is the answer.
+   * Schedules or replaces a flow's last record. An ended flow is returned unchanged.
    *
    * @generated from rpc millrace.v1alpha1.FlowService.StartFlow
    */
@@ -919,7 +921,7 @@ export const FlowService: GenService<{
     output: typeof ListFlowsResponseSchema;
   },
   /**
-   * Ends a flow without waiting for its jobs. One that is over stays as it is.
+   * Ends a flow without waiting for its jobs. An ended flow stays unchanged.
    *
    * @generated from rpc millrace.v1alpha1.FlowService.EndFlow
    */
@@ -929,7 +931,7 @@ export const FlowService: GenService<{
     output: typeof EndFlowResponseSchema;
   },
   /**
-   * Asked by nodes: tells the partition where last records wait how far their jobs are in another one.
+   * Node-to-node: reports a partition's job counts to the flows' home.
    *
    * @generated from rpc millrace.v1alpha1.FlowService.ReportJobs
    */
@@ -939,7 +941,7 @@ export const FlowService: GenService<{
     output: typeof ReportJobsResponseSchema;
   },
   /**
-   * Asked by nodes: tells a partition of jobs that flows are over. Needs feature level 16.
+   * Node-to-node: notifies a partition with jobs that their flows have ended. Needs feature level 16.
    *
    * @generated from rpc millrace.v1alpha1.FlowService.CloseJobs
    */

@@ -55,7 +55,7 @@ export type ScheduledRecords = Message<"millrace.v1alpha1.ScheduledRecords"> & {
   recordSet: Uint8Array;
 
   /**
-   * One for each record.
+   * The schedule of each record.
    *
    * @generated from field: repeated millrace.v1alpha1.Schedule schedules = 2;
    */
@@ -76,21 +76,21 @@ export const ScheduledRecordsSchema: GenMessage<ScheduledRecords> = /*@__PURE__*
  */
 export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
   /**
-   * Together with the key of the record: what waits under both is replaced.
+   * Identifies the scheduled record together with its key. Scheduling the same pair replaces the record.
    *
    * @generated from field: string id = 1;
    */
   id: string;
 
   /**
-   * Milliseconds since 1970.
+   * Due time in Unix milliseconds.
    *
    * @generated from field: optional int64 at_ms = 2;
    */
   atMs?: bigint | undefined;
 
   /**
-   * After the time of the entry.
+   * Delay from the log entry's timestamp.
    *
    * @generated from field: optional uint64 delay_ms = 3;
    */
@@ -102,7 +102,7 @@ export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
   cron: string;
 
   /**
-   * Of the IANA data base. Empty: UTC.
+   * An IANA time zone. Empty means UTC.
    *
    * @generated from field: string time_zone = 5;
    */
@@ -114,14 +114,14 @@ export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
   everyMs: bigint;
 
   /**
-   * Not in the command `schedule`.
+   * Extra scheduling options. The plain `schedule` command must not have them.
    *
    * @generated from field: millrace.v1alpha1.ScheduleRules rules = 7;
    */
   rules?: ScheduleRules | undefined;
 
   /**
-   * The record comes in this partition, wherever it waits. Absent: in that of its key.
+   * The partition into which the record is released, wherever it is stored. If absent, its key decides.
    *
    * @generated from field: optional uint32 partition = 8;
    */
@@ -136,41 +136,42 @@ export const ScheduleSchema: GenMessage<Schedule> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_schedules, 2);
 
 /**
- * `at_latest_ms` is for records that come once, the others for those that repeat.
+ * Extra scheduling options. `at_latest_ms` applies to single records, and the others to recurring ones.
  *
  * @generated from message millrace.v1alpha1.ScheduleRules
  */
 export type ScheduleRules = Message<"millrace.v1alpha1.ScheduleRules"> & {
   /**
-   * The record is due so long after the time of this entry at the latest, and so are those that replace it.
+   * Maximum delay from this entry's timestamp. It also binds the records that replace this one.
    *
    * @generated from field: optional uint64 at_latest_ms = 1;
    */
   atLatestMs?: bigint | undefined;
 
   /**
-   * No time after this one counts. Milliseconds since 1970.
+   * The last possible time of an occurrence, in Unix milliseconds.
    *
    * @generated from field: optional int64 until_ms = 2;
    */
   untilMs?: bigint | undefined;
 
   /**
-   * How often the record comes; 0: no limit. The count goes on when the same repetition is scheduled again, also after its end.
+   * Maximum number of releases; 0 is unlimited. Scheduling the same recurrence again keeps the count, even after it has
+   * ended.
    *
    * @generated from field: uint32 times = 3;
    */
   times: number;
 
   /**
-   * A time is skipped while this consumer group of the topic has not done the record that came last.
+   * Occurrences are skipped until this consumer group has finished the previous one.
    *
    * @generated from field: string overlap_group = 4;
    */
   overlapGroup: string;
 
   /**
-   * The id was made up for this call. Nobody schedules it again, so it is forgotten when its times are used up.
+   * The id was generated and will not be scheduled again, so the record is forgotten once `times` is used up.
    *
    * @generated from field: bool is_unnamed = 5;
    */

@@ -223,7 +223,7 @@ export const DeleteTopicCommandSchema: GenMessage<DeleteTopicCommand> = /*@__PUR
   messageDesc(file_millrace_v1alpha1_state, 2);
 
 /**
- * Changes what `config` names: zeroes and absent fields stay as they are.
+ * Changes a topic's settings. Fields of `config` that are zero or absent stay unchanged.
  *
  * @generated from message millrace.v1alpha1.AlterTopicCommand
  */
@@ -259,7 +259,7 @@ export const AlterTopicCommandSchema: GenMessage<AlterTopicCommand> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_state, 3);
 
 /**
- * Also a node in the checkpoint of the catalogue, where it may have the last two fields.
+ * Registers a node. The catalogue's checkpoint stores nodes in this form, with `rack` and `chosen` added.
  *
  * @generated from message millrace.v1alpha1.RegisterNodeCommand
  */
@@ -285,7 +285,7 @@ export type RegisterNodeCommand = Message<"millrace.v1alpha1.RegisterNodeCommand
   rack: string;
 
   /**
-   * An operator has chosen the addresses: those in configurations no longer count.
+   * Whether an operator set the addresses, which then override those in configuration files.
    *
    * @generated from field: bool chosen = 5;
    */
@@ -300,7 +300,7 @@ export const RegisterNodeCommandSchema: GenMessage<RegisterNodeCommand> = /*@__P
   messageDesc(file_millrace_v1alpha1_state, 4);
 
 /**
- * Changes what is present.
+ * Changes a node's settings. Absent fields stay unchanged.
  *
  * @generated from message millrace.v1alpha1.UpdateNodeCommand
  */
@@ -334,8 +334,8 @@ export const UpdateNodeCommandSchema: GenMessage<UpdateNodeCommand> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_state, 5);
 
 /**
- * Nodes that are gone for good: written by the recovery of a lost majority. They are no longer registered, and are struck
- * from the places of every partition that has a replica elsewhere.
+ * Unregisters permanently lost nodes after the recovery of a lost majority, and removes them from every partition that
+ * has a replica elsewhere.
  *
  * @generated from message millrace.v1alpha1.ForgetNodesCommand
  */
@@ -354,8 +354,8 @@ export const ForgetNodesCommandSchema: GenMessage<ForgetNodesCommand> = /*@__PUR
   messageDesc(file_millrace_v1alpha1_state, 6);
 
 /**
- * Where replicas are from now on: written by the restoring of a backup onto other nodes, together with the configurations of
- * the groups that it names. Others stay where they are.
+ * Sets the placement of the listed Raft groups. A restore onto other nodes writes it, together with their Raft
+ * configurations.
  *
  * @generated from message millrace.v1alpha1.PlaceReplicasCommand
  */
@@ -383,7 +383,7 @@ export type PlacedGroup = Message<"millrace.v1alpha1.PlacedGroup"> & {
   group: bigint;
 
   /**
-   * The first is the preferred leader.
+   * The replicas' placement, with the preferred leader first.
    *
    * @generated from field: repeated millrace.v1alpha1.CatalogueReplica replicas = 2;
    */
@@ -449,7 +449,7 @@ export const GroupEndSchema: GenMessage<GroupEnd> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 10);
 
 /**
- * From now on one new data folder may claim to be the node: for a node that comes, or whose folder was lost.
+ * Allows one new data folder to claim a node id: that of a new node, or of a node whose folder was lost.
  *
  * @generated from message millrace.v1alpha1.AdmitNodeCommand
  */
@@ -460,14 +460,14 @@ export type AdmitNodeCommand = Message<"millrace.v1alpha1.AdmitNodeCommand"> & {
   node: number;
 
   /**
-   * The node is one of the cluster, else it must not be.
+   * If true, the node must already be a member of the cluster. If false, it must not be.
    *
    * @generated from field: bool replace = 2;
    */
   replace: boolean;
 
   /**
-   * The members of group 0, which it says of itself only: counts where the catalogue does not know them yet.
+   * The catalogue's own Raft membership, used if its state does not record that yet.
    *
    * @generated from field: millrace.v1alpha1.CatalogueGroup catalogue = 3;
    */
@@ -482,7 +482,7 @@ export const AdmitNodeCommandSchema: GenMessage<AdmitNodeCommand> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_state, 11);
 
 /**
- * A data folder takes the node that was admitted, and with it new replica ids in every group that the node belongs to.
+ * A data folder claims an admitted node id, and gets new replica ids in all of the node's Raft groups.
  *
  * @generated from message millrace.v1alpha1.ClaimNodeCommand
  */
@@ -493,7 +493,7 @@ export type ClaimNodeCommand = Message<"millrace.v1alpha1.ClaimNodeCommand"> & {
   node: number;
 
   /**
-   * Random, made when the folder was prepared.
+   * The data folder's random id, generated when it was initialised.
    *
    * @generated from field: string folder = 2;
    */
@@ -518,7 +518,7 @@ export const ClaimNodeCommandSchema: GenMessage<ClaimNodeCommand> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_state, 12);
 
 /**
- * The node's replicas go to other nodes, under new ids, and the node is none of the cluster any more.
+ * Removes a node from the cluster. Its replicas move to other nodes, under new replica ids.
  *
  * @generated from message millrace.v1alpha1.RemoveNodeCommand
  */
@@ -529,7 +529,7 @@ export type RemoveNodeCommand = Message<"millrace.v1alpha1.RemoveNodeCommand"> &
   node: number;
 
   /**
-   * As in AdmitNodeCommand.
+   * The catalogue's own Raft membership, used if its state does not record that yet.
    *
    * @generated from field: millrace.v1alpha1.CatalogueGroup catalogue = 2;
    */
@@ -544,7 +544,8 @@ export const RemoveNodeCommandSchema: GenMessage<RemoveNodeCommand> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_state, 13);
 
 /**
- * The node leads nothing and gets nothing new, and its replicas go to other nodes where there is one for them.
+ * Drains a node for maintenance: it gets no leadership or new replicas, and its replicas move to other nodes where
+ * possible.
  *
  * @generated from message millrace.v1alpha1.DrainNodeCommand
  */
@@ -555,7 +556,7 @@ export type DrainNodeCommand = Message<"millrace.v1alpha1.DrainNodeCommand"> & {
   node: number;
 
   /**
-   * It takes part again.
+   * Ends the node's drain.
    *
    * @generated from field: bool undo = 2;
    */
@@ -570,7 +571,7 @@ export const DrainNodeCommandSchema: GenMessage<DrainNodeCommand> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_state, 14);
 
 /**
- * Groups whose replicas belong on these nodes from now on.
+ * Assigns new nodes to the replicas of some Raft groups.
  *
  * @generated from message millrace.v1alpha1.MoveReplicasCommand
  */
@@ -598,7 +599,7 @@ export type MovedGroup = Message<"millrace.v1alpha1.MovedGroup"> & {
   group: bigint;
 
   /**
-   * The first is the preferred leader.
+   * The replicas' placement, with the preferred leader first.
    *
    * @generated from field: repeated uint32 nodes = 2;
    */
@@ -613,7 +614,7 @@ export const MovedGroupSchema: GenMessage<MovedGroup> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 16);
 
 /**
- * From this entry on the logs and states of the cluster may hold what software of this feature level knows. Never lowered.
+ * Raises the feature level, so that later entries and states may use its stored forms. The level is never lowered.
  *
  * @generated from message millrace.v1alpha1.RaiseFeatureLevelCommand
  */
@@ -703,21 +704,21 @@ export type ConsumerGroupSettings = Message<"millrace.v1alpha1.ConsumerGroupSett
   isPaused: boolean;
 
   /**
-   * Absent: 3. Only from feature level 5 on.
+   * Member deaths after which a record is parked; 3 if absent. Needs feature level 5.
    *
    * @generated from field: optional uint32 deaths_max = 5;
    */
   deathsMax?: number | undefined;
 
   /**
-   * Absent: no limit. Only from feature level 6 on.
+   * The consumer group's rate limit; unlimited if absent. Needs feature level 6.
    *
    * @generated from field: optional double rate_per_second = 6;
    */
   ratePerSecond?: number | undefined;
 
   /**
-   * Both absent: no limit.
+   * The limits for each key; unlimited if absent.
    *
    * @generated from field: optional uint32 key_concurrency = 7;
    */
@@ -782,7 +783,7 @@ export const DeleteConsumerGroupCommandSchema: GenMessage<DeleteConsumerGroupCom
  */
 export type CatalogueConsumerGroup = Message<"millrace.v1alpha1.CatalogueConsumerGroup"> & {
   /**
-   * Never used again.
+   * A unique id that is never reused.
    *
    * @generated from field: uint64 id = 1;
    */
@@ -816,7 +817,7 @@ export type CreateIdentityCommand = Message<"millrace.v1alpha1.CreateIdentityCom
   tokenHash: Uint8Array;
 
   /**
-   * Refused where there has ever been an identity.
+   * Creates the identity only if the cluster has never had one. `init` uses this for the first administrator.
    *
    * @generated from field: bool only_first = 3;
    */
@@ -848,7 +849,7 @@ export const RevokeIdentityCommandSchema: GenMessage<RevokeIdentityCommand> = /*
   messageDesc(file_millrace_v1alpha1_state, 24);
 
 /**
- * Identities that nodes accepted on a day. At most one for each of them and day.
+ * Records the identities that were used on a day. Each identity is recorded at most once a day.
  *
  * @generated from message millrace.v1alpha1.NoteUsesCommand
  */
@@ -880,7 +881,7 @@ export const NoteUsesCommandSchema: GenMessage<NoteUsesCommand> = /*@__PURE__*/
  */
 export type CatalogueIdentity = Message<"millrace.v1alpha1.CatalogueIdentity"> & {
   /**
-   * Never used again.
+   * A unique id that is never reused.
    *
    * @generated from field: uint64 id = 1;
    */
@@ -906,7 +907,7 @@ export const CatalogueIdentitySchema: GenMessage<CatalogueIdentity> = /*@__PURE_
  */
 export type RevokeAccountCommand = Message<"millrace.v1alpha1.RevokeAccountCommand"> & {
   /**
-   * `ISSUER#SUB`
+   * The account's name, `ISSUER#SUB`.
    *
    * @generated from field: string name = 1;
    */
@@ -944,7 +945,7 @@ export const ReadmitAccountCommandSchema: GenMessage<ReadmitAccountCommand> = /*
  */
 export type CatalogueRevocation = Message<"millrace.v1alpha1.CatalogueRevocation"> & {
   /**
-   * Never used again.
+   * A unique id that is never reused.
    *
    * @generated from field: uint64 id = 1;
    */
@@ -956,7 +957,7 @@ export type CatalogueRevocation = Message<"millrace.v1alpha1.CatalogueRevocation
   name: string;
 
   /**
-   * Milliseconds since 1970.
+   * Time of the revocation in Unix milliseconds.
    *
    * @generated from field: int64 revoke_time = 3;
    */
@@ -971,7 +972,7 @@ export const CatalogueRevocationSchema: GenMessage<CatalogueRevocation> = /*@__P
   messageDesc(file_millrace_v1alpha1_state, 29);
 
 /**
- * The wish for group 0, which belongs to no topic; and in commands.
+ * The desired membership of the catalogue's own Raft group.
  *
  * @generated from message millrace.v1alpha1.CatalogueGroup
  */
@@ -995,7 +996,7 @@ export const CatalogueGroupSchema: GenMessage<CatalogueGroup> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 30);
 
 /**
- * A node of which more is known than its addresses: one whose folder claimed it, or may, or that was removed.
+ * The membership state of a node that was admitted, claimed by a data folder, or removed.
  *
  * @generated from message millrace.v1alpha1.CatalogueMember
  */
@@ -1006,7 +1007,7 @@ export type CatalogueMember = Message<"millrace.v1alpha1.CatalogueMember"> & {
   node: number;
 
   /**
-   * Empty: that of the founding.
+   * Id of the node's data folder. Empty for a founder's original folder.
    *
    * @generated from field: string folder = 2;
    */
@@ -1030,7 +1031,7 @@ export type CatalogueMember = Message<"millrace.v1alpha1.CatalogueMember"> & {
   drained: boolean;
 
   /**
-   * The first group that was created after the folder joined; 0: not known.
+   * The first Raft group created after the data folder joined; 0 if unknown.
    *
    * @generated from field: uint64 first_group = 6;
    */
@@ -1061,42 +1062,42 @@ export type CatalogueState = Message<"millrace.v1alpha1.CatalogueState"> & {
   nextTopicId: bigint;
 
   /**
-   * Absent: 1, the level of the first release.
+   * The cluster's feature level. Absent means 1, the level of the first release.
    *
    * @generated from field: optional uint32 feature_level = 3;
    */
   featureLevel?: number | undefined;
 
   /**
-   * Absent: 1.
+   * The next id to assign. Absent means 1.
    *
    * @generated from field: optional uint64 next_consumer_group = 4;
    */
   nextConsumerGroup?: bigint | undefined;
 
   /**
-   * Absent: 1.
+   * The next id to assign. Absent means 1.
    *
    * @generated from field: optional uint64 next_identity = 5;
    */
   nextIdentity?: bigint | undefined;
 
   /**
-   * From when on the uses of identities are noted, in milliseconds since 1970. Absent: they are not.
+   * When the cluster began to track the use of identities, in Unix milliseconds. Absent if it has not yet.
    *
    * @generated from field: optional int64 uses_since_time = 6;
    */
   usesSinceTime?: bigint | undefined;
 
   /**
-   * Absent: 1.
+   * The next id to assign. Absent means 1.
    *
    * @generated from field: optional uint64 next_revocation = 7;
    */
   nextRevocation?: bigint | undefined;
 
   /**
-   * Both are empty until the first restore or recovery.
+   * The timeline and the original cluster id are empty until the first restore or recovery.
    *
    * @generated from field: fixed32 timeline = 8;
    */
@@ -1116,7 +1117,7 @@ export const CatalogueStateSchema: GenMessage<CatalogueState> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 32);
 
 /**
- * What stays of a deleted topic: the proof that its groups may be removed. Groups are never removed for any other reason.
+ * The tombstone of a deleted topic. Only this allows its Raft groups to be removed.
  *
  * @generated from message millrace.v1alpha1.DeletedTopic
  */
@@ -1132,7 +1133,7 @@ export type DeletedTopic = Message<"millrace.v1alpha1.DeletedTopic"> & {
   name: string;
 
   /**
-   * Groups [first_group, first_group + partitions) belonged to it.
+   * The topic's initial Raft groups: [first_group, first_group + partitions).
    *
    * @generated from field: uint64 first_group = 3;
    */
@@ -1149,7 +1150,7 @@ export type DeletedTopic = Message<"millrace.v1alpha1.DeletedTopic"> & {
   deleteIndex: bigint;
 
   /**
-   * Groups of partitions that were added later, which do not follow the first ones.
+   * The Raft groups of partitions that were added later.
    *
    * @generated from field: repeated millrace.v1alpha1.GroupRange added = 6;
    */
@@ -1164,7 +1165,7 @@ export const DeletedTopicSchema: GenMessage<DeletedTopic> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 33);
 
 /**
- * Groups [first, first + count).
+ * The Raft groups [first, first + count).
  *
  * @generated from message millrace.v1alpha1.GroupRange
  */
@@ -1212,7 +1213,7 @@ export type CatalogueTopic = Message<"millrace.v1alpha1.CatalogueTopic"> & {
   partitions: CataloguePartition[];
 
   /**
-   * Where its create entry stands: every group of the topic is born from it.
+   * Index and time of the catalogue entry that created the topic. All of its Raft groups are created from that entry.
    *
    * @generated from field: uint64 create_index = 5;
    */
@@ -1236,14 +1237,14 @@ export type CatalogueTopic = Message<"millrace.v1alpha1.CatalogueTopic"> & {
   grownFrom: number;
 
   /**
-   * The same of the times before, the first one first. From feature level 5 on.
+   * Earlier additions of partitions, oldest first. Needs feature level 5.
    *
    * @generated from field: repeated millrace.v1alpha1.TopicGrowth earlier_growths = 9;
    */
   earlierGrowths: TopicGrowth[];
 
   /**
-   * In the order of the restores.
+   * The timelines that restores and recoveries have started, oldest first.
    *
    * @generated from field: repeated millrace.v1alpha1.TopicTimeline timelines = 10;
    */
@@ -1267,7 +1268,7 @@ export type TopicTimeline = Message<"millrace.v1alpha1.TopicTimeline"> & {
   id: number;
 
   /**
-   * Where it begins in each partition. Partitions beyond the list were added later, and begin in it at 0.
+   * The offset at which a timeline starts in each partition. Partitions beyond the list start at 0.
    *
    * @generated from field: repeated uint64 offsets = 2;
    */
@@ -1318,7 +1319,7 @@ export type CataloguePartition = Message<"millrace.v1alpha1.CataloguePartition">
   group: bigint;
 
   /**
-   * The first is the preferred leader.
+   * The replicas' placement, with the preferred leader first.
    *
    * @generated from field: repeated millrace.v1alpha1.CatalogueReplica replicas = 3;
    */
@@ -1332,7 +1333,7 @@ export type CataloguePartition = Message<"millrace.v1alpha1.CataloguePartition">
   nextReplica: number;
 
   /**
-   * What the group is born with, where `replicas` has changed since.
+   * The Raft group's initial replicas, if `replicas` has changed since.
    *
    * @generated from field: repeated millrace.v1alpha1.CatalogueReplica founding = 5;
    */
@@ -1369,13 +1370,13 @@ export const CatalogueReplicaSchema: GenMessage<CatalogueReplica> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_state, 39);
 
 /**
- * What every checkpoint of a group says about itself; written in the same transaction as the entries it describes.
+ * Metadata of a Raft group's checkpoint, written in the same transaction as its rows.
  *
  * @generated from message millrace.v1alpha1.CheckpointMeta
  */
 export type CheckpointMeta = Message<"millrace.v1alpha1.CheckpointMeta"> & {
   /**
-   * Version of the entries' meaning.
+   * Format version of the checkpoint's rows.
    *
    * @generated from field: uint32 format = 1;
    */
@@ -1394,7 +1395,7 @@ export type CheckpointMeta = Message<"millrace.v1alpha1.CheckpointMeta"> & {
   appliedTerm: bigint;
 
   /**
-   * Number of entries, and the sum of their checksums modulo 2^32: an entry that is missing or stale shows.
+   * Number of checkpoint rows, and the sum of their checksums modulo 2^32, which detect a missing or stale row.
    *
    * @generated from field: uint32 entries = 4;
    */
@@ -1449,7 +1450,7 @@ export type PartitionState = Message<"millrace.v1alpha1.PartitionState"> & {
   nextOffset: bigint;
 
   /**
-   * Raft index of the newest entry that gives up others; no producer is remembered from before it. 0: none.
+   * Raft index of the newest entry that abandons a range, or 0. All producers from before it are forgotten.
    *
    * @generated from field: uint64 forgotten_at = 3;
    */
@@ -1496,28 +1497,28 @@ export type ConsumerGroupChange = Message<"millrace.v1alpha1.ConsumerGroupChange
   group: bigint;
 
   /**
-   * Anything but `open` counts only if the group is in this epoch.
+   * Every change except `open` applies only if the consumer group is in this epoch.
    *
    * @generated from field: uint32 epoch = 2;
    */
   epoch: number;
 
   /**
-   * The group begins to read here, from this offset on.
+   * Opens the consumer group in this partition, at this offset.
    *
    * @generated from field: optional uint64 open = 3;
    */
   open?: bigint | undefined;
 
   /**
-   * The group continues at this offset, whatever was handed out or settled; starts the next epoch.
+   * Moves the consumer group to this offset, regardless of hand-outs and settlements, and starts a new epoch.
    *
    * @generated from field: optional uint64 seek = 4;
    */
   seek?: bigint | undefined;
 
   /**
-   * The group was deleted, or its position here was.
+   * The consumer group, or its position in this partition, was deleted.
    *
    * @generated from field: bool close = 5;
    */
@@ -1539,28 +1540,29 @@ export type ConsumerGroupChange = Message<"millrace.v1alpha1.ConsumerGroupChange
   handOuts: HandOutStart[];
 
   /**
-   * Records that are over for the group, wherever they are. Only from feature level 6 on.
+   * Records to cancel for the consumer group, whatever their state. Needs feature level 6.
    *
    * @generated from field: millrace.v1alpha1.OffsetRuns cancelled = 9;
    */
   cancelled?: OffsetRuns | undefined;
 
   /**
-   * Only from feature level 7 on.
+   * A Kafka offset commit. Needs feature level 7.
    *
    * @generated from field: millrace.v1alpha1.GroupCommit commit = 10;
    */
   commit?: GroupCommit | undefined;
 
   /**
-   * With `open`: no member has asked for it, so the group has no position for Kafka clients until its next change.
+   * With `open`: no member requested the opening, so Kafka clients see no position until the consumer group next
+   * changes.
    *
    * @generated from field: bool is_unused = 11;
    */
   isUnused: boolean;
 
   /**
-   * Applied after `hand_outs`.
+   * Changes to members' lease deadlines, applied after `hand_outs`.
    *
    * @generated from field: repeated millrace.v1alpha1.MemberDeadline deadlines = 12;
    */
@@ -1600,14 +1602,14 @@ export type MemberDeadline = Message<"millrace.v1alpha1.MemberDeadline"> & {
   member: bigint;
 
   /**
-   * From the time of the entry. Absent: the member has a stream, and its hand-outs have no deadline.
+   * Remaining lease time from the entry's timestamp. Absent for a streaming member, whose hand-outs have no deadline.
    *
    * @generated from field: optional uint32 remaining_ms = 2;
    */
   remainingMs?: number | undefined;
 
   /**
-   * A new leader has postponed the deadline, and no other one may.
+   * A new leader has already extended the deadline, and later leaders may not.
    *
    * @generated from field: bool is_final = 3;
    */
@@ -1622,13 +1624,13 @@ export const MemberDeadlineSchema: GenMessage<MemberDeadline> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 45);
 
 /**
- * How far a member of a Kafka group is.
+ * A Kafka consumer's offset commit.
  *
  * @generated from message millrace.v1alpha1.GroupCommit
  */
 export type GroupCommit = Message<"millrace.v1alpha1.GroupCommit"> & {
   /**
-   * -1: the end of the partition, -2: its beginning.
+   * The committed offset; -1 is the partition's end, and -2 its beginning.
    *
    * @generated from field: sint64 offset = 1;
    */
@@ -1640,7 +1642,7 @@ export type GroupCommit = Message<"millrace.v1alpha1.GroupCommit"> & {
   metadata: string;
 
   /**
-   * Of the leader that coordinates the group: lower ones than the last do not count.
+   * Term of the coordinating leader. Commits of lower terms than the last are ignored.
    *
    * @generated from field: uint64 term = 3;
    */
@@ -1667,7 +1669,7 @@ export const GroupCommitSchema: GenMessage<GroupCommit> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 46);
 
 /**
- * Records go to a member. Their fence is given when the entry is applied.
+ * Hands out records to a member. The fence is assigned when the entry is applied.
  *
  * @generated from message millrace.v1alpha1.HandOutStart
  */
@@ -1678,7 +1680,7 @@ export type HandOutStart = Message<"millrace.v1alpha1.HandOutStart"> & {
   member: bigint;
 
   /**
-   * How long the member keeps them without a sign of life; 0: while its stream is open.
+   * Duration of the member's lease without renewal. 0 means as long as its stream is open.
    *
    * @generated from field: uint32 lease_ms = 2;
    */
@@ -1690,7 +1692,7 @@ export type HandOutStart = Message<"millrace.v1alpha1.HandOutStart"> & {
   offsets?: OffsetRuns | undefined;
 
   /**
-   * One per record; a single one where all are equal.
+   * Each record's key lock, or a single value if all are equal.
    *
    * @generated from field: repeated fixed32 locks = 4;
    */
@@ -1714,7 +1716,7 @@ export type HandOutEnd = Message<"millrace.v1alpha1.HandOutEnd"> & {
   fence: bigint;
 
   /**
-   * Absent: all records of the hand-out that are left.
+   * The records that end. Absent means all remaining records of the hand-out.
    *
    * @generated from field: millrace.v1alpha1.OffsetRuns offsets = 2;
    */
@@ -1736,28 +1738,28 @@ export type HandOutEnd = Message<"millrace.v1alpha1.HandOutEnd"> & {
   error: string;
 
   /**
-   * Records that are parked keep the time of this entry. Only from feature level 5 on.
+   * Whether parked records store this entry's timestamp. Needs feature level 5.
    *
    * @generated from field: bool keeps_time = 6;
    */
   keepsTime: boolean;
 
   /**
-   * Of a single record that is done. They go into the outbox if the record is still in this hand-out.
+   * The results of a single done record. They enter the outbox only if the record is still in this hand-out.
    *
    * @generated from field: repeated millrace.v1alpha1.AddressedRecords results = 7;
    */
   results: AddressedRecords[];
 
   /**
-   * The hash of the records' key, in a group without order that has limits for keys. 0: not known.
+   * The key's hash, in an unordered consumer group with limits for each key. 0 if unknown.
    *
    * @generated from field: fixed32 key = 8;
    */
   key: number;
 
   /**
-   * Postponed records of a group without order: their keys wait with them.
+   * Whether postponing these records also postpones their keys, in an unordered consumer group.
    *
    * @generated from field: bool holds_key = 9;
    */
@@ -1788,7 +1790,7 @@ export type ReleasedRecords = Message<"millrace.v1alpha1.ReleasedRecords"> & {
   drop: boolean;
 
   /**
-   * Not parked records are meant, but those that wait for another attempt: they are due at once.
+   * Selects records that wait for a retry instead of parked ones, and makes them due immediately.
    *
    * @generated from field: bool waiting = 3;
    */
@@ -1814,14 +1816,15 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
   epoch: number;
 
   /**
-   * Records that retention took before they were settled.
+   * Number of records that retention removed before they were done.
    *
    * @generated from field: uint64 removed = 2;
    */
   removed: bigint;
 
   /**
-   * Index of the entry that contradicted the state; 0: there was none.
+   * Index of an entry that contradicts the consumer group's state and stops its hand-outs until a seek; 0 if there is
+   * none.
    *
    * @generated from field: uint64 stopped_at = 3;
    */
@@ -1833,7 +1836,7 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
   cursor: bigint;
 
   /**
-   * Records above the cursor that are settled, listed, or were listed before.
+   * Records above the cursor that are settled, or that are or were in `listed`.
    *
    * @generated from field: millrace.v1alpha1.OffsetRuns past_above = 5;
    */
@@ -1850,35 +1853,35 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
   listed: ListedRecord[];
 
   /**
-   * Entries were lost that may have changed the group: it starts again at the cursor.
+   * Lost entries may have changed the consumer group, so it restarts at its cursor.
    *
    * @generated from field: bool is_interrupted = 8;
    */
   isInterrupted: boolean;
 
   /**
-   * Absent: none, or before feature level 7.
+   * The last Kafka offset commit. Absent if there is none, or below feature level 7.
    *
    * @generated from field: millrace.v1alpha1.GroupCommit commit = 9;
    */
   commit?: GroupCommit | undefined;
 
   /**
-   * Whether the group has changed since, so that only term and generation of the commit count.
+   * Whether the consumer group has changed since `commit`, so that only the commit's term and generation still apply.
    *
    * @generated from field: bool has_moved_on = 10;
    */
   hasMovedOn: boolean;
 
   /**
-   * It was opened without a member, and has not changed since.
+   * The consumer group was opened without a member, and has not changed since.
    *
    * @generated from field: bool is_unused = 11;
    */
   isUnused: boolean;
 
   /**
-   * Absent: the group has not changed since feature level 16.
+   * Absent if the consumer group has not changed since the cluster reached feature level 16.
    *
    * @generated from field: millrace.v1alpha1.RecordOutcomes outcomes = 12;
    */
@@ -1906,7 +1909,7 @@ export type RecordOutcomes = Message<"millrace.v1alpha1.RecordOutcomes"> & {
   completeFrom: bigint;
 
   /**
-   * Rising.
+   * Outcome ranges in ascending offset order.
    *
    * @generated from field: repeated millrace.v1alpha1.OutcomeRange ranges = 2;
    */
@@ -1930,7 +1933,7 @@ export type OutcomeRange = Message<"millrace.v1alpha1.OutcomeRange"> & {
   from: bigint;
 
   /**
-   * The offset behind the range.
+   * The range's exclusive end offset.
    *
    * @generated from field: uint64 to = 2;
    */
@@ -1991,7 +1994,7 @@ export type HeldRecords = Message<"millrace.v1alpha1.HeldRecords"> & {
   deaths: number[];
 
   /**
-   * See `MemberDeadline`. Milliseconds since 1970.
+   * The lease deadline that MemberDeadline has set, in Unix milliseconds.
    *
    * @generated from field: optional int64 deadline_ms = 8;
    */
@@ -2037,7 +2040,7 @@ export type ListedRecord = Message<"millrace.v1alpha1.ListedRecord"> & {
   deaths: number;
 
   /**
-   * Time of the next attempt, milliseconds since 1970. Absent: it is parked.
+   * Time of the next attempt in Unix milliseconds. Absent if the record is parked.
    *
    * @generated from field: optional int64 due_ms = 5;
    */
@@ -2054,14 +2057,14 @@ export type ListedRecord = Message<"millrace.v1alpha1.ListedRecord"> & {
   error: string;
 
   /**
-   * When it was parked. Absent: before feature level 5, or it waits.
+   * When the record was parked. Absent if it waits for a retry, or was parked below feature level 5.
    *
    * @generated from field: optional int64 parked_ms = 8;
    */
   parkedMs?: bigint | undefined;
 
   /**
-   * As in HandOutEnd.
+   * The key's hash, in an unordered consumer group with limits for each key. 0 if unknown.
    *
    * @generated from field: fixed32 key = 9;
    */
@@ -2081,20 +2084,20 @@ export const ListedRecordSchema: GenMessage<ListedRecord> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 54);
 
 /**
- * What the checkpoint of a partition holds for all its consumer groups.
+ * The part of a partition's checkpoint that all its consumer groups share.
  *
  * @generated from message millrace.v1alpha1.ConsumersCheckpoint
  */
 export type ConsumersCheckpoint = Message<"millrace.v1alpha1.ConsumersCheckpoint"> & {
   /**
-   * The last fence that was given.
+   * The last fence that was assigned.
    *
    * @generated from field: uint64 last_fence = 1;
    */
   lastFence: bigint;
 
   /**
-   * How much of the log is entries of consumer groups. The last mark stands for the end.
+   * Cumulative log bytes used by consumer group entries. The last mark represents the log's end.
    *
    * @generated from field: repeated millrace.v1alpha1.LogUsageMark usage = 2;
    */
@@ -2120,7 +2123,7 @@ export type LogUsageMark = Message<"millrace.v1alpha1.LogUsageMark"> & {
   offset: bigint;
 
   /**
-   * Bytes up to the entry, from the beginning of the partition on.
+   * Cumulative bytes from the partition's beginning up to the marked entry.
    *
    * @generated from field: uint64 bytes = 2;
    */
@@ -2149,35 +2152,35 @@ export const HandOutOutcome = {
   DONE: 1,
 
   /**
-   * The handler failed: again after `wait_ms`.
+   * The handler failed. The record is retried after `wait_ms`.
    *
    * @generated from enum value: HAND_OUT_OUTCOME_RETRY = 2;
    */
   RETRY: 2,
 
   /**
-   * Kept aside until someone releases it.
+   * The record is parked until it is retried or dropped.
    *
    * @generated from enum value: HAND_OUT_OUTCOME_PARKED = 3;
    */
   PARKED: 3,
 
   /**
-   * Never started: counts no attempt.
+   * The record was returned unstarted, which counts no attempt.
    *
    * @generated from enum value: HAND_OUT_OUTCOME_RETURNED = 4;
    */
   RETURNED: 4,
 
   /**
-   * The member is gone.
+   * The member was lost while it held the record.
    *
    * @generated from enum value: HAND_OUT_OUTCOME_DIED = 5;
    */
   DIED: 5,
 
   /**
-   * The handler wants it later: again after `wait_ms`, which counts no attempt. Only from feature level 6 on.
+   * The handler postponed the record by `wait_ms`, which counts no attempt. Needs feature level 6.
    *
    * @generated from enum value: HAND_OUT_OUTCOME_POSTPONED = 6;
    */

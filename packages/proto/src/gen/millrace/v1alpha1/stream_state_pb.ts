@@ -13,21 +13,21 @@ export const file_millrace_v1alpha1_stream_state: GenFile = /*@__PURE__*/
   fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIvcECgtTdHJlYW1TdGF0ZRIKCgJpZBgBIAEoBBILCgNnYXAYAiABKAQSEQoJY29udGludWVzGAMgASgIEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNhZ2UYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSGAoLdHRsX3NlY29uZHMYByABKARIAIgBARIYCgtleHBpcmVfdGltZRgIIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgJIAEoCBISCgppc19kZWxldGVkGAogASgIEhIKBW9yZGVyGAsgASgJSAKIAQESNAoJcHJvZHVjZXJzGAwgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISHgoRZWFybGllcl9wcm9kdWNlcnMYDSABKARIA4gBARIWCglsYXN0X2ZvcmsYDiABKARIBIgBARISCgpnZW5lcmF0aW9uGA8gASgNEg8KB2lzX2ZvcmsYECABKAgSLwoGb3JpZ2luGBEgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtT3JpZ2luEisKBGZvcmsYEiABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrEhUKCGxlYXNlX21zGBMgASgNSAWIAQESFAoMaXNfYWJhbmRvbmVkGBQgASgIEhIKBWJ5dGVzGBUgASgESAaIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUIICgZfb3JkZXJCFAoSX2VhcmxpZXJfcHJvZHVjZXJzQgwKCl9sYXN0X2ZvcmtCCwoJX2xlYXNlX21zQggKBl9ieXRlcyI9Cg5TdHJlYW1Qcm9kdWNlchIKCgJpZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBCJwCgxTdHJlYW1PcmlnaW4SDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEiwKBXBhcnRzGAQgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUGFydCJECgpTdHJlYW1QYXJ0EgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBILCgNlbmQYBCABKAQiSgoKU3RyZWFtRm9yaxIMCgRuYW1lGAEgASgJEgoKAmlkGAIgASgEEhUKCHByZXZpb3VzGAMgASgESACIAQFCCwoJX3ByZXZpb3VzIigKCExlYXNlUm93EgoKAmlkGAEgASgEEhAKCGxlYXNlX21zGAIgASgNYgZwcm90bzM");
 
 /**
- * What a record says about its stream, as of that record (docs/internals/streams.md). Offsets are those of the partition.
+ * A stream's state as of one record (docs/internals/streams.md). Offsets are partition offsets.
  *
  * @generated from message millrace.v1alpha1.StreamState
  */
 export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   /**
-   * Drawn when the stream was created: 1 to 10^12 - 1, and from feature level 17 on 10^12 to 10^13 - 1.
+   * The stream's random id: 1 to 10^12 - 1, or 10^12 to 10^13 - 1 from feature level 17 on.
    *
    * @generated from field: uint64 id = 1;
    */
   id: bigint;
 
   /**
-   * The offset of this record minus the end of the stream before it. That end is the last record with data, or the one that
-   * created the stream. 0: this record creates it.
+   * Offset distance to the stream's previous end, which is its last data record or its creation record. 0 if this
+   * record creates the stream.
    *
    * @generated from field: uint64 gap = 2;
    */
@@ -53,7 +53,7 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   age: bigint;
 
   /**
-   * Milliseconds since 1970.
+   * Creation time in Unix milliseconds.
    *
    * @generated from field: int64 create_time = 6;
    */
@@ -80,15 +80,14 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   isDeleted: boolean;
 
   /**
-   * The last value of Stream-Seq.
+   * The last value of the Stream-Seq HTTP header.
    *
    * @generated from field: optional string order = 11;
    */
   order?: string | undefined;
 
   /**
-   * The producers of the stream are those of the record at `earlier_producers`, and then these. The one that has been silent
-   * longest comes first.
+   * Producers in addition to those in the record at `earlier_producers`, least recently active first.
    *
    * @generated from field: repeated millrace.v1alpha1.StreamProducer producers = 12;
    */
@@ -100,7 +99,7 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   earlierProducers?: bigint | undefined;
 
   /**
-   * The record that notes the newest fork which may still exist.
+   * Offset of the record that registers the stream's newest fork that may still exist.
    *
    * @generated from field: optional uint64 last_fork = 14;
    */
@@ -121,21 +120,21 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   isFork: boolean;
 
   /**
-   * Only in the record that creates a fork.
+   * The fork's source. Set only in the record that creates the fork.
    *
    * @generated from field: millrace.v1alpha1.StreamOrigin origin = 17;
    */
   origin?: StreamOrigin | undefined;
 
   /**
-   * Only in the record that notes a fork of this stream.
+   * Set only in a record that registers a fork of this stream.
    *
    * @generated from field: millrace.v1alpha1.StreamFork fork = 18;
    */
   fork?: StreamFork | undefined;
 
   /**
-   * The leader closes the stream when its creator has not renewed the lease for so long.
+   * The leader closes the stream if its creator does not renew the lease within this time.
    *
    * @generated from field: optional uint32 lease_ms = 19;
    */
@@ -149,7 +148,7 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   isAbandoned: boolean;
 
   /**
-   * The size of its own data. Only streams with ids from 10^12 on have it.
+   * Size of the stream's data, excluding inherited data. Only streams with ids from 10^12 on have it.
    *
    * @generated from field: optional uint64 bytes = 21;
    */
@@ -195,7 +194,7 @@ export const StreamProducerSchema: GenMessage<StreamProducer> = /*@__PURE__*/
  */
 export type StreamOrigin = Message<"millrace.v1alpha1.StreamOrigin"> & {
   /**
-   * What was asked for, to recognise a repeated request.
+   * The requested fork point, stored to recognise a retry.
    *
    * @generated from field: string source = 1;
    */
@@ -212,7 +211,7 @@ export type StreamOrigin = Message<"millrace.v1alpha1.StreamOrigin"> & {
   subOffset: number;
 
   /**
-   * What the fork inherits, the oldest first.
+   * The stream prefixes that the fork inherits, oldest first.
    *
    * @generated from field: repeated millrace.v1alpha1.StreamPart parts = 4;
    */
@@ -227,7 +226,7 @@ export const StreamOriginSchema: GenMessage<StreamOrigin> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_stream_state, 2);
 
 /**
- * The beginning of a stream: its records behind `created`, up to and including `end`.
+ * A prefix of a stream: its records in the offset range (`created`, `end`].
  *
  * @generated from message millrace.v1alpha1.StreamPart
  */
@@ -275,7 +274,7 @@ export type StreamFork = Message<"millrace.v1alpha1.StreamFork"> & {
   id: bigint;
 
   /**
-   * The record that notes the fork before it.
+   * Offset of the record that registers the previous fork.
    *
    * @generated from field: optional uint64 previous = 3;
    */

@@ -39,7 +39,7 @@ export const RunStepsRequestSchema: GenMessage<RunStepsRequest> = /*@__PURE__*/
  */
 export type StreamStep = Message<"millrace.v1alpha1.StreamStep"> & {
   /**
-   * Comes back with the answer.
+   * A correlation id that the caller chooses and the response echoes.
    *
    * @generated from field: uint32 number = 1;
    */
@@ -142,7 +142,7 @@ export type StreamStep = Message<"millrace.v1alpha1.StreamStep"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * The stream that an append, a deletion or a description means. 0: any stream of that name.
+   * The expected stream id for an append, delete or describe. 0 accepts any stream of that name.
    *
    * @generated from field: uint64 stream_id = 14;
    */
@@ -250,7 +250,7 @@ export const AppendStepSchema: GenMessage<AppendStep> = /*@__PURE__*/
  */
 export type ReadStep = Message<"millrace.v1alpha1.ReadStep"> & {
   /**
-   * An offset of the protocol.
+   * The start position, as an offset of the Durable Streams protocol.
    *
    * @generated from field: string from = 1;
    */
@@ -262,7 +262,7 @@ export type ReadStep = Message<"millrace.v1alpha1.ReadStep"> & {
   bytesMax: number;
 
   /**
-   * Only of a part: its last record.
+   * When reading an inherited part: the offset of its last record.
    *
    * @generated from field: uint64 end = 3;
    */
@@ -357,7 +357,7 @@ export const BackStepSchema: GenMessage<BackStep> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_stream_steps, 7);
 
 /**
- * Names no stream.
+ * Renews stream leases in one partition. The step's stream name is unused.
  *
  * @generated from message millrace.v1alpha1.RenewStep
  */
@@ -368,7 +368,7 @@ export type RenewStep = Message<"millrace.v1alpha1.RenewStep"> & {
   partition: number;
 
   /**
-   * As in PartitionLeases.
+   * Stream ids as little-endian doubles.
    *
    * @generated from field: bytes ids = 2;
    */
@@ -409,14 +409,14 @@ export type StepAnswer = Message<"millrace.v1alpha1.StepAnswer"> & {
   number: number;
 
   /**
-   * If it is set, no other field is.
+   * The step's error. If set, the result fields are unset.
    *
    * @generated from field: millrace.v1alpha1.ErrorDetail error = 2;
    */
   error?: ErrorDetail | undefined;
 
   /**
-   * As a control record at `newest` would have it, with the origin of a fork. Absent: there is no stream.
+   * The stream's state as of the record at `newest`, including a fork's origin. Absent if the stream does not exist.
    *
    * @generated from field: millrace.v1alpha1.StreamState state = 3;
    */
@@ -460,14 +460,14 @@ export type StepAnswer = Message<"millrace.v1alpha1.StepAnswer"> & {
   forks: StreamFork[];
 
   /**
-   * The ids in a renewal that have no lease.
+   * The stream ids in a renewal that no longer have a lease.
    *
    * @generated from field: repeated double ended = 11;
    */
   ended: number[];
 
   /**
-   * The record at which a walk back has stopped, and the items behind it.
+   * The offset at which a backward walk stopped, and the number of items after it.
    *
    * @generated from field: uint64 reached = 12;
    */
@@ -524,13 +524,13 @@ export const StoredChunkSchema: GenMessage<StoredChunk> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_stream_steps, 11);
 
 /**
- * How a node asks the leaders of partitions about streams (docs/internals/streams.md).
+ * Node-to-node stream operations, called steps, which partition leaders execute (docs/internals/streams.md).
  *
  * @generated from service millrace.v1alpha1.StreamLeaderService
  */
 export const StreamLeaderService: GenService<{
   /**
-   * One call carries the steps of all streams that a node passes to another one. Answers come in any order.
+   * Multiplexes all stream operations that one node forwards to another. Responses arrive in any order.
    *
    * @generated from rpc millrace.v1alpha1.StreamLeaderService.RunSteps
    */

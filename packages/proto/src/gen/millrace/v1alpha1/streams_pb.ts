@@ -30,7 +30,7 @@ export type StreamInfo = Message<"millrace.v1alpha1.StreamInfo"> & {
   contentType: string;
 
   /**
-   * Its end.
+   * The offset of the stream's current end.
    *
    * @generated from field: string offset = 3;
    */
@@ -59,7 +59,7 @@ export type StreamInfo = Message<"millrace.v1alpha1.StreamInfo"> & {
   createTime: bigint;
 
   /**
-   * Of its newest record.
+   * Time of the stream's newest record.
    *
    * @generated from field: int64 update_time = 8;
    */
@@ -71,14 +71,14 @@ export type StreamInfo = Message<"millrace.v1alpha1.StreamInfo"> & {
   partition: number;
 
   /**
-   * Its topic removes records at this age, whatever the expiry of the stream. 0: never.
+   * The topic's retention, which applies regardless of the stream's expiry. 0 means unlimited.
    *
    * @generated from field: uint64 retention_ms = 10;
    */
   retentionMs: bigint;
 
   /**
-   * It is closed because its lease has ended.
+   * Whether the stream was closed because its lease ended.
    *
    * @generated from field: bool is_abandoned = 11;
    */
@@ -90,7 +90,7 @@ export type StreamInfo = Message<"millrace.v1alpha1.StreamInfo"> & {
   leaseMs?: number | undefined;
 
   /**
-   * The size of its own data. Absent for streams from before feature level 17.
+   * Size of the stream's data, excluding inherited data. Absent for streams from before feature level 17.
    *
    * @generated from field: optional uint64 bytes = 13;
    */
@@ -119,7 +119,7 @@ export type CreateStreamRequest = Message<"millrace.v1alpha1.CreateStreamRequest
   stream: string;
 
   /**
-   * Empty: that of the source of a fork, or application/octet-stream.
+   * The content type. Defaults to the source's for a fork, and otherwise to application/octet-stream.
    *
    * @generated from field: string content_type = 3;
    */
@@ -141,7 +141,7 @@ export type CreateStreamRequest = Message<"millrace.v1alpha1.CreateStreamRequest
   isClosed: boolean;
 
   /**
-   * As in AppendToStreamRequest.
+   * The stream's initial data, in the format of AppendToStreamRequest.body.
    *
    * @generated from field: bytes body = 7;
    */
@@ -153,15 +153,15 @@ export type CreateStreamRequest = Message<"millrace.v1alpha1.CreateStreamRequest
   fork?: ForkPoint | undefined;
 
   /**
-   * The stream is closed as abandoned unless RenewLeases names it so often. It must begin empty and open, and not as a fork. The call
-   * succeeds also if the stream exists and is closed.
+   * The stream is closed as abandoned unless RenewLeases renews it within this interval. It must start empty and open,
+   * and not be a fork. The call also succeeds if the stream exists and is closed.
    *
    * @generated from field: optional uint32 lease_ms = 9;
    */
   leaseMs?: number | undefined;
 
   /**
-   * Random, and the same in each attempt of a call, so that a retry has `is_created` too.
+   * A random value that all attempts of a call share, so that a retry also gets `is_created`.
    *
    * @generated from field: bytes nonce = 10;
    */
@@ -180,28 +180,29 @@ export const CreateStreamRequestSchema: GenMessage<CreateStreamRequest> = /*@__P
  */
 export type ForkPoint = Message<"millrace.v1alpha1.ForkPoint"> & {
   /**
-   * A stream of the same topic.
+   * The stream to fork, which must be in the same topic.
    *
    * @generated from field: string source = 1;
    */
   source: string;
 
   /**
-   * Empty: its end.
+   * The offset at which to fork. Empty means the source's end.
    *
    * @generated from field: string offset = 2;
    */
   offset: string;
 
   /**
-   * So many more messages of the append behind `offset`, or bytes where the stream is not JSON.
+   * Number of further messages (bytes, unless the stream is JSON) that the fork inherits from the append after
+   * `offset`.
    *
    * @generated from field: uint32 sub_offset = 3;
    */
   subOffset: number;
 
   /**
-   * As `stream_id` in AppendToStreamRequest.
+   * The expected id of the source stream. 0 accepts any stream of that name.
    *
    * @generated from field: uint64 source_id = 4;
    */
@@ -259,7 +260,7 @@ export type AppendToStreamRequest = Message<"millrace.v1alpha1.AppendToStreamReq
   stream: string;
 
   /**
-   * Must be that of the stream, unless the body is empty.
+   * Must match the stream's content type, unless the body is empty.
    *
    * @generated from field: string content_type = 3;
    */
@@ -278,7 +279,7 @@ export type AppendToStreamRequest = Message<"millrace.v1alpha1.AppendToStreamReq
   closes: boolean;
 
   /**
-   * Empty: the append is not idempotent.
+   * The producer's id. If empty, the append is not idempotent.
    *
    * @generated from field: string producer_id = 6;
    */
@@ -302,14 +303,14 @@ export type AppendToStreamRequest = Message<"millrace.v1alpha1.AppendToStreamReq
   creates: boolean;
 
   /**
-   * Fails with UNKNOWN_STREAM if another stream has the name now. 0: any stream of that name.
+   * The expected stream id, or 0 for any. The call fails with UNKNOWN_STREAM if another stream now has the name.
    *
    * @generated from field: uint64 stream_id = 10;
    */
   streamId: bigint;
 
   /**
-   * Instead of an append: ends the lease of the stream `stream_id` at once.
+   * Ends the lease of the stream `stream_id` immediately, instead of appending.
    *
    * @generated from field: bool abandons = 11;
    */
@@ -328,7 +329,7 @@ export const AppendToStreamRequestSchema: GenMessage<AppendToStreamRequest> = /*
  */
 export type AppendToStreamResponse = Message<"millrace.v1alpha1.AppendToStreamResponse"> & {
   /**
-   * The end of the stream.
+   * The offset of the stream's current end.
    *
    * @generated from field: string offset = 1;
    */
@@ -340,14 +341,14 @@ export type AppendToStreamResponse = Message<"millrace.v1alpha1.AppendToStreamRe
   isClosed: boolean;
 
   /**
-   * Nothing was stored, since it had been before.
+   * True if the append was a retry of one that is already stored.
    *
    * @generated from field: bool is_duplicate = 3;
    */
   isDuplicate: boolean;
 
   /**
-   * Whether the node that answers leads the partition of the stream. Absent for callers that may not describe the topic.
+   * Whether the responding node leads the stream's partition. Absent for callers that may not describe the topic.
    *
    * @generated from field: optional bool is_leader = 4;
    */
@@ -390,14 +391,14 @@ export const AppendToStreamsRequestSchema: GenMessage<AppendToStreamsRequest> = 
  */
 export type SharedAppend = Message<"millrace.v1alpha1.SharedAppend"> & {
   /**
-   * Comes back with the answer.
+   * A correlation id that the caller chooses and the response echoes.
    *
    * @generated from field: uint32 number = 1;
    */
   number: number;
 
   /**
-   * An AppendToStreamRequest. It is encoded, so that an invalid one fails alone.
+   * An encoded AppendToStreamRequest. It is decoded separately, so that an invalid request fails no others.
    *
    * @generated from field: bytes request = 2;
    */
@@ -443,7 +444,7 @@ export type SharedAppendAnswer = Message<"millrace.v1alpha1.SharedAppendAnswer">
   response?: AppendToStreamResponse | undefined;
 
   /**
-   * Instead of a response.
+   * Set instead of `response` if the append failed.
    *
    * @generated from field: millrace.v1alpha1.ErrorDetail error = 3;
    */
@@ -467,7 +468,7 @@ export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest">
   topic: string;
 
   /**
-   * One of the streams, for the permission. The others are named by their ids alone.
+   * The name of one of the streams, for the permission check. The others are identified only by id.
    *
    * @generated from field: string stream = 2;
    */
@@ -515,14 +516,14 @@ export const PartitionLeasesSchema: GenMessage<PartitionLeases> = /*@__PURE__*/
  */
 export type RenewLeasesResponse = Message<"millrace.v1alpha1.RenewLeasesResponse"> & {
   /**
-   * The streams that are closed or deleted. Those of a partition that has not answered in time are missing.
+   * Ids of the streams that are closed or deleted. Partitions that did not respond in time are omitted.
    *
    * @generated from field: repeated double ended = 1;
    */
   ended: number[];
 
   /**
-   * As in AppendToStreamResponse.
+   * Whether the responding node leads the stream's partition. Absent for callers that may not describe the topic.
    *
    * @generated from field: optional bool is_leader = 2;
    */
@@ -551,7 +552,7 @@ export type DeleteStreamRequest = Message<"millrace.v1alpha1.DeleteStreamRequest
   stream: string;
 
   /**
-   * As in AppendToStreamRequest.
+   * The expected stream id, or 0 for any. The call fails with UNKNOWN_STREAM if another stream now has the name.
    *
    * @generated from field: uint64 stream_id = 3;
    */
@@ -639,14 +640,14 @@ export type ReadStreamRequest = Message<"millrace.v1alpha1.ReadStreamRequest"> &
   from: string;
 
   /**
-   * Go on until the stream is closed. Otherwise the read ends when it has caught up.
+   * Follows the stream until it is closed. Otherwise the read ends when it has caught up.
    *
    * @generated from field: bool live = 4;
    */
   live: boolean;
 
   /**
-   * Instead of `from`: begin so many messages, or pieces of other data, before the end.
+   * Instead of `from`: starts this many messages (chunks, unless the stream is JSON) before the end.
    *
    * @generated from field: uint32 last = 5;
    */
@@ -670,7 +671,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
   chunks: StreamChunk[];
 
   /**
-   * Where to go on.
+   * The offset at which to resume reading.
    *
    * @generated from field: string offset = 2;
    */
@@ -682,7 +683,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
   isUpToDate: boolean;
 
   /**
-   * Nothing more will come.
+   * The stream is closed, and no more data follows.
    *
    * @generated from field: bool is_closed = 4;
    */
@@ -696,14 +697,14 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
   contentType: string;
 
   /**
-   * The longest silence of a live read.
+   * Maximum time between two messages of a live read.
    *
    * @generated from field: uint32 idle_ms = 6;
    */
   idleMs: number;
 
   /**
-   * As in AppendToStreamResponse.
+   * Whether the responding node leads the stream's partition. Absent for callers that may not describe the topic.
    *
    * @generated from field: optional bool is_leader = 7;
    */
@@ -715,7 +716,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
   streamId: bigint;
 
   /**
-   * With `is_closed`: its lease has ended.
+   * Whether the stream was closed because its lease ended.
    *
    * @generated from field: bool is_abandoned = 9;
    */
@@ -760,7 +761,7 @@ export type StreamChunk = Message<"millrace.v1alpha1.StreamChunk"> & {
   data: Uint8Array;
 
   /**
-   * Where to go on behind it.
+   * The offset at which to resume after this chunk.
    *
    * @generated from field: string offset = 2;
    */
@@ -796,7 +797,7 @@ export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest">
   topic: string;
 
   /**
-   * Only streams whose names begin with it.
+   * Lists only streams whose name has this prefix.
    *
    * @generated from field: string prefix = 2;
    */
@@ -810,14 +811,14 @@ export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest">
   since?: bigint | undefined;
 
   /**
-   * Of the answer before. Empty: the list begins.
+   * The previous response's cursor. Empty for the first page.
    *
    * @generated from field: bytes cursor = 4;
    */
   cursor: Uint8Array;
 
   /**
-   * Streams in the answer at most. 0: 100. At most 1,000.
+   * Page size, at most 1,000. 0 means 100.
    *
    * @generated from field: uint32 size = 5;
    */
@@ -841,22 +842,22 @@ export type ListStreamsResponse = Message<"millrace.v1alpha1.ListStreamsResponse
   streams: StreamInfo[];
 
   /**
-   * Empty: the list ends here.
+   * Cursor of the next page. Empty at the end of the list.
    *
    * @generated from field: bytes cursor = 2;
    */
   cursor: Uint8Array;
 
   /**
-   * Records of the topic that are still to be looked at.
+   * Number of the topic's records that remain to be scanned.
    *
    * @generated from field: uint64 left = 3;
    */
   left: bigint;
 
   /**
-   * Retention has removed records of the time that is asked for. Streams that were created in them are not listed. It holds for
-   * the whole list if one page says so.
+   * Retention has removed records in the requested period, so streams created in them are missing. If one page sets
+   * this, it applies to the whole list.
    *
    * @generated from field: bool is_incomplete = 4;
    */
@@ -871,7 +872,7 @@ export const ListStreamsResponseSchema: GenMessage<ListStreamsResponse> = /*@__P
   messageDesc(file_millrace_v1alpha1_streams, 21);
 
 /**
- * What `cursor` holds. Only nodes read it.
+ * The content of a ListStreams cursor, which is opaque to clients.
  *
  * @generated from message millrace.v1alpha1.StreamListCursor
  */
@@ -906,7 +907,7 @@ export type PartitionEnd = Message<"millrace.v1alpha1.PartitionEnd"> & {
   partition: number;
 
   /**
-   * Absent: all.
+   * Exclusive end offset. Absent means the whole partition.
    *
    * @generated from field: optional uint64 end = 2;
    */
@@ -950,7 +951,7 @@ export type FindCreationsRequest = Message<"millrace.v1alpha1.FindCreationsReque
   since?: bigint | undefined;
 
   /**
-   * Both for each partition.
+   * Both limits apply per partition.
    *
    * @generated from field: uint32 creations_max = 6;
    */
@@ -996,14 +997,14 @@ export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations">
   partition: number;
 
   /**
-   * The newest first.
+   * The records that created streams, newest first.
    *
    * @generated from field: repeated millrace.v1alpha1.StreamCreation creations = 2;
    */
   creations: StreamCreation[];
 
   /**
-   * The offsets from `first` up to the one before `end` are still to be looked at.
+   * The offsets [first, end) remain to be scanned.
    *
    * @generated from field: uint64 first = 3;
    */
@@ -1022,7 +1023,8 @@ export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations">
   endTime: bigint;
 
   /**
-   * As in ListStreamsResponse.
+   * Retention has removed records in the requested period, so streams created in them are missing. If one page sets
+   * this, it applies to the whole list.
    *
    * @generated from field: bool is_incomplete = 6;
    */
@@ -1071,15 +1073,15 @@ export const StreamCreationSchema: GenMessage<StreamCreation> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_streams, 27);
 
 /**
- * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
- * its permission for the topic, or for the stream that it names; a fork also needs to read its source. Offsets are those of the
- * Durable Streams protocol.
+ * Streams, one per key of a topic with `keys` (docs/concepts/streams.md). Any node serves these calls. Each needs its
+ * permission for the topic or the named stream; a fork also needs to read its source. Offsets are those of the Durable
+ * Streams protocol.
  *
  * @generated from service millrace.v1alpha1.StreamService
  */
 export const StreamService: GenService<{
   /**
-   * Succeeds also if the stream exists with the same settings.
+   * Creates a stream. Also succeeds if it exists with the same settings.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.CreateStream
    */
@@ -1099,8 +1101,8 @@ export const StreamService: GenService<{
     output: typeof AppendToStreamResponseSchema;
   },
   /**
-   * Carries many calls of AppendToStream, each with its own permission, limits and answer. Calls run and are answered in any
-   * order. The first message comes at once, and is empty. If the node ends this call, those without an answer have not run.
+   * Multiplexes AppendToStream calls, each with its own permission check, limits and response, in any order. The first
+   * response is empty and immediate. If the node ends this call, requests without a response have not run.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.AppendToStreams
    */
@@ -1128,7 +1130,7 @@ export const StreamService: GenService<{
     output: typeof RenewLeasesResponseSchema;
   },
   /**
-   * Does not count as a use of the stream.
+   * Describes a stream without counting as a use, so its TTL is not renewed.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.DescribeStream
    */
@@ -1138,8 +1140,8 @@ export const StreamService: GenService<{
     output: typeof DescribeStreamResponseSchema;
   },
   /**
-   * The first message comes at once, also without data. So do those that keep a quiet read alive. A message without
-   * `offset` says only that the node is there.
+   * Reads a stream. The first message is sent immediately. It may have no data, like the keep-alives of an idle read. A
+   * message without `offset` only shows that the node is alive.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.ReadStream
    */
@@ -1160,7 +1162,7 @@ export const StreamService: GenService<{
     output: typeof ListStreamsResponseSchema;
   },
   /**
-   * Asked by nodes, for ListStreams.
+   * Node-to-node: finds the records that created streams, for ListStreams.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.FindCreations
    */

@@ -18,14 +18,14 @@ export const file_millrace_v1alpha1_topics: GenFile = /*@__PURE__*/
  */
 export type TopicConfig = Message<"millrace.v1alpha1.TopicConfig"> & {
   /**
-   * 0: the default (3).
+   * Number of partitions. 0 means the default, 3.
    *
    * @generated from field: uint32 partitions = 1;
    */
   partitions: number;
 
   /**
-   * 0: the default, min(3, nodes).
+   * Replicas per partition. 0 means the default, min(3, nodes).
    *
    * @generated from field: uint32 replication = 2;
    */
@@ -46,37 +46,37 @@ export type TopicConfig = Message<"millrace.v1alpha1.TopicConfig"> & {
   retentionBytes?: bigint | undefined;
 
   /**
-   * Remove a record when every consumer group of the topic has done it, and not before: neither age nor size counts.
+   * Keeps each record until every consumer group has done it. The age and size limits do not apply.
    *
    * @generated from field: bool until_consumed = 5;
    */
   untilConsumed: boolean;
 
   /**
-   * Nothing in requests.
+   * How the replication was chosen. Not used in requests.
    *
    * @generated from field: millrace.v1alpha1.ReplicationBy replication_by = 6;
    */
   replicationBy: ReplicationBy;
 
   /**
-   * Keep an index by key, for look-ups, reads of one key and conditions. Such a topic gets no more partitions, and one that
-   * has got more cannot have it. Answers leave it out where it is off.
+   * Keeps a key index for lookups, reads by key and conditions. An indexed topic cannot get more partitions, and a
+   * topic that has got more cannot be indexed. Responses omit the field if it is off.
    *
    * @generated from field: optional bool keys = 7;
    */
   keys?: boolean | undefined;
 
   /**
-   * As Kafka's `cleanup.policy`. "compact": neither age nor size counts. "compact,delete": both
-   * count. "delete" is the default, which answers leave out. Only "delete" goes with `until_consumed`.
+   * Kafka's `cleanup.policy`. The age and size limits apply with "compact,delete", but not with "compact". The default
+   * is "delete", which responses omit and `until_consumed` requires.
    *
    * @generated from field: optional string cleanup_policy = 8;
    */
   cleanupPolicy?: string | undefined;
 
   /**
-   * "latest": compaction removes a record when its key has a newer one. "all" is the default, which answers leave out.
+   * With "latest", compaction keeps only each key's newest record. The default is "all", which responses omit.
    *
    * @generated from field: optional string keep = 9;
    */
@@ -90,14 +90,14 @@ export type TopicConfig = Message<"millrace.v1alpha1.TopicConfig"> & {
   tombstoneRetentionMs?: bigint | undefined;
 
   /**
-   * Compaction leaves younger records alone. Absent: 0.
+   * Minimum age of the records that compaction may remove. Defaults to 0.
    *
    * @generated from field: optional int64 compaction_lag_ms = 11;
    */
   compactionLagMs?: bigint | undefined;
 
   /**
-   * The bytes of an erased key leave the files within this time. Absent: a day.
+   * Deadline for purging an erased key's bytes from all files. Defaults to a day.
    *
    * @generated from field: optional int64 erase_within_ms = 12;
    */
@@ -126,7 +126,7 @@ export type CreateTopicRequest = Message<"millrace.v1alpha1.CreateTopicRequest">
   config?: TopicConfig | undefined;
 
   /**
-   * Succeed where a topic of this name exists; `created` says which it was.
+   * Succeeds, with `created` false, if a topic of this name exists.
    *
    * @generated from field: bool if_not_exists = 3;
    */
@@ -172,7 +172,7 @@ export type Topic = Message<"millrace.v1alpha1.Topic"> & {
   name: string;
 
   /**
-   * Never reused, not even for a later topic of the same name.
+   * The topic's id, which is never reused, even for a later topic of the same name.
    *
    * @generated from field: uint64 id = 2;
    */
@@ -189,8 +189,8 @@ export type Topic = Message<"millrace.v1alpha1.Topic"> & {
   partitions: Partition[];
 
   /**
-   * Records that are scheduled wait in one of the first so many partitions, by their key, or by their id where they have
-   * none. 0: the cluster does not take any yet.
+   * Scheduled records are stored in the first `schedule_partitions` partitions, chosen by key or else by id. 0 if the
+   * cluster does not support scheduling yet.
    *
    * @generated from field: uint32 schedule_partitions = 5;
    */
@@ -214,7 +214,7 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
   partition: number;
 
   /**
-   * Id of its Raft group.
+   * Id of the partition's Raft group.
    *
    * @generated from field: uint64 group = 2;
    */
@@ -228,7 +228,7 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
   nodes: number[];
 
   /**
-   * 0: none is known at the moment to the node that answers.
+   * The leader's node id, or 0 if the responding node knows none.
    *
    * @generated from field: uint32 leader_node = 4;
    */
@@ -240,7 +240,7 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
   term: bigint;
 
   /**
-   * As known to the node that answers; 0 where it holds no replica.
+   * Log start and high watermark on the responding node; 0 if it has no replica.
    *
    * @generated from field: uint64 log_start_offset = 6;
    */
@@ -252,28 +252,28 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
   highWatermark: bigint;
 
   /**
-   * Scheduled records that wait there; likewise.
+   * Number of scheduled records on the responding node's replica; 0 if it has none.
    *
    * @generated from field: uint64 scheduled = 8;
    */
   scheduled: bigint;
 
   /**
-   * Why no replica can go on. The node that answers names itself as the leader then: it serves the records that it has.
+   * Why the partition has halted. The responding node then names itself as leader, and serves the records that it has.
    *
    * @generated from field: optional string halt_reason = 9;
    */
   haltReason?: string | undefined;
 
   /**
-   * On the node that answers. Absent: the partition was never compacted.
+   * Compaction state on the responding node. Absent if the partition was never compacted.
    *
    * @generated from field: millrace.v1alpha1.Compaction compaction = 10;
    */
   compaction?: Compaction | undefined;
 
   /**
-   * Why the node that answers still has bytes of erased keys. Absent: it has none.
+   * Why the responding node still has bytes of erased keys. Absent if it has none.
    *
    * @generated from field: optional string pending_purge = 11;
    */
@@ -299,7 +299,7 @@ export type Compaction = Message<"millrace.v1alpha1.Compaction"> & {
   endOffset: bigint;
 
   /**
-   * The records that are left there, and the size of their files.
+   * Number of records in the kept files, and the size of those files.
    *
    * @generated from field: uint64 records = 2;
    */
@@ -316,14 +316,14 @@ export type Compaction = Message<"millrace.v1alpha1.Compaction"> & {
   isFolding: boolean;
 
   /**
-   * Why the last attempt has failed.
+   * Why the last fold or repair failed.
    *
    * @generated from field: optional string problem = 5;
    */
   problem?: string | undefined;
 
   /**
-   * What the unfinished fold does or waits for, as text for operators.
+   * Progress of the unfinished fold, as text for operators.
    *
    * @generated from field: optional string progress = 6;
    */
@@ -377,7 +377,8 @@ export type DescribeTopicRequest = Message<"millrace.v1alpha1.DescribeTopicReque
   name: string;
 
   /**
-   * The topic as the node knows it, which takes less time. False: with everything that was changed before the call.
+   * Allows a faster, possibly stale response from the node's own state. If false, the response reflects all earlier
+   * changes.
    *
    * @generated from field: bool may_lag = 2;
    */
@@ -401,7 +402,8 @@ export type DescribeTopicResponse = Message<"millrace.v1alpha1.DescribeTopicResp
   topic?: Topic | undefined;
 
   /**
-   * Of the cluster, so that clients can refuse what older nodes would overlook. 0: the node knows less than level 12.
+   * The cluster's feature level, so that clients can refuse options that older nodes would ignore. Nodes that predate
+   * level 12 send 0.
    *
    * @generated from field: uint32 feature_level = 2;
    */
@@ -423,9 +425,8 @@ export const DescribeTopicResponseSchema: GenMessage<DescribeTopicResponse> = /*
   messageDesc(file_millrace_v1alpha1_topics, 9);
 
 /**
- * Changes what `config` names: zeroes and absent fields stay as they are, except for a retention of 0 and for
- * `keys: false`, which are values.
- * There can be more partitions, not fewer. A limit of age or size ends `until_consumed`, and the other way round.
+ * Changes a topic. Fields of `config` that are zero or absent stay unchanged, except that a retention of 0 and `keys:
+ * false` are applied. The partition count can only grow. An age or size limit clears `until_consumed`, and vice versa.
  *
  * @generated from message millrace.v1alpha1.AlterTopicRequest
  */
@@ -510,21 +511,21 @@ export type TrimPartitionRequest = Message<"millrace.v1alpha1.TrimPartitionReque
   partition: number;
 
   /**
-   * Records below this offset go; at most the high watermark.
+   * Removes the records below this offset, which must not exceed the high watermark.
    *
    * @generated from field: uint64 before_offset = 3;
    */
   beforeOffset: bigint;
 
   /**
-   * Id of the topic that is meant; 0: whichever has the name.
+   * The expected topic id, or 0 for any. The call fails with TOPIC_REPLACED if another topic now has the name.
    *
    * @generated from field: uint64 topic_id = 4;
    */
   topicId: bigint;
 
   /**
-   * Also remove records that consumer groups have not done. Otherwise that fails with GROUP_BEHIND.
+   * Removes even records that consumer groups have not done. Without it, the call fails with GROUP_BEHIND.
    *
    * @generated from field: bool force = 5;
    */
@@ -543,7 +544,7 @@ export const TrimPartitionRequestSchema: GenMessage<TrimPartitionRequest> = /*@_
  */
 export type TrimPartitionResponse = Message<"millrace.v1alpha1.TrimPartitionResponse"> & {
   /**
-   * Higher than asked for where the log started later already.
+   * The new log start. It exceeds the requested offset if the log was already trimmed further.
    *
    * @generated from field: uint64 log_start_offset = 1;
    */
@@ -558,20 +559,20 @@ export const TrimPartitionResponseSchema: GenMessage<TrimPartitionResponse> = /*
   messageDesc(file_millrace_v1alpha1_topics, 15);
 
 /**
- * Who has chosen the number of replicas.
+ * How a topic's number of replicas was chosen.
  *
  * @generated from enum millrace.v1alpha1.ReplicationBy
  */
 export const ReplicationBy = {
   /**
-   * Nobody knows: the topic is older than this field.
+   * Unknown, because the topic predates this field.
    *
    * @generated from enum value: REPLICATION_BY_UNSPECIFIED = 0;
    */
   UNSPECIFIED: 0,
 
   /**
-   * Nobody: it grows with the cluster, up to the default.
+   * No replication was specified, so it grows with the cluster, up to the default.
    *
    * @generated from enum value: REPLICATION_BY_DEFAULT = 1;
    */
@@ -584,7 +585,7 @@ export const ReplicationBy = {
 } as const;
 
 /**
- * Who has chosen the number of replicas.
+ * How a topic's number of replicas was chosen.
  *
  * @generated from enum millrace.v1alpha1.ReplicationBy
  */
@@ -597,7 +598,7 @@ export const ReplicationBySchema: GenEnum<ReplicationBy> = /*@__PURE__*/
   enumDesc(file_millrace_v1alpha1_topics, 0);
 
 /**
- * Topics and their configuration. Any node takes these calls and passes them on to the catalogue's leader.
+ * Manages topics. Any node accepts these calls, and forwards them to the catalogue's leader.
  *
  * @generated from service millrace.v1alpha1.TopicService
  */
@@ -645,7 +646,7 @@ export const TopicService: GenService<{
     output: typeof DeleteTopicResponseSchema;
   },
   /**
-   * Removes the oldest records of one partition. Passed on to the partition's leader.
+   * Removes the oldest records of one partition. Forwarded to the partition's leader.
    *
    * @generated from rpc millrace.v1alpha1.TopicService.TrimPartition
    */
