@@ -10,7 +10,7 @@ import { failedBatch } from '../records/failed-batch.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { benchRecords } from './bench-records.ts'
 import type { BenchTopic } from './bench-topic.ts'
-import { type Caller, type Clock, carryLoad, type Load, Tally } from './load.ts'
+import { type Caller, type Clock, type Load, runLoad, Tally } from './load.ts'
 import { describeFaults, SequenceCheck, type StampedRecords } from './stamped-records.ts'
 
 export interface AppendPlan extends Load {
@@ -78,9 +78,9 @@ export class AppendBench implements Caller {
   async run(signal: AbortSignal): Promise<void> {
     const { warmUpMs } = this.#plan
     const warmUp = { ...this.#plan, durationMs: warmUpMs }
-    if (warmUpMs > 0) await carryLoad(warmUp, this, this.#warmUp, CLOCK, signal)
+    if (warmUpMs > 0) await runLoad(warmUp, this, this.#warmUp, CLOCK, signal)
     this.#isMeasuring = true
-    if (!signal.aborted) await carryLoad(this.#plan, this, this.tally, CLOCK, signal)
+    if (!signal.aborted) await runLoad(this.#plan, this, this.tally, CLOCK, signal)
   }
 
   send(call: number, dueMs: number): Promise<unknown> {

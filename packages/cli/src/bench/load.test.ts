@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Caller, type Clock, carryLoad, type Load, Tally } from './load.ts'
+import { type Caller, type Clock, type Load, runLoad, Tally } from './load.ts'
 
 const NEVER = new AbortController().signal
 const ONE_BY_ONE: Load = { callRecords: 1, callsInFlight: 1, durationMs: 1_000, recordsMax: Number.POSITIVE_INFINITY }
@@ -65,7 +65,7 @@ test('without a rate a call begins when there is a place, and never more are und
   const clock = new FakeClock()
   const tally = new Tally()
   const system = server(clock, () => 10)
-  await clock.run(carryLoad({ ...ONE_BY_ONE, callRecords: 5, callsInFlight: 4 }, system, tally, clock, NEVER))
+  await clock.run(runLoad({ ...ONE_BY_ONE, callRecords: 5, callsInFlight: 4 }, system, tally, clock, NEVER))
   expect(system.mostInFlight).toBe(4)
   expect(tally).toMatchObject({ calls: 400, acknowledged: 2_000, notStored: 0, unknown: 0, unsent: 0, ms: 1_000 })
   expect(tally.latencies.percentileMs(1)).toBe(10)
@@ -77,7 +77,7 @@ test('it ends with the last whole call within the number of records', async () =
   const tally = new Tally()
   const load = { ...ONE_BY_ONE, callRecords: 10, recordsMax: 39 }
   await clock.run(
-    carryLoad(
+    runLoad(
       load,
       server(clock, () => 1),
       tally,
@@ -93,7 +93,7 @@ test('at a rate calls are sent when they are due, and not before', async () => {
   const tally = new Tally()
   const system = server(clock, () => 1)
   const load = { ...ONE_BY_ONE, callRecords: 2, callsInFlight: 8, ratePerSecond: 100 }
-  await clock.run(carryLoad(load, system, tally, clock, NEVER))
+  await clock.run(runLoad(load, system, tally, clock, NEVER))
   expect(tally).toMatchObject({ calls: 50, acknowledged: 100, unsent: 0 })
   for (const { call, atMs } of system.sent) {
     expect(atMs).toBeGreaterThanOrEqual(call * 20)
@@ -107,7 +107,7 @@ test('a stall counts for every call that became due during it, also where there 
   // One call takes a second; all others are answered at once. 100 of 1,000 calls are due meanwhile.
   const system = server(clock, call => (call === 300 ? 1_000 : 0))
   const load = { ...ONE_BY_ONE, durationMs: 10_000, ratePerSecond: 100 }
-  await clock.run(carryLoad(load, system, tally, clock, NEVER))
+  await clock.run(runLoad(load, system, tally, clock, NEVER))
   expect(tally).toMatchObject({ calls: 1_000, acknowledged: 1_000, unsent: 0 })
   expect(tally.latencies.percentileMs(0.99)).toBeGreaterThan(880)
   expect(tally.latencies.percentileMs(0.95)).toBeGreaterThan(480)
@@ -120,7 +120,7 @@ test('what finds no place within five seconds after the end counts as not sent, 
   const tally = new Tally()
   const load = { ...ONE_BY_ONE, ratePerSecond: 100 }
   await clock.run(
-    carryLoad(
+    runLoad(
       load,
       server(clock, () => 1_000),
       tally,
@@ -142,7 +142,7 @@ test('a call that fails is counted by what is known of its records, and keeps it
     () => 0,
     () => true,
   )
-  await clock.run(carryLoad({ ...ONE_BY_ONE, callRecords: 6 }, system, tally, clock, NEVER))
+  await clock.run(runLoad({ ...ONE_BY_ONE, callRecords: 6 }, system, tally, clock, NEVER))
   expect(tally).toMatchObject({ calls: 10, acknowledged: 10, notStored: 20, unknown: 30 })
   expect([...tally.failedCalls]).toEqual(Array.from({ length: 10 }, (_, at) => at))
   expect(tally.error).toEqual(new Error('call 0'))
@@ -158,6 +158,6 @@ test('an abort begins no further call and waits for those under way', async () =
     return 10
   })
   for (const ratePerSecond of [undefined, 1_000])
-    await clock.run(carryLoad({ ...ONE_BY_ONE, callsInFlight: 2, ratePerSecond }, system, tally, clock, stop.signal))
+    await clock.run(runLoad({ ...ONE_BY_ONE, callsInFlight: 2, ratePerSecond }, system, tally, clock, stop.signal))
   expect(tally).toMatchObject({ calls: 3, acknowledged: 3, unsent: 0 })
 })

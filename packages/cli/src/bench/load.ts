@@ -63,7 +63,7 @@ export class Tally {
 /**
  * Runs the load, and resolves when every call has succeeded or failed. An abort ends the run early without an error.
  */
-export async function carryLoad(
+export async function runLoad(
   load: Load,
   caller: Caller,
   tally: Tally,
@@ -97,7 +97,7 @@ class LoadRun {
     const callsMax = this.#callsMax()
     this.#signal.addEventListener('abort', this.#progress.notify)
     while (this.#tally.calls < callsMax) {
-      const dueMs = await this.#turn()
+      const dueMs = await this.#nextDueTime()
       if (dueMs === undefined) break
       this.#begin(dueMs)
     }
@@ -119,11 +119,11 @@ class LoadRun {
    * Waits until the next call is due and a slot is free.
    * @returns the call's due time, or undefined if the run has ended
    */
-  async #turn(): Promise<number | undefined> {
+  async #nextDueTime(): Promise<number | undefined> {
     const { ratePerSecond, callRecords, callsInFlight, durationMs } = this.#load
-    const hasPlace = (): boolean => this.#inFlight < callsInFlight || this.#signal.aborted
+    const hasSlot = (): boolean => this.#inFlight < callsInFlight || this.#signal.aborted
     if (ratePerSecond === undefined) {
-      if (!hasPlace()) await this.#progress.until(hasPlace)
+      if (!hasSlot()) await this.#progress.until(hasSlot)
       const nowMs = this.#clock.now()
       return this.#signal.aborted || nowMs - this.#startedMs >= durationMs ? undefined : nowMs
     }
@@ -133,7 +133,7 @@ class LoadRun {
       await this.#clock.sleep(Math.max(1, waitMs), this.#signal)
       if (this.#signal.aborted) return undefined
     }
-    if (!hasPlace()) await this.#progress.until(hasPlace)
+    if (!hasSlot()) await this.#progress.until(hasSlot)
     const isLate = this.#clock.now() - this.#startedMs > durationMs + LATE_MS
     return this.#signal.aborted || isLate ? undefined : dueMs
   }

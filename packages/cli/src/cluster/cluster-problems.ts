@@ -68,9 +68,9 @@ function reported({ problems }: NodeStatusResponse): NodeStatusResponse['problem
 /** Reports an unreachable peer on behalf of first-release nodes, which do not report it themselves. */
 function unreachableProblem({ nodes }: ClusterSummary, { node, from, peerAddress }: UnreachableNode): string[] {
   const statusOf = (id: number): NodeStatusResponse | undefined => nodes.find(entry => entry.node === id)?.status
-  const isSaid = statusOf(from)?.problems.some(({ code }) => code === 'PEER_UNREACHABLE') === true
+  const isReported = statusOf(from)?.problems.some(({ code }) => code === 'PEER_UNREACHABLE') === true
   // A node that does not respond at all has already been reported.
-  if (isSaid || statusOf(node) === undefined) return []
+  if (isReported || statusOf(node) === undefined) return []
   return [`node ${from} cannot reach node ${node} at ${peerAddress}`]
 }
 

@@ -12,13 +12,13 @@ export interface HttpCall {
   readonly timeoutMs: number
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number
   readonly body: string
 }
 
 /** @throws Error if the connection or TLS handshake fails, or a certificate file is unreadable */
-export async function callHttp({ url, credentials, body, timeoutMs }: HttpCall): Promise<HttpAnswer> {
+export async function callHttp({ url, credentials, body, timeoutMs }: HttpCall): Promise<HttpResponse> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = url.startsWith('https:') ? secureRequest : plainRequest
     const options = {

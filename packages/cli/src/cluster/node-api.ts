@@ -24,22 +24,22 @@ import {
 import { isErrorCode, MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { type ClusterTarget, currentCredentials, nodeUrl } from './cluster-target.ts'
-import { callHttp, type HttpAnswer, type HttpCall } from './http-call.ts'
+import { callHttp, type HttpCall, type HttpResponse } from './http-call.ts'
 
 const { describeCluster: DESCRIBE, nodeStatus: STATUS } = ClusterService.method
 
-const QUESTION_MS = 5_000
+const QUERY_TIMEOUT_MS = 5_000
 /** Timeout of a mutating call. A node may forward it to the catalogue's leader, and waits up to 10 s for that. */
-export const CHANGE_MS = 12_000
+export const CHANGE_TIMEOUT_MS = 12_000
 /** How long retryable errors are retried: enough for two elections. */
-const PATIENCE_MS = 6_000
+const RETRY_WINDOW_MS = 6_000
 
 /**
  * Fetches one node's status, by default without credentials.
  * @throws MillraceError UNREACHABLE or the node's own error
  */
 export function nodeStatus(url: string, credentials: Credentials = new Credentials()): Promise<NodeStatusResponse> {
-  return call({ url, credentials }, STATUS, {}, QUESTION_MS)
+  return call({ url, credentials }, STATUS, {}, QUERY_TIMEOUT_MS)
 }
 
 /**
@@ -50,7 +50,7 @@ export function nodeStatus(url: string, credentials: Credentials = new Credentia
  */
 export async function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
   const credentials = await currentCredentials(target)
-  return await call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUESTION_MS).catch(
+  return await call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUERY_TIMEOUT_MS).catch(
     (error: unknown) => {
       if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') throw error
       return undefined
@@ -74,7 +74,11 @@ export interface SignInOffer {
 /** @returns undefined if the cluster offers no login */
 export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefined> {
   return onAny(target, async ({ url, credentials }) => {
-    const { status, body } = await answerOf(url, { url: `${url}/v1/sign-in`, credentials, timeoutMs: QUESTION_MS })
+    const { status, body } = await responseOf(url, {
+      url: `${url}/v1/sign-in`,
+      credentials,
+      timeoutMs: QUERY_TIMEOUT_MS,
+    })
     // An older node may demand a token before it checks the path.
     if (status === 404 || status === 401) return undefined
     const answer = jsonOf(body)
@@ -87,7 +91,7 @@ export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefi
 
 /** Probes /readyz on a node's admin port. */
 export async function isReady(adminUrl: string, credentials: Credentials): Promise<boolean> {
-  const { status } = await callHttp({ url: `${adminUrl}/readyz`, credentials, timeoutMs: QUESTION_MS })
+  const { status } = await callHttp({ url: `${adminUrl}/readyz`, credentials, timeoutMs: QUERY_TIMEOUT_MS })
   return isOk(status)
 }
 
@@ -101,7 +105,7 @@ export function ask<M extends DescMethodUnary>(
   method: M,
   request: MessageInitShape<M['input']>,
 ): Promise<MessageShape<M['output']>> {
-  return onAny(target, node => call(node, method, request, QUESTION_MS))
+  return onAny(target, node => call(node, method, request, QUERY_TIMEOUT_MS))
 }
 
 /**
@@ -114,10 +118,10 @@ export function change<M extends DescMethodUnary>(
   target: ClusterTarget,
   method: M,
   request: MessageInitShape<M['input']>,
-  timeoutMs: number = CHANGE_MS,
+  timeoutMs: number = CHANGE_TIMEOUT_MS,
 ): Promise<MessageShape<M['output']>> {
   return onAny(target, async node => {
-    await call(node, DESCRIBE, {}, QUESTION_MS)
+    await call(node, DESCRIBE, {}, QUERY_TIMEOUT_MS)
     return await call(node, method, request, timeoutMs).catch((error: unknown) => {
       if (!(error instanceof MillraceError && error.code === 'UNREACHABLE')) throw error
       const message = `${error.message}, and may have done what it was asked for: look before you try again`
@@ -135,7 +139,7 @@ interface NodeTarget {
 /** Tries each node in turn. Transient errors, such as those during an election, are retried for a few seconds. */
 async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promise<T>): Promise<T> {
   const { urls } = target
-  const deadline = performance.now() + PATIENCE_MS
+  const deadline = performance.now() + RETRY_WINDOW_MS
   for (;;) {
     let refusal: MillraceError | undefined
     let problem: string | undefined
@@ -194,7 +198,7 @@ async function call<M extends DescMethodUnary>(
 ): Promise<MessageShape<M['output']>> {
   // Send enums as numbers, because an older node may name the values differently.
   const body = toJsonString(input, create(input, request), { enumAsInteger: true })
-  const { status, body: text } = await answerOf(url, {
+  const { status, body: text } = await responseOf(url, {
     url: `${url}/${parent.typeName}/${name}`,
     credentials,
     body,
@@ -206,7 +210,7 @@ async function call<M extends DescMethodUnary>(
   throw errorIn(url, status, answer)
 }
 
-function answerOf(url: string, request: HttpCall): Promise<HttpAnswer> {
+function responseOf(url: string, request: HttpCall): Promise<HttpResponse> {
   return callHttp(request).catch((cause: unknown) => {
     throw new MillraceError('UNREACHABLE', `${url} does not answer`, { cause })
   })

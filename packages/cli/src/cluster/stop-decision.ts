@@ -67,11 +67,9 @@ export function decideStop(
     if (leader === undefined) obstacles.push(`${nameOf(replica)} has no leader`)
     else if (staying.length === voters.length) continue
     else if (voters.length < VOTERS_MIN) pausing.push(nameOf(replica))
-    else if (staying.filter(({ trouble }) => trouble === undefined).length <= voters.length / 2) {
-      const troubles = staying.flatMap(({ node, trouble }) =>
-        trouble === undefined ? [] : [`node ${node} ${trouble}`],
-      )
-      obstacles.push(`${nameOf(replica)} would lose its majority (${troubles.join(', ') || 'its members change'})`)
+    else if (staying.filter(({ problem }) => problem === undefined).length <= voters.length / 2) {
+      const reasons = staying.flatMap(({ node, problem }) => (problem === undefined ? [] : [`node ${node} ${problem}`]))
+      obstacles.push(`${nameOf(replica)} would lose its majority (${reasons.join(', ') || 'its members change'})`)
     }
   }
   const [first, ...more] = obstacles
@@ -109,21 +107,21 @@ function leadersIn(reports: readonly NodeReport[]): ReadonlyMap<bigint, Leader> 
 interface Voter {
   readonly node: number
   /** Why the voter does not count towards a majority. Undefined if it is in sync. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
 }
 
 function votersOf(leader: Leader, nodes: Nodes, earlier: Commits): readonly Voter[] {
   const followers = leader.status.followers.filter(({ learner }) => !learner)
   return [
-    { node: leader.node, trouble: nodeTrouble(leader.node, nodes) },
+    { node: leader.node, problem: nodeProblem(leader.node, nodes) },
     ...followers.map(follower => ({
       node: follower.node,
-      trouble: nodeTrouble(follower.node, nodes) ?? followerTrouble(follower, leader.status, nodes, earlier),
+      problem: nodeProblem(follower.node, nodes) ?? followerProblem(follower, leader.status, nodes, earlier),
     })),
   ]
 }
 
-function nodeTrouble(node: number, nodes: Nodes): string | undefined {
+function nodeProblem(node: number, nodes: Nodes): string | undefined {
   const known = nodes.get(node)
   if (known === undefined) return 'does not answer'
   if (known.isDiskStuck) return 'has a disk that hangs'
@@ -134,7 +132,7 @@ function nodeTrouble(node: number, nodes: Nodes): string | undefined {
  * Explains why a follower is not in sync. Checks its own status too, because a leader is slow to notice that a follower
  * has restarted or lost its data.
  */
-function followerTrouble(
+function followerProblem(
   { node, replica, recentlyActive, state, lag, match }: FollowerStatus,
   { group, term }: ReplicaStatus,
   nodes: Nodes,

@@ -16,7 +16,7 @@ import { nodeReports, statusThrough } from './node-reports.ts'
 import { type Commits, commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
 
 /** Base backoff between checks. Jitter makes it up to twice as long. */
-const PAUSE_MS = 500
+const BACKOFF_MS = 500
 /** How long to keep retrying while no node responds, as when the DNS names of all pods have been removed. */
 const SILENCE_MS_MAX = 15_000
 
@@ -45,11 +45,11 @@ export class StopRequest {
    * Checks once whether the node may stop, without announcing anything.
    * @throws CliError for an unknown node
    */
-  look(): Promise<StopVerdict> {
-    return this.#look(false)
+  check(): Promise<StopVerdict> {
+    return this.#check(false)
   }
 
-  async #look(isStopping: boolean): Promise<StopVerdict> {
+  async #check(isStopping: boolean): Promise<StopVerdict> {
     const reports = await this.#reports()
     const verdict = decideStop(this.#node, reports, { earlier: this.#commits, isStopping })
     this.#commits = commitsOf(reports)
@@ -65,11 +65,11 @@ export class StopRequest {
   async wait({ waitMs, signal, waiting }: StopWait): Promise<StopVerdict> {
     const deadline = performance.now() + waitMs
     for (;;) {
-      const verdict = await this.#patientAttempt(signal)
+      const verdict = await this.#attemptWithRetries(signal)
       if (verdict.mayStop) return verdict
       if (performance.now() < deadline) {
         waiting(verdict.reason)
-        await sleep(PAUSE_MS * (1 + Math.random()), signal)
+        await sleep(BACKOFF_MS * (1 + Math.random()), signal)
         if (!signal.aborted) continue
       }
       await this.#announce(StopStage.UNSPECIFIED)
@@ -81,22 +81,22 @@ export class StopRequest {
    * Retries failed requests, because the node is stopped as soon as the wait ends. Fails immediately if the cluster has
    * never responded.
    */
-  async #patientAttempt(signal: AbortSignal): Promise<StopVerdict> {
+  async #attemptWithRetries(signal: AbortSignal): Promise<StopVerdict> {
     const deadline = performance.now() + SILENCE_MS_MAX
     for (;;) {
       try {
         return await this.#attempt()
       } catch (error) {
-        const mayPass = error instanceof MillraceError && error.retryable && this.#commits !== undefined
-        if (!mayPass || signal.aborted || performance.now() > deadline) throw error
+        const isTransient = error instanceof MillraceError && error.retryable && this.#commits !== undefined
+        if (!isTransient || signal.aborted || performance.now() > deadline) throw error
       }
-      await sleep(PAUSE_MS, signal)
+      await sleep(BACKOFF_MS, signal)
     }
   }
 
   async #attempt(): Promise<StopVerdict> {
-    let verdict = await this.#look(true)
-    if (verdict.mayStop && (await this.#announce(StopStage.LEAVING))) verdict = await this.#look(true)
+    let verdict = await this.#check(true)
+    if (verdict.mayStop && (await this.#announce(StopStage.LEAVING))) verdict = await this.#check(true)
     if (!verdict.mayStop) await this.#announce(StopStage.WAITING, verdict.reason)
     return verdict
   }

@@ -8,7 +8,7 @@ import type { ClusterTarget } from './cluster-target.ts'
 import { ask, describeCluster } from './node-api.ts'
 import { nodeReports } from './node-reports.ts'
 
-const LOOK_AGAIN_MS = 500
+const POLL_MS = 500
 
 /**
  * Prints progress until `describe` returns undefined.
@@ -33,6 +33,6 @@ export async function watchCluster(
     if (text === undefined) return
     if (text !== shown) terminal.note(text)
     shown = text
-    await sleep(LOOK_AGAIN_MS)
+    await sleep(POLL_MS)
   }
 }

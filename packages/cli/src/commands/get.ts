@@ -4,7 +4,7 @@ import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, clusterOf, type JsonFlags, jsonOption } from '../options/common-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
-import { placeText } from '../records/key-condition.ts'
+import { positionText } from '../records/key-condition.ts'
 import { jsonLine, plainLine } from '../records/record-text.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { noteConnectionProblems } from '../terminal/connection-notes.ts'
@@ -34,12 +34,15 @@ export function getCommand(terminal: Terminal): Command {
       ),
   ).action(async (topic: string, key: string, flags: GetFlags) => {
     const record = await withTopic(terminal, topic, flags, (handle, signal) => handle.latest(key, { signal }))
-    if (flags.position === true) await terminal.write(`${placeText(record)}\n`)
+    if (flags.position === true) await terminal.write(`${positionText(record)}\n`)
     const named = `the key ${JSON.stringify(key)}`
     if (record === undefined) throw new CliError(`${topic} has no record with ${named}`, EXIT.unknownKey)
     if (flags.json === true) await terminal.write(jsonLine(record))
     if (record.valueBytes === null)
-      throw new CliError(`${named} is deleted: its newest record (${placeText(record)}) is a tombstone`, EXIT.tombstone)
+      throw new CliError(
+        `${named} is deleted: its newest record (${positionText(record)}) is a tombstone`,
+        EXIT.tombstone,
+      )
     if (flags.json !== true) await terminal.write(plainLine(record))
   })
 }

@@ -12,7 +12,7 @@ import {
   topicSettings,
 } from '@millrace/record'
 import { Command, Option } from 'commander'
-import { ask, CHANGE_MS, change } from '../cluster/node-api.ts'
+import { ask, CHANGE_TIMEOUT_MS, change } from '../cluster/node-api.ts'
 import { alterTopic, createTopic, describeOutbox, describeTopic } from '../cluster/topic-api.ts'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
@@ -64,7 +64,12 @@ export function topicsCommand(terminal: Terminal): Command {
     clusterCommand('delete', 'delete a topic and all of its records')
       .argument('<TOPIC>')
       .action(async (name: string, options: JsonFlags) => {
-        await change(clusterOf(options), TopicService.method.deleteTopic, { name }, LIMITS.outboxWaitMs + CHANGE_MS)
+        await change(
+          clusterOf(options),
+          TopicService.method.deleteTopic,
+          { name },
+          LIMITS.outboxWaitMs + CHANGE_TIMEOUT_MS,
+        )
         if (options.json === true) terminal.print(JSON.stringify({ deleted: name }))
         else terminal.note(`topic ${name} is deleted`)
       }),

@@ -3,7 +3,7 @@ import type { Topic } from '@millrace/client'
 import { type ErrorCode, MillraceError } from '@millrace/record'
 import { Command } from 'commander'
 import { addClusterOptions, type JsonFlags, jsonOption } from '../options/common-options.ts'
-import { placeText } from '../records/key-condition.ts'
+import { positionText } from '../records/key-condition.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -26,7 +26,7 @@ export function unsetCommand(terminal: Terminal): Command {
       return last.isTombstone ? last : await topic.append({ key, value: null, partition: last.partition, signal })
     })
     if (flags.json === true) terminal.print(JSON.stringify({ topic: name, key, partition, offset }))
-    else terminal.print(`${named} is deleted by the tombstone at ${placeText({ partition, offset })}`)
+    else terminal.print(`${named} is deleted by the tombstone at ${positionText({ partition, offset })}`)
   })
 }
 

@@ -99,7 +99,7 @@ export class NodeProcess {
     const { child } = this
     if (child === undefined) return `node ${this.node} was not started`
     const exit = await child.exited
-    const words = child.lastWords().replace(/^millrace: /, '')
+    const words = child.lastOutputLine().replace(/^millrace: /, '')
     return `node ${this.node} ended with ${describeExit(exit)}${words === '' ? `; its log is ${child.logFile}` : `: ${words}`}`
   }
 }

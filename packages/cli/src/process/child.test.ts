@@ -47,7 +47,7 @@ describe('Child', () => {
     )
     child = await startChild({ entry, logFile })
     expect(await child.exited).toEqual({ code: 0, signal: null })
-    expect(child.lastWords()).toBe('no room')
+    expect(child.lastOutputLine()).toBe('no room')
     expect(child.kill('SIGTERM')).toBe(false)
   })
 
@@ -57,7 +57,7 @@ describe('Child', () => {
       `process.on('SIGTERM', () => {}); console.log('up'); setInterval(() => {}, 1000)`,
     )
     child = await startChild({ entry, logFile: join(folder, 'log') })
-    await waitFor(() => child?.lastWords() === 'up', { what: 'the child', timeoutMs: 10_000 })
+    await waitFor(() => child?.lastOutputLine() === 'up', { what: 'the child', timeoutMs: 10_000 })
     expect(await child.stop(200)).toEqual({ code: null, signal: 'SIGKILL' })
   })
 

@@ -76,7 +76,7 @@ export class Child {
   }
 
   /** Returns the child's last plain-text output line, ignoring JSON log lines. */
-  lastWords(): string {
+  lastOutputLine(): string {
     const lines = readFrom(this.logFile, this.logStart).split('\n')
     return lines.findLast(line => line.trim() !== '' && !line.startsWith('{'))?.trim() ?? ''
   }

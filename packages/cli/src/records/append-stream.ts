@@ -40,7 +40,7 @@ export async function appendStream(
   try {
     for await (const lines of input) {
       for (const batch of run.parse(lines)) {
-        await run.room()
+        await run.waitForCapacity()
         if (run.error !== undefined || options.signal?.aborted === true) break
         run.send(batch)
       }
@@ -97,7 +97,7 @@ class AppendRun {
   }
 
   /** Resolves when another batch may be in flight. */
-  async room(): Promise<void> {
+  async waitForCapacity(): Promise<void> {
     while (this.inflightBytes > INFLIGHT_BYTES_MAX || this.inflight.size >= INFLIGHT_BATCHES_MAX)
       await Promise.race(this.inflight)
   }

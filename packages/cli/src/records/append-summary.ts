@@ -4,7 +4,7 @@ import { describeError } from '../terminal/cli-error.ts'
 import { printable } from '../terminal/printable.ts'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import type { AppendCounts } from './append-stream.ts'
-import { ConditionFailed, placeText, type RecordPlace } from './key-condition.ts'
+import { ConditionFailed, positionText, type RecordPosition } from './key-condition.ts'
 
 export interface AppendSummary {
   readonly topic: string
@@ -17,7 +17,7 @@ export interface AppendSummary {
   /** The key of all records, if `--key` gave a literal one. */
   readonly key?: string | undefined
   /** Position of the last record, if a conditional append succeeded. */
-  readonly place?: RecordPlace | undefined
+  readonly place?: RecordPosition | undefined
   /** The flow whose last record was scheduled. */
   readonly flow?: Flow | undefined
 }
@@ -33,7 +33,7 @@ export function summaryText({ topic, counts, seconds, hint, due, key, place, flo
   const what = `${formatCounted(appended, 'record')} (${formatBytes(bytes)})${keyed}`
   const verb = due === undefined ? 'appended' : 'scheduled'
   const first = due === undefined || appended === 0 ? '' : `; ${dueText(due, appended)}`
-  const next = place === undefined ? '' : `; the next --expect is ${placeText(place)}`
+  const next = place === undefined ? '' : `; the next --expect is ${positionText(place)}`
   const text = `${verb} ${what} to ${topic}${where} in ${seconds.toFixed(2)} s${rate}${first}${next}`
   return hint === undefined ? text : `${text}\nmillrace: ${hint}`
 }
@@ -61,8 +61,8 @@ export function summaryJson({ topic, counts, seconds, hint, due, place, flow }: 
     partitions: Object.fromEntries(partitions),
     notStored: failed.not_stored,
     unknown: failed.unknown,
-    ...(place === undefined ? {} : { position: placeText(place) }),
-    ...(error instanceof ConditionFailed ? { obstacle: placeText(error.obstacle) } : {}),
+    ...(place === undefined ? {} : { position: positionText(place) }),
+    ...(error instanceof ConditionFailed ? { obstacle: positionText(error.obstacle) } : {}),
     ...(error === undefined ? {} : { error: describeError(error) }),
     ...(hint === undefined ? {} : { hint }),
   })

@@ -5,7 +5,7 @@ import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import type { AppendCounts } from './append-stream.ts'
 import { appendBatch } from './batch-result.ts'
-import { ConditionFailed, type Expected, type RecordPlace } from './key-condition.ts'
+import { ConditionFailed, type Expected, type RecordPosition } from './key-condition.ts'
 import type { InputRecord, ParseRecord } from './record-input.ts'
 import { collectBatch, nothingSent } from './whole-input.ts'
 
@@ -22,7 +22,7 @@ export interface ConditionalAppendOptions {
 export interface ConditionalResult {
   readonly counts: AppendCounts
   /** Position of the last record, if a conditional append succeeded. */
-  readonly place?: RecordPlace | undefined
+  readonly place?: RecordPosition | undefined
 }
 
 /** Never rejects: errors are returned in the counts, as a ConditionFailed if the key has a conflicting record. */
@@ -72,7 +72,7 @@ async function newestIfAllowed(
   topic: Topic<Uint8Array>,
   key: string,
   signal: AbortSignal,
-): Promise<RecordPlace | undefined> {
+): Promise<RecordPosition | undefined> {
   try {
     return await topic.latest(key, { signal })
   } catch (error) {

@@ -2,7 +2,7 @@
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
-export interface RecordPlace {
+export interface RecordPosition {
   readonly partition: number
   readonly offset: number
 }
@@ -24,20 +24,20 @@ export function parseExpected(text: string): Expected {
 }
 
 /** Formats a record position in the syntax of `--expect`. */
-export function placeText(place: RecordPlace | undefined): string {
+export function positionText(place: RecordPosition | undefined): string {
   return place === undefined ? 'none' : `${place.partition}:${place.offset}`
 }
 
 /** A conditional append stored nothing, because the key has a conflicting record. */
 export class ConditionFailed extends CliError {
-  readonly obstacle: RecordPlace
+  readonly obstacle: RecordPosition
 
   constructor(
     key: string,
-    obstacle: RecordPlace,
+    obstacle: RecordPosition,
     { advice = '', ...options }: ErrorOptions & { advice?: string } = {},
   ) {
-    const where = `offset ${obstacle.offset} of partition ${obstacle.partition} (${placeText(obstacle)})`
+    const where = `offset ${obstacle.offset} of partition ${obstacle.partition} (${positionText(obstacle)})`
     const message = `the key ${JSON.stringify(key)} has a record at ${where}, which is in the way${advice}`
     super(message, EXIT.conditionFailed, options)
     this.obstacle = obstacle

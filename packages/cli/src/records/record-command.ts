@@ -73,7 +73,7 @@ export async function runForRecord(
   })
   running.add(child)
   let kill: ReturnType<typeof setTimeout> | undefined
-  const endFirmly = (): void => {
+  const terminate = (): void => {
     if (overdue.has(child)) return
     endGroup(child)
     overdue.add(child)
@@ -82,20 +82,20 @@ export async function runForRecord(
     if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
   // An abort means that this worker has lost the record.
-  const end = (): void => (isTimeLimit(signal) ? endFirmly() : endGroup(child))
+  const end = (): void => (isTimeLimit(signal) ? terminate() : endGroup(child))
   signal.addEventListener('abort', end, { once: true })
   if (signal.aborted) end()
   const output: Buffer[] = []
-  let roomBytes = outputBytesMax ?? 0
+  let remainingBytes = outputBytesMax ?? 0
   child.stdout?.on('data', (chunk: Buffer) => {
-    roomBytes -= chunk.length
-    if (roomBytes >= 0) output.push(chunk)
-    else endFirmly()
+    remainingBytes -= chunk.length
+    if (remainingBytes >= 0) output.push(chunk)
+    else terminate()
   })
-  let said = ''
+  let stderrTail = ''
   child.stderr.on('data', (chunk: Buffer) => {
     process.stderr.write(chunk)
-    said = (said + chunk.toString()).slice(-2 * REASON_CHARACTERS_MAX)
+    stderrTail = (stderrTail + chunk.toString()).slice(-2 * REASON_CHARACTERS_MAX)
   })
   // Ignore EPIPE: the command may exit without reading all of its stdin.
   child.stdin.on('error', () => undefined)
@@ -104,11 +104,12 @@ export async function runForRecord(
     await new Promise<void>((resolve, reject) => {
       child.once('error', reject)
       child.once('close', (code, name) => {
-        if (roomBytes < 0) reject(new CommandFailed(`${program} printed more than ${formatBytes(outputBytesMax!)}`))
+        if (remainingBytes < 0)
+          reject(new CommandFailed(`${program} printed more than ${formatBytes(outputBytesMax!)}`))
         else if (isTimeLimit(signal)) reject(new CommandFailed(signal.reason.message))
         else if (code === 0) resolve()
         else if (signal.aborted) reject(new CommandFailed('the record was taken back'))
-        else reject(new CommandFailed(reasonOf(said, program, name === null ? `exit code ${code}` : name)))
+        else reject(new CommandFailed(reasonOf(stderrTail, program, name === null ? `exit code ${code}` : name)))
       })
     })
     return output
@@ -171,7 +172,7 @@ function keyVariables(key: Uint8Array | null): NodeJS.ProcessEnv {
   }
 }
 
-function reasonOf(said: string, program: string, end: string): string {
-  const lastLine = said.trim().split('\n').at(-1)?.trim() ?? ''
+function reasonOf(stderrTail: string, program: string, end: string): string {
+  const lastLine = stderrTail.trim().split('\n').at(-1)?.trim() ?? ''
   return `${program} ended with ${end}${lastLine === '' ? '' : `: ${lastLine.slice(-REASON_CHARACTERS_MAX)}`}`
 }

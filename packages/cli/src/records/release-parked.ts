@@ -21,7 +21,7 @@ export interface ParkedRelease {
 }
 
 /** Maximum records per list or release request. */
-const PORTION = 1_000
+const PAGE_SIZE = 1_000
 
 /** @returns how many records were released, or would be */
 export async function releaseParked({ groups }: Client, terminal: Terminal, release: ParkedRelease): Promise<number> {
@@ -35,8 +35,8 @@ export async function releaseParked({ groups }: Client, terminal: Terminal, rele
   // Select by offset, so that exactly the listed records are released. Older nodes ignore all numbers in a reason.
   let released = 0
   for (const [partition, ofPartition] of Map.groupBy(records, record => record.partition)) {
-    for (let at = 0; at < ofPartition.length; at += PORTION)
-      released += await run({ partition, offsets: ofPartition.slice(at, at + PORTION).map(({ offset }) => offset) })
+    for (let at = 0; at < ofPartition.length; at += PAGE_SIZE)
+      released += await run({ partition, offsets: ofPartition.slice(at, at + PAGE_SIZE).map(({ offset }) => offset) })
   }
   return released
 }
@@ -52,7 +52,7 @@ async function findParked(
   const listed: OpenRecord[] = []
   let after: Pick<OpenRecord, 'partition' | 'offset'> | undefined
   do {
-    const wanted = { state: 'parked', reason, max: PORTION, ...(after && { after }) } as const
+    const wanted = { state: 'parked', reason, max: PAGE_SIZE, ...(after && { after }) } as const
     const { records, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
     if (nodesMissing.length > 0)
       throw new CliError(`parked records of group ${group}: no answer from node ${nodesMissing.join(', ')}; try again`)

@@ -46,7 +46,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
   const problems = problemsOf(summary, { topics: await topics, unreachable })
   const members = await ask(target, ClusterService.method.describeMembers, {}).catch(() => undefined)
   const hints = [
-    ...detourHints(summary),
+    ...relayHints(summary),
     ...stopHints(summary),
     ...drainedHints(members?.nodes ?? []),
     ...replicationHints((await topics) ?? [], nodes.length),
@@ -61,7 +61,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
   return { clusterId, summary, settings, problems, warnings: warningsOf(summary), hints }
 }
 
-function detourHints({ nodes }: ClusterSummary): readonly string[] {
+function relayHints({ nodes }: ClusterSummary): readonly string[] {
   const asked = nodes.filter(({ through }) => through !== undefined).map(({ node }) => node)
   if (asked.length === 0) return []
   const which = `${asked.length === 1 ? 'node' : 'nodes'} ${asked.join(', ')}`

@@ -6,7 +6,7 @@ import type { ClusterTarget } from '../cluster/cluster-target.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
 
-const LOOK_AGAIN_MS = 500
+const POLL_MS = 500
 /** Minimum time between progress notes, since some problem texts contain ever-changing numbers. */
 const NOTE_EVERY_MS = 5_000
 
@@ -38,7 +38,7 @@ export async function settledStatus(target: ClusterTarget, terminal: Terminal, w
       shown = text
       noted = now
     }
-    await sleep(LOOK_AGAIN_MS)
+    await sleep(POLL_MS)
   }
 }
 

@@ -37,8 +37,8 @@ export async function openBrowser(
   onFailure: (problem: string) => void,
 ): Promise<boolean> {
   for (const [program = '', ...words] of commands) {
-    const hasPlace = words.some(word => word.includes('%s'))
-    const args = hasPlace ? words.map(word => word.replaceAll('%s', () => href)) : [...words, href]
+    const hasPlaceholder = words.some(word => word.includes('%s'))
+    const args = hasPlaceholder ? words.map(word => word.replaceAll('%s', () => href)) : [...words, href]
     // Detach the browser, so that Ctrl-C does not close it.
     const child = spawn(program, args, { stdio: 'ignore', detached: true })
     child.unref()

@@ -4,7 +4,7 @@ import * as oauth from 'oauth4webapi'
 import { CliError } from '../terminal/cli-error.ts'
 import type { Tokens } from './login-file.ts'
 import { explained, newProofKey, type ProviderClient, ProviderRefusal } from './provider-client.ts'
-import { ProviderAway, providerUrl } from './provider-http.ts'
+import { ProviderUnavailable, providerUrl } from './provider-http.ts'
 
 /** The default polling interval, and the increment after a `slow_down` response. */
 const PAUSE_MS = 5_000
@@ -63,8 +63,8 @@ export async function deviceFlow(
       signal.throwIfAborted()
       const reason = error instanceof ProviderRefusal ? error.reason : undefined
       if (reason === 'expired_token') throw new CliError('the code has expired: run millrace login again')
-      if (error instanceof ProviderAway) onProblem(error.message)
-      if (error instanceof ProviderAway || reason === 'slow_down') pauseMs += PAUSE_MS
+      if (error instanceof ProviderUnavailable) onProblem(error.message)
+      if (error instanceof ProviderUnavailable || reason === 'slow_down') pauseMs += PAUSE_MS
       else if (reason !== 'authorization_pending') throw error
     }
   }

@@ -8,7 +8,7 @@ import { commandLogins } from './command-logins.ts'
 import type { StoredLogin, Tokens } from './login-file.ts'
 
 /** How long a call waits for a token refresh while the current token is still valid. */
-const PATIENCE_MS = 1_000
+const RENEWAL_WAIT_MS = 1_000
 /** Timers stand still while the machine sleeps, so the clock is read again this often. */
 const CHECK_EVERY_MS = 30_000
 const RETRY_MIN_MS = 1_000
@@ -101,7 +101,7 @@ export class OpenLogin {
 
   async #waitBriefly(): Promise<void> {
     const over = new AbortController()
-    await Promise.race([this.#renewal, sleep(PATIENCE_MS, over.signal)])
+    await Promise.race([this.#renewal, sleep(RENEWAL_WAIT_MS, over.signal)])
     over.abort()
   }
 

@@ -69,7 +69,7 @@ export class ProviderClient {
    * Sends a token request, and parses the response.
    *
    * @param what describes the request in error messages
-   * @throws ProviderRefusal, ProviderAway, CliError
+   * @throws ProviderRefusal, ProviderUnavailable, CliError
    */
   tokens(what: string, request: () => Promise<Response>): Promise<Tokens> {
     return explained(what, async () => {

@@ -16,7 +16,7 @@ const ANSWER_BYTES_MAX = 1 << 20
 const LOOPBACK = /^(?:localhost|\[::1\]|127(?:\.\d+){3})$/
 
 /** The provider has not answered, or has failed. It may work again later. */
-export class ProviderAway extends CliError {}
+export class ProviderUnavailable extends CliError {}
 
 export interface ProviderRequest {
   readonly method: string
@@ -56,7 +56,7 @@ export function requireTls(
   throw new CliError(`the ${what} at ${url.origin} does not use TLS, so ${risk}; --plaintext accepts that`, exitCode)
 }
 
-/** @throws ProviderAway; CliError for an address that is not allowed */
+/** @throws ProviderUnavailable; CliError for an address that is not allowed */
 export async function callProvider(
   address: string,
   { method, headers, body }: ProviderRequest,
@@ -71,20 +71,20 @@ export async function callProvider(
     signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
     ...(trust.ca !== undefined && { ca: [...getCACertificates(), trust.ca] }),
   })
-  const giveUp = (): void => void request.destroy(new Error('there is no connection yet'))
-  unlessSent?.addEventListener('abort', giveUp)
-  request.once('finish', () => unlessSent?.removeEventListener('abort', giveUp))
+  const abortUnsent = (): void => void request.destroy(new Error('there is no connection yet'))
+  unlessSent?.addEventListener('abort', abortUnsent)
+  request.once('finish', () => unlessSent?.removeEventListener('abort', abortUnsent))
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.once('response', resolve).on('error', reject).end(body?.toString())
-      if (unlessSent?.aborted) giveUp()
+      if (unlessSent?.aborted) abortUnsent()
     })
     return await wholeResponse(response)
   } catch (cause) {
     const reason = timeout.aborted ? `no answer within ${REQUEST_MS / 1000} s` : reasonOf(cause)
-    throw new ProviderAway(`the provider at ${url.origin} cannot be reached: ${reason}`, undefined, { cause })
+    throw new ProviderUnavailable(`the provider at ${url.origin} cannot be reached: ${reason}`, undefined, { cause })
   } finally {
-    unlessSent?.removeEventListener('abort', giveUp)
+    unlessSent?.removeEventListener('abort', abortUnsent)
     request.destroy()
   }
 }

@@ -6,13 +6,13 @@ import type { ClientStatus } from '@millrace/client'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { Observable } from 'rxjs'
 
-const WORTH_A_LINE_MS = 2000
+const REPORT_AFTER_MS = 2000
 
 /** Prints connection problems until it is disposed of. */
 export function noteConnectionProblems(
   status$: Observable<ClientStatus>,
   note: (line: string) => void,
-  afterMs: number = WORTH_A_LINE_MS,
+  afterMs: number = REPORT_AFTER_MS,
 ): Disposable {
   let timer: NodeJS.Timeout | undefined
   let noted = false

@@ -40,7 +40,7 @@ export async function startTourProcess<Incoming extends { readonly type: string 
   })
   signal.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
   const ended = child.exited.then(exit => {
-    const words = child.lastWords()
+    const words = child.lastOutputLine()
     throw new CliError(`the ${name} ended with ${describeExit(exit)}${words === '' ? '' : `: ${words}`}`)
   })
   // An exit is an error only for callers that still wait for a message.

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type Notice, signOut } from '../auth/redirects.ts'
-import { type CallError, onNews } from '../base/call.ts'
+import { type CallError, onConnectionEvent } from '../base/call.ts'
 import { type Place, usePlace } from '../base/place.ts'
 import { showsUtc, showUtc } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
@@ -36,7 +36,7 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
   useEffect(() => {
     // Reload the caller only once, although every request of the open page is rejected.
     let isAsked = false
-    return onNews('signedout', () => {
+    return onConnectionEvent('signedout', () => {
       if (!isAsked && caller !== undefined) reload()
       isAsked = true
     })
@@ -50,7 +50,7 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
     )
   if (error !== undefined && needsSignIn(error, caller))
     return <SignIn error={error} notice={notice} onNotice={setNotice} onSignedIn={reload} />
-  if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onAgain={reload} />
+  if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onRetry={reload} />
   const toggleUtc = (): void => {
     showUtc(!utc)
     setUtc(!utc)
@@ -82,7 +82,7 @@ function needsSignIn({ code }: CallError, caller: Caller | undefined): boolean {
 }
 
 /** The error page shown until the node has identified the caller. */
-function NoAnswer({ error, onAgain }: { readonly error: CallError; readonly onAgain: () => void }): VNode {
+function NoAnswer({ error, onRetry }: { readonly error: CallError; readonly onRetry: () => void }): VNode {
   return (
     <main class="sign-in">
       <div class="sheet">
@@ -90,8 +90,8 @@ function NoAnswer({ error, onAgain }: { readonly error: CallError; readonly onAg
           <Mark />
           Millrace
         </h1>
-        <Problem error={error} onAgain={onAgain} />
-        {error.mayPass && <p class="soft">This page keeps asking, and opens as soon as the node answers.</p>}
+        <Problem error={error} onRetry={onRetry} />
+        {error.isRetryable && <p class="soft">This page keeps asking, and opens as soon as the node answers.</p>}
       </div>
     </main>
   )
@@ -127,7 +127,10 @@ function Page({ place }: { readonly place: Place }): VNode {
 function OtherNodes({ caller: { node, clientUrls } }: { readonly caller: Caller }): VNode | null {
   const [isLost, setLost] = useState(false)
   useEffect(() => {
-    const ends = [onNews('reached', () => setLost(false)), onNews('unreached', () => setLost(true))]
+    const ends = [
+      onConnectionEvent('reached', () => setLost(false)),
+      onConnectionEvent('unreached', () => setLost(true)),
+    ]
     return () => {
       for (const end of ends) end()
     }

@@ -20,7 +20,7 @@ export interface Account {
 
 const CHECK_MS = 1_000
 /** Backoff after a failed token refresh. */
-const AGAIN_MS = 5_000
+const RETRY_MS = 5_000
 /** Margin before a token's nominal expiry, for rounding to seconds and network delay. */
 const EARLY_END_MS = 2_000
 /** Assumed token lifetime if the provider sends no `expires_in`. */
@@ -33,7 +33,7 @@ let refreshToken: string | undefined
 let renewal: Promise<ProviderError | undefined> | undefined
 let failedMs = Number.NEGATIVE_INFINITY
 /** True if a rejected token was refreshed and the node has accepted no call since. Prevents a refresh loop. */
-let isRenewedInVain = false
+let isRenewalUnconfirmed = false
 
 export function account(): Account | undefined {
   return stored.read()
@@ -73,7 +73,7 @@ export function startRenewals(): void {
   })
   // Poll, because one long timer would fire late after system sleep.
   setInterval(() => {
-    if (refreshToken !== undefined && isDue() && performance.now() - failedMs >= AGAIN_MS) void renew()
+    if (refreshToken !== undefined && isDue() && performance.now() - failedMs >= RETRY_MS) void renew()
   }, CHECK_MS)
 }
 
@@ -83,7 +83,7 @@ export function lacksRefreshToken(): boolean {
 }
 
 /** Stops refreshing. The current access token stays in use until it expires. */
-export function giveUpRenewals(): void {
+export function stopRenewals(): void {
   const current = account()
   refreshToken = undefined
   if (current !== undefined) stored.write({ ...current, isRenewable: false })
@@ -95,7 +95,7 @@ export function hasEnded({ receivedMs, lifetimeMs }: Account): boolean {
 }
 
 export function noteAccepted(): void {
-  isRenewedInVain = false
+  isRenewalUnconfirmed = false
 }
 
 /**
@@ -105,9 +105,9 @@ export function noteAccepted(): void {
  * @throws ProviderError if a due refresh fails transiently
  */
 export async function replaceRefused(refused: string): Promise<boolean> {
-  if (token() === refused && refreshToken !== undefined && !isRenewedInVain) {
+  if (token() === refused && refreshToken !== undefined && !isRenewalUnconfirmed) {
     const failure = await renew()
-    if (failure === undefined) isRenewedInVain = true
+    if (failure === undefined) isRenewalUnconfirmed = true
     else if (!failure.isFinal && isDue()) throw failure
   }
   return account() !== undefined && token() !== refused
@@ -146,7 +146,7 @@ async function requestTokens(): Promise<ProviderError | undefined> {
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error
     failedMs = performance.now()
-    if (error.isFinal && refreshToken === used) giveUpRenewals()
+    if (error.isFinal && refreshToken === used) stopRenewals()
     return error
   }
 }

@@ -2,7 +2,7 @@
  * Redirects to the OpenID provider for sign-in and sign-out, and handles the return. A redirect needs a click, or a
  * stored flag that is cleared first, so no failure can cause a redirect loop.
  */
-import { account, forgetTokens, giveUpRenewals, keepAccount, lacksRefreshToken } from './account.ts'
+import { account, forgetTokens, keepAccount, lacksRefreshToken, stopRenewals } from './account.ts'
 import {
   authorization,
   discover,
@@ -50,7 +50,7 @@ export function signIn(settings: ProviderSettings, prompt?: Prompt): Promise<Not
     if (prompt === 'none') {
       // The user has signed out meanwhile.
       if (!lacksRefreshToken()) return undefined
-      giveUpRenewals()
+      stopRenewals()
       location.replace(url)
     } else location.assign(url)
     return undefined

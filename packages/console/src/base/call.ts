@@ -34,7 +34,7 @@ export class CallError extends Error {
   }
 
   /** Whether the same call may succeed when the cluster has recovered. */
-  get mayPass(): boolean {
+  get isRetryable(): boolean {
     return !FINAL_CODES.includes(this.code)
   }
 }
@@ -96,13 +96,13 @@ interface HttpAnswer {
 }
 
 async function send(request: HttpRequest): Promise<unknown> {
-  const { status, body } = await inTurn(async () => {
+  const { status, body } = await withCallSlot(async () => {
     const sent = token()
     const answer = await exchange(request, sent)
     // A request that got a 401 had no effect, so it is safe to retry.
     return answer.status === 401 && (await hasOtherToken(sent)) ? exchange(request, token()) : answer
   })
-  if (status === 401) tell('signedout')
+  if (status === 401) emit('signedout')
   if (status >= 300) throw errorOf(body, status)
   noteAccepted()
   return body
@@ -133,35 +133,35 @@ async function exchange(request: HttpRequest, bearer: string): Promise<HttpAnswe
       ...(body !== undefined && { body: JSON.stringify(body) }),
       signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
     })
-    tell('reached')
+    emit('reached')
     return { status: response.status, body: await response.json() }
   } catch (error) {
     if (signal?.aborted) throw error
-    tell('unreached')
+    emit('unreached')
     const why = limit.aborted ? `no answer within ${timeoutMs / 1_000} s` : 'the node does not answer'
     throw new CallError('UNREACHABLE', why, method !== 'GET')
   }
 }
 
-type News = 'reached' | 'unreached' | 'signedout'
+type ConnectionEvent = 'reached' | 'unreached' | 'signedout'
 
 /**
  * Subscribes to a page-wide connectivity or sign-out event.
  * @returns a function that unsubscribes
  */
-export function onNews(news: News, listen: () => void): () => void {
-  document.addEventListener(news, listen)
-  return () => document.removeEventListener(news, listen)
+export function onConnectionEvent(event: ConnectionEvent, listen: () => void): () => void {
+  document.addEventListener(event, listen)
+  return () => document.removeEventListener(event, listen)
 }
 
-function tell(news: News): void {
-  document.dispatchEvent(new Event(news))
+function emit(event: ConnectionEvent): void {
+  document.dispatchEvent(new Event(event))
 }
 
 let running = 0
 const waiting: (() => void)[] = []
 
-async function inTurn<T>(run: () => Promise<T>): Promise<T> {
+async function withCallSlot<T>(run: () => Promise<T>): Promise<T> {
   if (running >= CALLS_MAX) await new Promise<void>(resolve => waiting.push(resolve))
   else running++
   try {

@@ -15,7 +15,7 @@ export interface Polled<T> {
 
 const NOTHING = { data: undefined, error: undefined, atMs: 0 }
 /** Backoff after a retryable error, regardless of the polling interval. */
-const AGAIN_MS = 2_000
+const RETRY_MS = 2_000
 const GONE_CODES: readonly string[] = ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP', 'UNKNOWN_STREAM', 'STREAM_GONE']
 
 /**
@@ -30,9 +30,9 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
   useEffect(() => {
     const stop = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       if (document.hidden) {
-        document.addEventListener('visibilitychange', look, { once: true, signal: stop.signal })
+        document.addEventListener('visibilitychange', poll, { once: true, signal: stop.signal })
         return
       }
       let waitMs = everyMs
@@ -46,11 +46,11 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
         const shown = new CallError(code, message)
         const isGone = GONE_CODES.includes(shown.code)
         setState(before => ({ ...(before.subject === subject && !isGone ? before : NOTHING), subject, error: shown }))
-        if (shown.mayPass) waitMs = AGAIN_MS
+        if (shown.isRetryable) waitMs = RETRY_MS
       }
-      if (waitMs > 0 && !stop.signal.aborted) timer = setTimeout(look, waitMs)
+      if (waitMs > 0 && !stop.signal.aborted) timer = setTimeout(poll, waitMs)
     }
-    void look()
+    void poll()
     return () => {
       stop.abort()
       clearTimeout(timer)

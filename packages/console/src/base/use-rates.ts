@@ -14,13 +14,13 @@ export function useRates(totals: Totals | undefined, atMs: number): Partial<Tota
   const seen = useRef<{ readonly atMs: number; readonly totals: Totals }[]>([])
   const last = seen.current.at(-1)
   if (totals !== undefined && atMs > 0 && last?.atMs !== atMs) {
-    seen.current = [...seen.current.filter(look => look.atMs >= atMs - WINDOW_MS - 500), { atMs, totals }]
+    seen.current = [...seen.current.filter(sample => sample.atMs >= atMs - WINDOW_MS - 500), { atMs, totals }]
   }
   const newest = seen.current.at(-1)
   // Use no prototype, because a topic may be called `constructor`.
   const rates: Record<string, number> = Object.create(null)
   for (const [name, total] of Object.entries(newest?.totals ?? {})) {
-    const before = seen.current.find(look => Object.hasOwn(look.totals, name))
+    const before = seen.current.find(sample => Object.hasOwn(sample.totals, name))
     if (before === undefined || before === newest) continue
     rates[name] = Math.max(0, ((total - before.totals[name]!) * 1_000) / (newest!.atMs - before.atMs))
   }

@@ -6,7 +6,7 @@ import { count, counted, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import { type GroupRow, numbersOfRow, troubleOf } from '../groups/group-state.ts'
+import { attentionReason, type GroupRow, numbersOfRow } from '../groups/group-state.ts'
 import { CopyButton } from '../parts/button.tsx'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
@@ -18,7 +18,7 @@ import { ProblemText } from './problem-text.tsx'
 import { lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
 
 /** Maximum number of consumer groups, and of topics, in the overview's problem list. */
-const TROUBLES_MAX = 10
+const PROBLEMS_MAX = 10
 
 export function OverviewPage(): VNode {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
@@ -29,7 +29,7 @@ export function OverviewPage(): VNode {
     String(mayMonitor),
   )
   const ofLists = usePoll(async signal => {
-    const page = (order: string) => ({ order, size: TROUBLES_MAX })
+    const page = (order: string) => ({ order, size: PROBLEMS_MAX })
     const groups = await call(
       'ConsoleService',
       'listGroupRows',
@@ -55,7 +55,9 @@ export function OverviewPage(): VNode {
     <>
       <Title state={state}>Overview</Title>
       <Freshness {...(ofNodes.error === undefined ? ofLists : ofNodes)} />
-      {problems.length > 0 && <Troubles problems={problems} allGroups={moreGroups > 0 ? groups?.total : undefined} />}
+      {problems.length > 0 && (
+        <ProblemList problems={problems} allGroups={moreGroups > 0 ? groups?.total : undefined} />
+      )}
       {topics?.total === 0 &&
         (seesAll ? <FirstSteps /> : <p class="soft">You may see no topics, so troubles of groups are not shown.</p>)}
       {nodes !== undefined && <NodeSheet nodes={nodes} atMs={ofNodes.atMs} />}
@@ -72,16 +74,16 @@ function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
 function problemOfGroup(row: GroupRow): Problem {
   const { topic, group } = row.group!
   const subject = { name: `${topic} → ${group}`, href: link(['groups', topic, group]) }
-  return { subject, ...troubleOf(numbersOfRow(row), nowMs()) }
+  return { subject, ...attentionReason(numbersOfRow(row), nowMs()) }
 }
 
-interface TroublesProps {
+interface ProblemListProps {
   readonly problems: readonly Problem[]
   /** Total number of consumer groups that need attention. Undefined if all are listed. */
   readonly allGroups: number | undefined
 }
 
-function Troubles({ problems, allGroups }: TroublesProps): VNode {
+function ProblemList({ problems, allGroups }: ProblemListProps): VNode {
   return (
     <section class="sheet" aria-label="What needs somebody">
       <ul class="troubles">

@@ -16,7 +16,7 @@ export interface Problem {
 /** Problem codes that need an operator eventually, but do not disrupt service yet. */
 const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'DISK_FILLS', 'PROVIDER_AWAY']
 /** A problem code that is hidden, because the page already lists unreachable nodes. */
-const SAID_OTHERWISE = 'PEER_UNREACHABLE'
+const REDUNDANT_CODE = 'PEER_UNREACHABLE'
 
 /** Maximum number of topics with leaderless partitions that are listed individually. */
 const LOST_MAX = 10
@@ -60,7 +60,7 @@ export function problemsOfNode({ node, clientUrl, answers, acceptsAppends, probl
   return [
     ...(acceptsAppends ? [] : [full]),
     ...problems
-      .filter(({ code }) => code !== SAID_OTHERWISE)
+      .filter(({ code }) => code !== REDUNDANT_CODE)
       .map(({ code, message }) => ({ text: `node ${node}: ${message}`, isWarning: WARNINGS.includes(code) })),
   ]
 }

@@ -56,14 +56,14 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
         toMs={toMs}
         area={area}
         line={line}
-        marks={comings(history?.get(names[2]!) ?? [])}
+        marks={membershipMarks(history?.get(names[2]!) ?? [])}
       />
     </section>
   )
 }
 
 /** Returns a chart mark for each change in the number of workers. */
-function comings(members: readonly Point[]): Mark[] {
+function membershipMarks(members: readonly Point[]): Mark[] {
   return members.flatMap(({ timeMs, value }, i) => {
     const change = value - (members[i - 1]?.value ?? Number.NaN)
     if (Number.isNaN(change) || change === 0) return []

@@ -49,7 +49,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
       <Freshness {...polled} />
       {data !== undefined && numbers !== undefined && (
         <>
-          {isKnown && <Race topic={topic} numbers={numbers} rates={rates} />}
+          {isKnown && <RecordStages topic={topic} numbers={numbers} rates={rates} />}
           <div class="two">
             <GroupChart name={name} numbers={numbers} atMs={atMs} />
             {isKnown && <Workers name={name} described={data} atMs={atMs} missing={missing} />}
@@ -144,7 +144,7 @@ function StateLine({ numbers, rates }: StateProps): VNode {
 }
 
 /** Shows a consumer group's records by stage: appended, queued, handed out and done. */
-function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }): VNode {
+function RecordStages({ topic, numbers, rates }: StateProps & { readonly topic: string }): VNode {
   const { open, handedOut, oldestTime, heldSince, waiting, delayed, parked, removed, members } = numbers
   const heldMs = heldSince === undefined ? 0 : nowMs() - heldSince
   return (

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type GroupNumbers, numbersOf, stateOf, troubleOf } from './group-state.ts'
+import { attentionReason, type GroupNumbers, numbersOf, stateOf } from './group-state.ts'
 
 const NOW = 1_000_000_000
 const QUIET: GroupNumbers = {
@@ -100,5 +100,5 @@ test.each<[string, Partial<GroupNumbers>]>([
   ['3 parked.', { parked: 3 }],
   ['3 parked. Behind: 1,200 records wait for a worker.', { ...WAITING, parked: 3 }],
 ])('a group that needs attention has a reason: %s', (text, numbers) => {
-  expect(troubleOf({ ...QUIET, ...numbers }, NOW).text).toBe(text)
+  expect(attentionReason({ ...QUIET, ...numbers }, NOW).text).toBe(text)
 })

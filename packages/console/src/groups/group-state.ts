@@ -169,7 +169,7 @@ function delayText({ waiting, delayed, hasKeyLimits }: GroupNumbers): string {
 }
 
 /** Explains why a consumer group needs attention. The text is never empty. */
-export function troubleOf(
+export function attentionReason(
   numbers: GroupNumbers,
   nowMs: number,
 ): { readonly text: string; readonly isWarning: boolean } {

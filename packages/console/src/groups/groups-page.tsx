@@ -54,10 +54,10 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
   const columns = [
     { title: 'Group', order: 'name' },
     { title: 'State', isMinor: true },
-    { title: 'Done', order: 'rate', isNumber: true, isFalling: true, isMinor: true },
-    { title: 'Open', order: 'open', isNumber: true, isFalling: true },
+    { title: 'Done', order: 'rate', isNumber: true, isDescending: true, isMinor: true },
+    { title: 'Open', order: 'open', isNumber: true, isDescending: true },
     { title: 'Oldest', order: 'oldest', isNumber: true, isMinor: true },
-    { title: 'Parked', order: 'parked', isNumber: true, isFalling: true },
+    { title: 'Parked', order: 'parked', isNumber: true, isDescending: true },
     { title: 'Workers', order: 'members', isNumber: true, isMinor: true },
     { title: '3 hours', isMinor: true },
   ]

@@ -50,10 +50,10 @@ export interface Action {
 export function useAction(act: () => Promise<unknown>): Action {
   const [error, setError] = useState<CallError>()
   const [isBusy, setBusy] = useState(false)
-  const isHere = useRef(true)
+  const isMounted = useRef(true)
   useEffect(
     () => () => {
-      isHere.current = false
+      isMounted.current = false
     },
     [],
   )
@@ -66,7 +66,7 @@ export function useAction(act: () => Promise<unknown>): Action {
     } catch (reason) {
       failure = reason instanceof CallError ? reason : new CallError('INTERNAL', String(reason))
     }
-    if (isHere.current) {
+    if (isMounted.current) {
       setBusy(false)
       setError(failure)
     }
@@ -75,12 +75,12 @@ export function useAction(act: () => Promise<unknown>): Action {
   return { error, isBusy, run }
 }
 
-export function Problem({ error, onAgain }: { readonly error: CallError; readonly onAgain?: () => void }): VNode {
+export function Problem({ error, onRetry }: { readonly error: CallError; readonly onRetry?: () => void }): VNode {
   return (
     <p class="problem" role="alert">
       {error.message} <span class="soft">{error.code}</span>
       {error.isUnknown && ' It may have happened all the same: look before you try again.'}
-      {onAgain !== undefined && <Button onClick={onAgain}>Try again</Button>}
+      {onRetry !== undefined && <Button onClick={onRetry}>Try again</Button>}
     </p>
   )
 }

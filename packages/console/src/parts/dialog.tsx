@@ -13,13 +13,13 @@ export interface DialogProps {
 
 export function Dialog({ title, children, onClose, wide = false }: DialogProps): VNode {
   const element = useRef<HTMLDialogElement>(null)
-  const isHere = useRef(true)
+  const isMounted = useRef(true)
   const id = useId()
   useEffect(() => {
     const dialog = element.current
     dialog?.showModal()
     return () => {
-      isHere.current = false
+      isMounted.current = false
       dialog?.close()
     }
   }, [])
@@ -28,7 +28,7 @@ export function Dialog({ title, children, onClose, wide = false }: DialogProps):
       ref={element}
       class={wide ? 'wide' : undefined}
       aria-labelledby={id}
-      onClose={() => isHere.current && onClose()}
+      onClose={() => isMounted.current && onClose()}
     >
       <h2 id={id}>{title}</h2>
       {children}

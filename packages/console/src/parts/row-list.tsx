@@ -11,7 +11,7 @@ export interface Column extends HeadedColumn {
   /** The column's sort key. Absent if the column is not sortable. */
   readonly order?: string
   /** Whether the first click sorts in descending order. */
-  readonly isFalling?: boolean
+  readonly isDescending?: boolean
 }
 
 /** Reads a list's filter, sort order and page from the URL. */
@@ -62,11 +62,11 @@ export function RowTable({ place, columns, children }: RowTableProps): VNode {
 }
 
 function Head({ column, place, order }: { column: Column; place: Place; order: string }): VNode {
-  const { title, order: own, isFalling = false } = column
+  const { title, order: own, isDescending = false } = column
   if (own === undefined) return <PlainHead column={column} />
   const direction = order === own ? 'ascending' : order === `-${own}` ? 'descending' : undefined
-  const first = isFalling ? `-${own}` : own
-  const next = order === first ? (isFalling ? own : `-${own}`) : first
+  const first = isDescending ? `-${own}` : own
+  const next = order === first ? (isDescending ? own : `-${own}`) : first
   return (
     <th scope="col" class={headClass(column)} aria-sort={direction ?? 'none'}>
       <a href={changed(place, { order: next, from: undefined })}>

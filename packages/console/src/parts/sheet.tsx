@@ -50,7 +50,7 @@ export function Freshness({ data, error, atMs, reload }: Polled<unknown>): VNode
   return (
     <>
       {data !== undefined && <p class="warn">This is from {clock(atMs)}: no answer since.</p>}
-      <Problem error={error} onAgain={reload} />
+      <Problem error={error} onRetry={reload} />
     </>
   )
 }

@@ -69,7 +69,9 @@ export function RecordPanel({ topic, name, place, missing }: RecordPanelProps): 
         <>
           <Value found={found} name={name} onWhole={() => setWhole(true)} />
           <Details found={found} place={place} />
-          {!found.record!.isControl && <Fate topic={topic} partition={partition} offset={offset} missing={missing} />}
+          {!found.record!.isControl && (
+            <GroupOutcomes topic={topic} partition={partition} offset={offset} missing={missing} />
+          )}
         </>
       )}
       {isCopying && <AppendDialog topic={topic} copied={found} onClose={() => setCopying(false)} />}
@@ -174,7 +176,7 @@ function Details({ found, place }: { readonly found: FoundRecord; readonly place
   )
 }
 
-interface FateProps {
+interface GroupOutcomesProps {
   readonly topic: string
   readonly partition: number
   readonly offset: number
@@ -183,7 +185,7 @@ interface FateProps {
 
 type Found = NonNullable<Answer<'ConsoleService', 'describeRecord'>['groups'][number]['found']>
 
-function Fate({ topic, partition, offset, missing }: FateProps): VNode {
+function GroupOutcomes({ topic, partition, offset, missing }: GroupOutcomesProps): VNode {
   const polled = usePoll(
     signal => call('ConsoleService', 'describeRecord', { topic, partition, offset: String(offset) }, signal),
     `${topic} ${partition}:${offset}`,
@@ -204,7 +206,7 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
       {polled.data !== undefined && groups.length === 0 && <p class="empty">The topic has no consumer groups.</p>}
       <ul>
         {groups.map(({ group, found }) => {
-          const { sign, text, tone } = fateOf(found!)
+          const { sign, text, tone } = outcomeOf(found!)
           const state = found!.record?.state
           return (
             <li key={group}>
@@ -255,7 +257,7 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
 }
 
 /** Describes a record's state in a consumer group. `tone` is the CSS class of the icon. */
-function fateOf({ place, before, record, outcome }: Found): {
+function outcomeOf({ place, before, record, outcome }: Found): {
   readonly sign: string
   readonly text: string
   readonly tone: string

@@ -47,7 +47,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
     return () => running.stop()
   }, [parsed])
   const record = query.get('record') ?? ''
-  const { shown, held, showAll } = useQuiet(state, parsed?.isLive === true && record !== '')
+  const { shown, held, showAll } = useFrozenRows(state, parsed?.isLive === true && record !== '')
   const choose = (name: string): void => go(link(place.path, { ...Object.fromEntries(query), record: name }))
   return (
     <>
@@ -57,7 +57,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
           place={place}
           partitions={partitions}
           hasIndex={hasIndex}
-          onAgain={() => setTurn(turn + 1)}
+          onRetry={() => setTurn(turn + 1)}
         />
         {typeof read === 'string' ? (
           <p class="head bad" role="alert">
@@ -96,7 +96,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
 }
 
 /** Freezes the live record list while the user has a record open. */
-function useQuiet(
+function useFrozenRows(
   state: SearchState,
   isReading: boolean,
 ): { shown: SearchState['records']; held: number; showAll: () => void } {
@@ -117,15 +117,15 @@ interface SearchFormProps {
   /** Whether the topic has a key index, which streams require. */
   readonly hasIndex: boolean
   /** Called when the user resubmits an unchanged search. */
-  readonly onAgain: () => void
+  readonly onRetry: () => void
 }
 
-function SearchForm({ place, partitions, hasIndex, onAgain }: SearchFormProps): VNode {
+function SearchForm({ place, partitions, hasIndex, onRetry }: SearchFormProps): VNode {
   const { query, path } = place
   const search = (form: HTMLFormElement, live: string): void => {
     const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]))
     const address = link(path, { ...values, live, ...(live !== '' && { since: '', until: '' }) })
-    if (address === location.hash) onAgain()
+    if (address === location.hash) onRetry()
     else go(address)
   }
   const field = (name: string): string => query.get(name) ?? ''
@@ -236,7 +236,7 @@ function Progress({ query, state, place, search }: ProgressProps): VNode {
           </span>
         </p>
       )}
-      {error !== undefined && <Problem error={error} {...(!isRunning && { onAgain: () => void search?.run() })} />}
+      {error !== undefined && <Problem error={error} {...(!isRunning && { onRetry: () => void search?.run() })} />}
       {isSaving && <SaveDialog topic={query.topic} records={records} onClose={() => setSaving(false)} />}
     </>
   )

@@ -15,7 +15,7 @@ interface SaveDialogProps {
 }
 
 /** Records per request, kept low because each value may be a megabyte. */
-const AT_ONCE = 20
+const RECORDS_PER_REQUEST = 20
 
 export function SaveDialog({ topic, records, onClose }: SaveDialogProps): VNode {
   const [format, setFormat] = useState('ndjson')
@@ -24,13 +24,13 @@ export function SaveDialog({ topic, records, onClose }: SaveDialogProps): VNode 
     const asLines = format === 'ndjson'
     const lines: string[] = []
     const whole: FoundRecord[] = []
-    for (let at = 0; at < records.length; at += AT_ONCE) {
-      const some = records.slice(at, at + AT_ONCE)
+    for (let at = 0; at < records.length; at += RECORDS_PER_REQUEST) {
+      const some = records.slice(at, at + RECORDS_PER_REQUEST)
       const places = some.map(({ partition, record }) => ({ partition, offset: record!.offset }))
       const answer = await call('ConsoleService', 'getRecords', { topic, records: places, asLines })
       lines.push(...answer.lines.map(line => `${line}\n`))
       whole.push(...answer.records)
-      setDone(Math.min(records.length, at + AT_ONCE))
+      setDone(Math.min(records.length, at + RECORDS_PER_REQUEST))
     }
     saveFile(`${topic}.${format}`, asLines ? lines : [csvOf(whole)])
   }

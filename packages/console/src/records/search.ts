@@ -62,7 +62,7 @@ const RECORDS_MAX = 2_000
 const LIVE_MS = 500
 /** Maximum records per poll in live mode. */
 const LIVE_RECORDS = 25
-const AGAIN_MS = 1_000
+const RETRY_MS = 1_000
 
 export class Search {
   readonly #query: SearchQuery
@@ -89,7 +89,7 @@ export class Search {
     try {
       while (!stop.signal.aborted && !this.#state.isFinished) {
         if (!isLive && this.#state.records.length >= enough) break
-        const pauseMs = await this.#look(stop.signal)
+        const pauseMs = await this.#poll(stop.signal)
         if (pauseMs > 0) await new Promise(resolve => setTimeout(resolve, pauseMs))
       }
     } catch (error) {
@@ -104,18 +104,18 @@ export class Search {
    * Sends one search request.
    * @returns the delay before the next one
    */
-  async #look(signal: AbortSignal): Promise<number> {
+  async #poll(signal: AbortSignal): Promise<number> {
     const { isLive } = this.#query
     try {
       const answer = await call('ConsoleService', 'searchRecords', this.#request(), signal)
       if (isLive) this.#addLive(answer)
       else this.#add(answer)
-      return isLive ? LIVE_MS : answer.nodesMissing.length > 0 || isStuck(answer) ? AGAIN_MS : 0
+      return isLive ? LIVE_MS : answer.nodesMissing.length > 0 || isStuck(answer) ? RETRY_MS : 0
     } catch (error) {
       // Retry transient errors; the search resumes from its remaining ranges.
-      if (signal.aborted || !(error instanceof CallError) || !error.mayPass) throw error
+      if (signal.aborted || !(error instanceof CallError) || !error.isRetryable) throw error
       this.#change({ error })
-      return AGAIN_MS
+      return RETRY_MS
     }
   }
 

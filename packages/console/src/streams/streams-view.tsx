@@ -85,10 +85,14 @@ interface StreamTableProps {
 }
 
 function StreamTable({ topic, prefix, state, place }: StreamTableProps): VNode {
-  const { streams, left, isFinished, isIncomplete, isRunning, error, goOn, stop } = useStreamList(topic, prefix, state)
+  const { streams, left, isFinished, isIncomplete, isRunning, error, loadMore, stop } = useStreamList(
+    topic,
+    prefix,
+    state,
+  )
   const [isBySize, setBySize] = useState(false)
   const rows = isBySize ? streams.toSorted((a, b) => Number(b.bytes ?? 0) - Number(a.bytes ?? 0)) : streams
-  const mayGoOn = !isRunning && !isFinished && error === undefined
+  const canLoadMore = !isRunning && !isFinished && error === undefined
   return (
     <>
       {streams.length > 0 && (
@@ -129,8 +133,8 @@ function StreamTable({ topic, prefix, state, place }: StreamTableProps): VNode {
           </Button>
         )}
         {isRunning && left !== undefined && <Button onClick={stop}>Stop</Button>}
-        {mayGoOn && (
-          <Button missing={streams.length < STREAMS_MAX ? undefined : 'search for a prefix'} onClick={goOn}>
+        {canLoadMore && (
+          <Button missing={streams.length < STREAMS_MAX ? undefined : 'search for a prefix'} onClick={loadMore}>
             More
           </Button>
         )}
@@ -143,7 +147,7 @@ function StreamTable({ topic, prefix, state, place }: StreamTableProps): VNode {
           Retention has removed the oldest records. Streams that were created in them are not listed.
         </p>
       )}
-      {error !== undefined && <Problem error={error} onAgain={goOn} />}
+      {error !== undefined && <Problem error={error} onRetry={loadMore} />}
     </>
   )
 }

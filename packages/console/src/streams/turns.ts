@@ -39,8 +39,8 @@ export function turnsOf(chunks: readonly ViewedChunk[], contentType: string, isJ
     const { chunk, isInherited } = viewed
     const timeMs = Number(chunk!.timestamp)
     const last = turns.at(-1)
-    const goesOn = part !== undefined && part === openPart
-    if (goesOn && last?.isInherited === isInherited && timeMs - last.lastMs < PAUSE_MS)
+    const continues = part !== undefined && part === openPart
+    if (continues && last?.isInherited === isInherited && timeMs - last.lastMs < PAUSE_MS)
       turns[turns.length - 1] = { ...last, lastMs: timeMs, chunks: last.chunks + 1, text: last.text + text }
     else turns.push({ offset: chunk!.offset, firstMs: timeMs, lastMs: timeMs, chunks: 1, kind, text, isInherited })
     openPart = part

@@ -16,7 +16,7 @@ interface ListState {
 export interface StreamList extends ListState {
   readonly isRunning: boolean
   readonly error: CallError | undefined
-  readonly goOn: () => void
+  readonly loadMore: () => void
   readonly stop: () => void
 }
 
@@ -56,9 +56,9 @@ export function useStreamList(topic: string, prefix: string, wantedState: string
     )
     return () => stop.abort()
   }, [state, isRunning])
-  const goOn = (): void => {
+  const loadMore = (): void => {
     setError(undefined)
     setWanted(state.streams.length + ENOUGH)
   }
-  return { ...state, isRunning, error, goOn, stop: () => setWanted(0) }
+  return { ...state, isRunning, error, loadMore, stop: () => setWanted(0) }
 }

@@ -76,7 +76,7 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
                   <DueCell {...scheduled} />
                   <td class="code cut">{oneLine(scheduled.id)}</td>
                   <td class="code cut">{oneLine(scheduled.key ?? '')}</td>
-                  <td class="minor">{againText(scheduled)}</td>
+                  <td class="minor">{recurrenceText(scheduled)}</td>
                   <td class="n">
                     <Button missing={missing('append')} onClick={() => setChosen(scheduled)}>
                       Cancel…
@@ -111,7 +111,7 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
           onSubmit={() => cancel(chosen)}
           onClose={() => setChosen(undefined)}
         >
-          <p>{againText(chosen) === '' ? 'The record is never appended.' : 'The record never comes again.'}</p>
+          <p>{recurrenceText(chosen) === '' ? 'The record is never appended.' : 'The record never comes again.'}</p>
         </FormDialog>
       )}
       {isCancellingMany && (
@@ -174,7 +174,7 @@ async function readPage(path: string, after: string, signal: AbortSignal): Promi
   }
 }
 
-function againText({ cron, timeZone, everyMs, until, times, timesLeft, overlap, skipped }: Scheduled): string {
+function recurrenceText({ cron, timeZone, everyMs, until, times, timesLeft, overlap, skipped }: Scheduled): string {
   return [
     cron !== undefined && `${cron}, ${timeZone}`,
     everyMs !== undefined && `every ${duration(everyMs)}`,

@@ -47,7 +47,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
   )
   const [trimmed, setTrimmed] = useState<Partition>()
   const needs = missing('manage')
-  const silent = useSilentNodes()
+  const silent = useUnreachableNodes()
   return (
     <section class="sheet" aria-label="Partitions">
       <Freshness {...polled} />
@@ -113,7 +113,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
 }
 
 /** Returns the ids of unreachable nodes. Empty if the caller lacks the `monitor` permission. */
-function useSilentNodes(): readonly number[] {
+function useUnreachableNodes(): readonly number[] {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
   const { data } = usePoll(
     async signal => (mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : undefined),

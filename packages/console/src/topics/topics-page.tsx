@@ -49,11 +49,11 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
   const rates = useRates(Object.fromEntries(whole.map(({ name, appended }) => [name, Number(appended)])), polled.atMs)
   const columns = [
     { title: 'Topic', order: 'name' },
-    { title: 'Records', order: 'records', isNumber: true, isFalling: true },
-    { title: 'Size', order: 'bytes', isNumber: true, isFalling: true, isMinor: true },
-    { title: 'Appended', order: 'rate', isNumber: true, isFalling: true },
-    { title: 'Newest', order: 'newest', isNumber: true, isFalling: true, isMinor: true },
-    { title: 'Groups', order: 'groups', isNumber: true, isFalling: true, isMinor: true },
+    { title: 'Records', order: 'records', isNumber: true, isDescending: true },
+    { title: 'Size', order: 'bytes', isNumber: true, isDescending: true, isMinor: true },
+    { title: 'Appended', order: 'rate', isNumber: true, isDescending: true },
+    { title: 'Newest', order: 'newest', isNumber: true, isDescending: true, isMinor: true },
+    { title: 'Groups', order: 'groups', isNumber: true, isDescending: true, isMinor: true },
     { title: 'Kept', isMinor: true },
   ]
   return (

@@ -27,11 +27,11 @@ const [T8, T9, T10, T11] = [TABLES[8]!, TABLES[9]!, TABLES[10]!, TABLES[11]!]
 const [T12, T13, T14, T15] = [TABLES[12]!, TABLES[13]!, TABLES[14]!, TABLES[15]!]
 
 /** Whether the CPU is little-endian, which the word-wise CRC loop requires. */
-const HAS_WORDS = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
+const IS_LITTLE_ENDIAN = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 export function crc32c(bytes: Uint8Array): number {
   const aligned = -bytes.byteOffset & 3
-  if (!HAS_WORDS || bytes.length < aligned) return ~bytewise(-1, bytes, 0, bytes.length) >>> 0
+  if (!IS_LITTLE_ENDIAN || bytes.length < aligned) return ~bytewise(-1, bytes, 0, bytes.length) >>> 0
   let crc = bytewise(-1, bytes, 0, aligned)
   const count = ((bytes.length - aligned) >>> 4) * 4
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + aligned, count)

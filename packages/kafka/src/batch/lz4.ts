@@ -4,8 +4,8 @@
  */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
+import { BLOCK_BYTES, findMatches, MATCH_BYTES_MIN } from './match-finder.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
-import { BLOCK_BYTES, findRepetitions, MATCH_BYTES_MIN } from './repetitions.ts'
 
 const MARK = 0x184d_2204
 const UNPACKED_BLOCK = 0x8000_0000
@@ -104,7 +104,7 @@ function packBlock(block: Uint8Array): Uint8Array {
     addLongLength(to - from)
     out.add(block, from, to - from)
   }
-  const rest = findRepetitions(block, (from, at, distance, length) => {
+  const rest = findMatches(block, (from, at, distance, length) => {
     addLiterals(from, at, length - MATCH_BYTES_MIN)
     out.addByte(distance)
     out.addByte(distance >>> 8)

@@ -38,7 +38,7 @@ export class Output {
   }
 
   add(source: Uint8Array, from: number, bytes: number): void {
-    const buffer = this.makeRoom(bytes)
+    const buffer = this.reserve(bytes)
     const at = this.#length
     if (bytes > LOOP_BYTES_MAX) buffer.set(source.subarray(from, from + bytes), at)
     else for (let i = 0; i < bytes; i++) buffer[at + i] = source[from + i]!
@@ -47,7 +47,7 @@ export class Output {
 
   /** Appends the lowest 8 bits of `value`. */
   addByte(value: number): void {
-    this.makeRoom(1)[this.#length++] = value
+    this.reserve(1)[this.#length++] = value
   }
 
   /**
@@ -57,7 +57,7 @@ export class Output {
   repeat(distance: number, bytes: number): void {
     const at = this.#length
     if (distance === 0 || distance > at) throw corrupt('the compressed data refers to bytes before its beginning')
-    const buffer = this.makeRoom(bytes)
+    const buffer = this.reserve(bytes)
     if (distance >= bytes && bytes > LOOP_BYTES_MAX) buffer.copyWithin(at, at - distance, at - distance + bytes)
     else for (let i = at; i < at + bytes; i++) buffer[i] = buffer[i - distance]!
     this.#length += bytes
@@ -67,7 +67,7 @@ export class Output {
    * Grows the buffer to hold `bytes` more.
    * @throws BatchError if that exceeds the size limit
    */
-  makeRoom(bytes: number): Uint8Array {
+  reserve(bytes: number): Uint8Array {
     const needed = this.#length + bytes
     if (needed <= this.#buffer.length) return this.#buffer
     if (needed > this.#bytesMax) throw tooLarge(this.#bytesMax)

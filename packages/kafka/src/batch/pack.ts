@@ -7,7 +7,7 @@ import { packSnappy } from './snappy.ts'
 import type { Compression } from './unpack.ts'
 
 /** Input up to this size is compressed synchronously, which takes about a millisecond at most. */
-const AT_ONCE_BYTES_MAX = 32_768
+const SYNC_BYTES_MAX = 32_768
 /** The zlib chunk size. Each chunk costs one round trip to the thread pool. */
 const CHUNK_BYTES = 262_144
 const GZIP_LEVEL = 4
@@ -21,7 +21,7 @@ export async function pack(plain: Uint8Array, compression: Compression, pause: P
   if (compression === 'snappy') return await inSteps(packSnappy(plain), pause)
   if (compression === 'lz4') return await inSteps(packLz4(plain), pause)
   const isGzip = compression === 'gzip'
-  if (plain.length <= AT_ONCE_BYTES_MAX)
+  if (plain.length <= SYNC_BYTES_MAX)
     return isGzip ? zlib.gzipSync(plain, { level: GZIP_LEVEL }) : zlib.zstdCompressSync(plain)
   const packed = threadIsFree.then(() =>
     isGzip

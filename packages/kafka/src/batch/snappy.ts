@@ -4,8 +4,8 @@
  */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
+import { BLOCK_BYTES, findMatches } from './match-finder.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
-import { BLOCK_BYTES, findRepetitions } from './repetitions.ts'
 
 /** Magic bytes of snappy-java's framing. Two version numbers follow them. */
 const JAVA_MARK = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
@@ -44,7 +44,7 @@ function* openBlock(packed: Uint8Array, out: Output): Steps<void> {
     return value
   }
   const length = readLength(next)
-  out.makeRoom(length)
+  out.reserve(length)
   const start = out.length
   const end = start + length
   while (at < packed.length) {
@@ -87,7 +87,7 @@ export function* packSnappy(plain: Uint8Array): Steps<Uint8Array> {
   for (let start = 0; start < plain.length; start += BLOCK_BYTES) {
     if (start > 0) yield
     const part = plain.subarray(start, start + BLOCK_BYTES)
-    const rest = findRepetitions(part, (from, at, distance, bytes) => {
+    const rest = findMatches(part, (from, at, distance, bytes) => {
       addLiteral(out, part, from, at - from)
       for (let left = bytes; left > 0; left -= COPY_BYTES_MAX) addCopy(out, distance, Math.min(left, COPY_BYTES_MAX))
     })

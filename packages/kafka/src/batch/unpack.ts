@@ -21,7 +21,7 @@ const ZSTD =
  * Input up to this size is decompressed synchronously: that takes a few milliseconds at most, usually less than using
  * the thread pool.
  */
-const AT_ONCE_BYTES_MAX = 32_768
+const SYNC_BYTES_MAX = 32_768
 /** The zlib chunk size. Each chunk costs one round trip to the thread pool. */
 const CHUNK_BYTES = 524_288
 
@@ -39,7 +39,7 @@ export async function unpack(
   if (open === undefined)
     throw new BatchError('unknown-compression', `this node runs on Node.js ${process.version}, which cannot open zstd`)
   try {
-    if (packed.length <= AT_ONCE_BYTES_MAX) return open.now(packed, { maxOutputLength: bytesMax })
+    if (packed.length <= SYNC_BYTES_MAX) return open.now(packed, { maxOutputLength: bytesMax })
     return await open.later(packed, { maxOutputLength: bytesMax, chunkSize: CHUNK_BYTES })
   } catch (error) {
     if (!(error instanceof Error)) throw error

@@ -42,20 +42,20 @@ export class Writer {
   }
 
   int8(value: number): void {
-    this.#at = this.#room(1).writeInt8(value, this.#at)
+    this.#at = this.#reserve(1).writeInt8(value, this.#at)
   }
 
   int16(value: number): void {
-    this.#at = this.#room(2).writeInt16BE(value, this.#at)
+    this.#at = this.#reserve(2).writeInt16BE(value, this.#at)
   }
 
   int32(value: number): void {
-    this.#at = this.#room(4).writeInt32BE(value, this.#at)
+    this.#at = this.#reserve(4).writeInt32BE(value, this.#at)
   }
 
   int64(value: number): void {
     const high = Math.floor(value / TWO_32)
-    this.#room(8).writeInt32BE(high, this.#at)
+    this.#reserve(8).writeInt32BE(high, this.#at)
     this.#at = this.#buffer.writeUInt32BE(value - high * TWO_32, this.#at + 4)
   }
 
@@ -65,7 +65,7 @@ export class Writer {
   }
 
   uvarint(value: number): void {
-    const buffer = this.#room(NUMBER_BYTES_MAX)
+    const buffer = this.#reserve(NUMBER_BYTES_MAX)
     let rest = value
     while (rest >= 0x80) {
       buffer[this.#at++] = (rest % 0x80) | 0x80
@@ -82,11 +82,11 @@ export class Writer {
       this.#notCopied += value.length
       return
     }
-    this.#room(value.length).set(value, this.#at)
+    this.#reserve(value.length).set(value, this.#at)
     this.#at += value.length
   }
 
-  #room(bytes: number): Buffer {
+  #reserve(bytes: number): Buffer {
     if (this.#at + bytes <= this.#buffer.length) return this.#buffer
     if (this.#at >= PART_BYTES) this.#endPart()
     const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, this.#at + bytes))

@@ -41,13 +41,13 @@ const NEVER = Number.POSITIVE_INFINITY
  * Maximum lifetime of a pending member id. A client normally rejoins with it immediately, and blocks the rebalance
  * until then.
  */
-const PROMISE_MS_MAX = 30_000
+const PENDING_ID_MS_MAX = 30_000
 
 export class ClassicGroup {
   readonly #options: ClassicGroupOptions
   readonly #members = new Map<string, GroupMember>()
   /** Pending member ids, issued with MEMBER_ID_REQUIRED, and their deadlines. */
-  readonly #promised = new Map<string, number>()
+  readonly #pendingIds = new Map<string, number>()
   #state: ClassicState = 'Empty'
   #generation = 0
   #leader = ''
@@ -86,14 +86,14 @@ export class ClassicGroup {
 
   /** Whether the consumer group has no members and no pending member ids. */
   get isEmpty(): boolean {
-    return this.#members.size + this.#promised.size === 0
+    return this.#members.size + this.#pendingIds.size === 0
   }
 
   /** When `tick` has to be called. */
   get nextMs(): number {
     const lost = this.members.map(({ lostMs }) => lostMs)
     const gather = this.#state === 'PreparingRebalance' && this.#canBegin ? this.#gatherUntilMs : NEVER
-    return Math.min(this.#joinByMs, this.#syncByMs, gather, ...this.#promised.values(), ...lost)
+    return Math.min(this.#joinByMs, this.#syncByMs, gather, ...this.#pendingIds.values(), ...lost)
   }
 
   /**
@@ -109,10 +109,10 @@ export class ClassicGroup {
       // Members from another coordinator keep their ids; otherwise two concurrent requests of one client would create
       // two members. A member that has left cannot rejoin through a delayed request.
       const member = this.#members.get(memberId)
-      const isPromised = this.#promised.delete(memberId)
+      const isPending = this.#pendingIds.delete(memberId)
       if (member !== undefined) return this.#joinAgain(member, request, nowMs, answer) ? memberId : undefined
-      if (isPromised || !this.#options.isOwnId(memberId)) {
-        this.#add(memberId, request, nowMs, answer, isPromised ? 0 : regatherMs(request))
+      if (isPending || !this.#options.isOwnId(memberId)) {
+        this.#add(memberId, request, nowMs, answer, isPending ? 0 : regatherMs(request))
         return memberId
       }
       answer(refusedJoin(KafkaError.UNKNOWN_MEMBER_ID, memberId))
@@ -143,7 +143,7 @@ export class ClassicGroup {
       this.#state = 'Stable'
       this.#syncByMs = NEVER
     }
-    for (const waiting of this.members) if (waiting.isSyncing) this.#tellAssignment(waiting, nowMs)
+    for (const waiting of this.members) if (waiting.isSyncing) this.#sendAssignment(waiting, nowMs)
   }
 
   heartbeat(position: MemberPosition, nowMs: number): KafkaError {
@@ -159,7 +159,7 @@ export class ClassicGroup {
    */
   checkCommit(position: MemberPosition, nowMs: number): KafkaError {
     if (this.#isFenced(position.memberId, position.instanceId)) return KafkaError.FENCED_INSTANCE_ID
-    if (this.#wasElsewhere(position)) return KafkaError.NONE
+    if (this.#isFromEarlierCoordinator(position)) return KafkaError.NONE
     if (position.generation < 0 && this.#members.size === 0) return KafkaError.NONE
     const refusal = this.#refusal(position)
     if (refusal !== undefined) return refusal
@@ -172,7 +172,7 @@ export class ClassicGroup {
    * @param memberId empty if only the static instance id is known
    */
   leave(memberId: string, instanceId: string | null, nowMs: number): KafkaError {
-    if (this.#promised.has(memberId)) {
+    if (this.#pendingIds.has(memberId)) {
       this.expel([memberId], nowMs)
       return KafkaError.NONE
     }
@@ -185,7 +185,7 @@ export class ClassicGroup {
 
   /** Removes members and pending member ids. */
   expel(ids: readonly string[], nowMs: number): void {
-    for (const id of ids) if (this.#promised.has(id)) this.#forget(id)
+    for (const id of ids) if (this.#pendingIds.has(id)) this.#forget(id)
     this.#remove(
       ids.flatMap(id => this.#members.get(id) ?? []),
       nowMs,
@@ -194,7 +194,7 @@ export class ClassicGroup {
   }
 
   tick(nowMs: number): void {
-    for (const [id, untilMs] of this.#promised) if (untilMs <= nowMs) this.#forget(id)
+    for (const [id, untilMs] of this.#pendingIds) if (untilMs <= nowMs) this.#forget(id)
     const isLate = ({ isSyncing }: GroupMember): boolean => this.#syncByMs <= nowMs && !isSyncing
     this.#remove(
       this.members.filter(member => member.lostMs <= nowMs || isLate(member)),
@@ -206,7 +206,7 @@ export class ClassicGroup {
         this.members.filter(({ isJoining, request }) => !isJoining && request.instanceId === null),
         nowMs,
       )
-      for (const id of this.#promised.keys()) this.#forget(id)
+      for (const id of this.#pendingIds.keys()) this.#forget(id)
       this.#begin(nowMs)
     } else this.#beginIfReady(nowMs)
   }
@@ -214,12 +214,12 @@ export class ClassicGroup {
   /** Closes the consumer group on this coordinator, and fails all pending requests with `error`. */
   close(error: KafkaError): void {
     for (const member of this.members) member.refuse(error)
-    for (const id of [...this.#members.keys(), ...this.#promised.keys()]) this.#forget(id)
+    for (const id of [...this.#members.keys(), ...this.#pendingIds.keys()]) this.#forget(id)
   }
 
   #forget(id: string): void {
     this.#members.delete(id)
-    this.#promised.delete(id)
+    this.#pendingIds.delete(id)
     this.#options.onGone(id)
   }
 
@@ -230,7 +230,7 @@ export class ClassicGroup {
     if (known !== undefined) this.#replace(known, id, request, nowMs, answer)
     else if (instanceId !== null || !needsId) this.#add(id, request, nowMs, answer)
     else {
-      this.#promised.set(id, nowMs + Math.min(sessionTimeoutMs, PROMISE_MS_MAX))
+      this.#pendingIds.set(id, nowMs + Math.min(sessionTimeoutMs, PENDING_ID_MS_MAX))
       answer(refusedJoin(KafkaError.MEMBER_ID_REQUIRED, id))
     }
     return id
@@ -287,7 +287,7 @@ export class ClassicGroup {
    * @returns whether the request replaced the member's previous one
    */
   #joinAgain(member: GroupMember, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): boolean {
-    const isSame = member.saysTheSame(request)
+    const isSame = member.hasSameProtocols(request)
     // An unchanged join means that the last response was lost, except from the group's leader, which wants a rebalance.
     const knowsGeneration = this.#state === 'Stable' && member.id !== this.#leader
     if (isSame && (this.#state === 'CompletingRebalance' || knowsGeneration)) {
@@ -330,7 +330,7 @@ export class ClassicGroup {
   }
 
   get #canBegin(): boolean {
-    return this.#promised.size === 0 && this.members.every(({ isJoining }) => isJoining)
+    return this.#pendingIds.size === 0 && this.members.every(({ isJoining }) => isJoining)
   }
 
   #beginIfReady(nowMs: number): void {
@@ -395,7 +395,7 @@ export class ClassicGroup {
     }
   }
 
-  #tellAssignment(member: GroupMember, nowMs: number): void {
+  #sendAssignment(member: GroupMember, nowMs: number): void {
     const { assignment } = member
     const answer = { error: KafkaError.NONE, protocolType: this.#protocolType, protocol: this.#protocol, assignment }
     member.answerSync(answer, nowMs)
@@ -433,7 +433,9 @@ export class ClassicGroup {
     if (this.#isFenced(memberId, instanceId)) return KafkaError.FENCED_INSTANCE_ID
     if (this.#find(memberId, instanceId)?.id === memberId)
       return generation === this.#generation ? undefined : KafkaError.ILLEGAL_GENERATION
-    return this.#wasElsewhere({ generation }) ? KafkaError.REBALANCE_IN_PROGRESS : KafkaError.UNKNOWN_MEMBER_ID
+    return this.#isFromEarlierCoordinator({ generation })
+      ? KafkaError.REBALANCE_IN_PROGRESS
+      : KafkaError.UNKNOWN_MEMBER_ID
   }
 
   #syncRefusal(request: SyncRequest): KafkaError | undefined {
@@ -444,7 +446,7 @@ export class ClassicGroup {
     return this.#state === 'PreparingRebalance' ? KafkaError.REBALANCE_IN_PROGRESS : undefined
   }
 
-  #wasElsewhere({ generation }: Pick<MemberPosition, 'generation'>): boolean {
+  #isFromEarlierCoordinator({ generation }: Pick<MemberPosition, 'generation'>): boolean {
     return generation >= 0 && generation < this.#options.firstGeneration
   }
 }
@@ -458,7 +460,7 @@ function regatherMs({ protocolType, sessionTimeoutMs, rebalanceTimeoutMs }: Join
   return protocolType === CONSUMER_PROTOCOL ? 0 : Math.min(sessionTimeoutMs, rebalanceTimeoutMs)
 }
 
-/** @param said the value in the request; null if the client omitted it */
-function isOther(said: string | null, known: string): boolean {
-  return said !== null && said !== known
+/** @param requested the value in the request; null if the client omitted it */
+function isOther(requested: string | null, known: string): boolean {
+  return requested !== null && requested !== known
 }

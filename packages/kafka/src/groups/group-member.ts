@@ -76,7 +76,7 @@ export class GroupMember {
   request: JoinRequest
   assignment: Uint8Array = NOTHING
   /** When the member's session expires unless it sends another request. */
-  #silentMs: number
+  #sessionDeadlineMs: number
   /** Callbacks of pending join requests. A client that retries has several, and all get the same response. */
   #joined: ((answer: JoinAnswer) => void)[] = []
   #synced: ((answer: SyncAnswer) => void)[] = []
@@ -84,7 +84,7 @@ export class GroupMember {
   constructor(id: string, request: JoinRequest, nowMs: number) {
     this.id = id
     this.request = request
-    this.#silentMs = nowMs + request.sessionTimeoutMs
+    this.#sessionDeadlineMs = nowMs + request.sessionTimeoutMs
   }
 
   get isJoining(): boolean {
@@ -97,11 +97,11 @@ export class GroupMember {
 
   /** When the member's session expires. It never expires while a join or sync request is pending. */
   get lostMs(): number {
-    return this.isJoining || this.isSyncing ? Number.POSITIVE_INFINITY : this.#silentMs
+    return this.isJoining || this.isSyncing ? Number.POSITIVE_INFINITY : this.#sessionDeadlineMs
   }
 
   noteActivity(nowMs: number): void {
-    this.#silentMs = nowMs + this.request.sessionTimeoutMs
+    this.#sessionDeadlineMs = nowMs + this.request.sessionTimeoutMs
   }
 
   metadataFor(protocol: string): Uint8Array {
@@ -109,7 +109,7 @@ export class GroupMember {
   }
 
   /** Whether a join request has the same protocols and metadata as the member's previous one. */
-  saysTheSame({ protocols }: JoinRequest): boolean {
+  hasSameProtocols({ protocols }: JoinRequest): boolean {
     const known = this.request.protocols
     const isSame = ({ name, metadata }: GroupProtocol, at: number): boolean =>
       known[at]?.name === name && Buffer.compare(known[at].metadata, metadata) === 0
@@ -130,14 +130,14 @@ export class GroupMember {
     const joined = this.#joined
     this.#joined = []
     this.noteActivity(nowMs)
-    for (const tell of joined) tell(answer)
+    for (const respond of joined) respond(answer)
   }
 
   answerSync(answer: SyncAnswer, nowMs: number): void {
     const synced = this.#synced
     this.#synced = []
     this.noteActivity(nowMs)
-    for (const tell of synced) tell(answer)
+    for (const respond of synced) respond(answer)
   }
 
   /** Fails the member's pending join and sync requests. */
@@ -146,8 +146,8 @@ export class GroupMember {
     const synced = this.#synced
     this.#joined = []
     this.#synced = []
-    for (const tell of joined) tell(refusedJoin(error, this.id))
-    for (const tell of synced) tell(refusedSync(error))
+    for (const respond of joined) respond(refusedJoin(error, this.id))
+    for (const respond of synced) respond(refusedSync(error))
   }
 }
 

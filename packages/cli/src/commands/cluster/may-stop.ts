@@ -27,7 +27,7 @@ export function mayStopCommand(terminal: Terminal, setExitCode: (code: ExitCode)
     )
     .action(async (node: number, { json = false, wait, ...flags }: MayStopOptions) => {
       const request = new StopRequest(clusterOf(flags), node)
-      const verdict = await (wait === undefined ? request.look() : awaited(terminal, request, wait))
+      const verdict = await (wait === undefined ? request.check() : awaited(terminal, request, wait))
       if (json) terminal.print(JSON.stringify({ node, ...verdict }))
       else printVerdict(terminal, node, verdict)
       if (!verdict.mayStop) setExitCode(EXIT.failed)

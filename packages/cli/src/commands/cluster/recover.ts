@@ -38,9 +38,9 @@ async function recover(terminal: Terminal, { dataDir, acceptDataLoss = false, js
 }
 
 function refusal(dataDir: string): CliError {
-  const look = 'compare this with the other survivors and with your backups'
+  const advice = 'compare this with the other survivors and with your backups'
   return new CliError(
-    `the node is not recovered yet: ${look}, then say millrace cluster recover --data-dir ${dataDir} --accept-data-loss`,
+    `the node is not recovered yet: ${advice}, then say millrace cluster recover --data-dir ${dataDir} --accept-data-loss`,
     EXIT.usage,
   )
 }

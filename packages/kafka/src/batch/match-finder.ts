@@ -25,7 +25,7 @@ type OnMatch = (from: number, at: number, distance: number, length: number) => v
  * @param block at most {@link BLOCK_BYTES} bytes
  * @returns the position of the literals after the last match
  */
-export function findRepetitions(block: Uint8Array, onMatch: OnMatch): number {
+export function findMatches(block: Uint8Array, onMatch: OnMatch): number {
   const view = new DataView(block.buffer, block.byteOffset, block.length)
   const lastStart = block.length - START_MARGIN
   const lastEnd = block.length - END_MARGIN
