@@ -57,7 +57,7 @@ test('a drain warns that the catalogue of two nodes needs both', { tags: ['slow'
   onTestFinished(() => cluster.close())
   await Promise.all([1, 2].map(node => cluster.start(node)))
   await expect.poll(async () => (await run('upgrade', urlOf(1))).output).toContain('the highest')
-  expect((await run('drain-node 2', urlOf(1))).output).toMatch(/stand still while it is down: .*catalogue/)
+  expect((await run('drain-node 2', urlOf(1))).output).toMatch(/are unavailable while it is down: .*catalogue/)
 })
 
 describe('a cluster of three nodes', { tags: ['slow'] }, () => {

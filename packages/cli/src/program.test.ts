@@ -53,7 +53,7 @@ describe('the command line', () => {
     [['append', 'demo', '--expect', '41'], /--expect is a condition on a key: add --key/],
     [['append', 'demo', '--key', 'k', '--expect', '4.1'], /--expect: "4.1" is not an offset such as 41, .*/],
     [['append', 'demo', '--key', ''], /--key is empty.*/],
-    [['append', 'demo', '--literal-key'], /--literal-key belongs to --key/],
+    [['append', 'demo', '--literal-key'], /--literal-key needs --key/],
     [['get', 'demo'], /missing required argument 'KEY'/],
     [['get', 'demo', 'k', '--position', '--json'], /.*cannot be used with option '--json'/],
     [['tail', 'demo', '--from', '7'], /--from OFFSET needs --partition.*/],
@@ -68,7 +68,7 @@ describe('the command line', () => {
     [['bench', 'append', '--batch', '0'], /--batch: "0" is not a whole number from 1 to 100000/],
     [
       ['bench', 'append', '--in-flight', '5000'],
-      /5000 calls of 500 records of 1\.0 KiB are 2\.4 GiB under way.*lower .*/,
+      /5000 calls of 500 records of 1\.0 KiB are 2\.4 GiB in flight.*lower .*/,
     ],
     [['bench', 'append', '--size', '1KiB'], /--size 1\.0 KiB is less than one call of 500 records/],
     [['bench', 'latency', '--partitions', '2'], /--partitions: latency is measured in one partition/],

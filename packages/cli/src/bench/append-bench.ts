@@ -112,7 +112,7 @@ export class AppendBench implements Caller {
       return stored >= acknowledged
     }
     try {
-      await waitFor(enough, { what: 'all acknowledged records to be there', timeoutMs: FOLLOWER_LAG_MS })
+      await waitFor(enough, { what: 'all acknowledged records to be visible', timeoutMs: FOLLOWER_LAG_MS })
     } catch (error) {
       // A timeout is not an error: the result reports the missing records.
       if (!(error instanceof CliError)) throw error

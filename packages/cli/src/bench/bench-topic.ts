@@ -95,7 +95,7 @@ export class BenchTopic {
       ['--replication', replication, this.replication],
     ] as const) {
       if (wanted === undefined || wanted === there) continue
-      const what = `topic ${this.name} is there with ${there}`
+      const what = `topic ${this.name} exists with ${there}`
       throw new CliError(`${option} ${wanted}: ${what}; leave the option out, or name another topic`, EXIT.usage)
     }
   }
@@ -118,7 +118,7 @@ export class BenchTopic {
   #foreign(partition: number, offset: number): CliError {
     const where = `partition ${partition}, offset ${offset}`
     return new CliError(
-      `topic ${this.name} has records that millrace bench did not append (${where}), and is left alone: name another, or none to have one made`,
+      `topic ${this.name} has records that millrace bench did not append (${where}), and is left alone: name another, or omit --topic to create one`,
       EXIT.usage,
     )
   }

@@ -23,7 +23,7 @@ export class StampedRecords {
    */
   constructor(recordBytes: number, template: Buffer = randomBytes(recordBytes)) {
     if (recordBytes < RECORD_BYTES_MIN)
-      throw new RangeError(`a record of ${recordBytes} bytes has no room for its stamp`)
+      throw new RangeError(`a record of ${recordBytes} bytes is too small for its stamp`)
     this.recordBytes = recordBytes
     this.#template = template
   }

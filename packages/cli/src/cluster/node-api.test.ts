@@ -63,7 +63,7 @@ test('a change whose answer is lost is not made again on another node', async ()
   await expect(createTopic(clusterTarget(urls), { name: 'orders' })).rejects.toMatchObject({
     code: 'CONNECTION_LOST',
     outcome: 'unknown',
-    message: `${urls[0]} does not answer, and may have done what it was asked for: look before you try again`,
+    message: `${urls[0]} does not answer, and may have applied the change: check before you retry`,
   })
   expect(calls).toEqual(['DescribeCluster', 'CreateTopic'])
 })

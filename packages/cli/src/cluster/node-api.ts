@@ -124,7 +124,7 @@ export function change<M extends DescMethodUnary>(
     await call(node, DESCRIBE, {}, QUERY_TIMEOUT_MS)
     return await call(node, method, request, timeoutMs).catch((error: unknown) => {
       if (!(error instanceof MillraceError && error.code === 'UNREACHABLE')) throw error
-      const message = `${error.message}, and may have done what it was asked for: look before you try again`
+      const message = `${error.message}, and may have applied the change: check before you retry`
       throw new MillraceError('CONNECTION_LOST', message, { cause: error })
     })
   })

@@ -51,26 +51,26 @@ export function appendCommand(terminal: Terminal): Command {
       .option('--json', 'records are JSON; the summary is JSON too')
       .option(
         '--key <KEY>',
-        'the key of all records; with a dot first, such as .user.id, the field of each JSON record that has its key (implies --json)',
+        'the key of all records, or the path of the JSON field that holds each key, such as .user.id (implies --json)',
       )
-      .option('--literal-key', '--key is the key itself, also if it begins with a dot or is the name of a field')
+      .option('--literal-key', 'use --key literally, even if it begins with a dot or names a field')
       .addOption(
         new Option(
           '--expect <POSITION>',
-          `store all records or none, and only if their key has no record behind this one: 41, 2:41 as get --position prints it, or none; otherwise the exit code is ${EXIT.conditionFailed}`,
+          `store all records or none, and only if their key has no record after this position: 41, 2:41 (from get --position), or none; otherwise the exit code is ${EXIT.conditionFailed}`,
         )
           .argParser(parseExpected)
           .conflicts(LATER),
       )
       .option(
         '--id <ID>',
-        'store the record once: again within 5 minutes it is not; with one of the options for later it replaces what waits',
+        'deduplicate the record by this id for 5 minutes; when scheduling, replace the scheduled record with this id',
       )
       .option('--array', 'the input is one JSON array, whose items are the records (implies --json)')
       .addOption(new Option('-0, --null', 'records end with a NUL byte instead of a line end').conflicts('array'))
       .addOption(encodingOption('the text'))
       .addOption(
-        new Option('--atomic', 'store all records or none, also in several partitions; at most 2MiB').conflicts([
+        new Option('--atomic', 'store all records or none, even across partitions; at most 2MiB').conflicts([
           ...LATER,
           'id',
         ]),
@@ -163,7 +163,7 @@ async function append(
 function keyOf({ key, literalKey, expect }: AppendFlags): { readonly path?: string; readonly key?: string } {
   if (key === undefined) {
     if (expect !== undefined) throw new CliError('--expect is a condition on a key: add --key', EXIT.usage)
-    if (literalKey === true) throw new CliError('--literal-key belongs to --key', EXIT.usage)
+    if (literalKey === true) throw new CliError('--literal-key needs --key', EXIT.usage)
     return {}
   }
   if (literalKey === true) return { key }

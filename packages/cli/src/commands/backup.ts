@@ -26,13 +26,13 @@ interface RestoreFlags extends SettingFlags {
 }
 
 export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
-  const backup = new Command('backup').description('copy a cluster, check the copy, restore it into a new cluster')
+  const backup = new Command('backup').description('create, verify and restore backups')
   backup.addCommand(
     addClusterOptions(
       new Command('create')
-        .description('copy topics and records of a running cluster into a folder, while appends go on')
-        .requiredOption('--out <DIR>', 'the folder to make; nothing may be there')
-        .option('--topic <NAME>', 'only this topic; repeat it (default: all)', addName)
+        .description('copy topics and records of a running cluster into a folder, while appends continue')
+        .requiredOption('--out <DIR>', 'the folder to create; it must not exist')
+        .option('--topic <NAME>', 'only this topic; repeatable (default: all)', addName)
         .addOption(jsonOption('print the manifest as JSON')),
     ).action((flags: CreateFlags) => withExitCode(create(terminal, flags))),
   )
@@ -47,12 +47,9 @@ export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) 
   )
   backup.addCommand(
     addSettingOptions(new Command('restore'))
-      .description('make the empty data folder of one node of a new cluster from a backup; then serve runs it')
+      .description('restore a backup into the empty data folder of one node of a new cluster')
       .argument('<DIR>', 'a backup; it is verified first')
-      .option(
-        '--cluster-id <ID>',
-        'the same for every node of the new cluster, and never that of an earlier one; the first restore makes one and prints it',
-      )
+      .option('--cluster-id <ID>', 'a new id that all restored nodes share; the first restore generates and prints one')
       .addOption(jsonOption())
       .action((dir: string, flags: RestoreFlags) => withExitCode(restore(terminal, dir, flags))),
   )

@@ -63,7 +63,7 @@ interface Context {
 export function benchCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
   const context: Context = { terminal, setExitCode }
   return new Command('bench')
-    .description('measure how fast a running cluster is, in a topic that is made for it and removed')
+    .description('measure the throughput and latency of a running cluster in a temporary topic')
     .addCommand(appendBenchCommand(context))
     .addCommand(latencyBenchCommand(context))
     .addCommand(readBenchCommand(context))
@@ -73,9 +73,9 @@ function appendBenchCommand(context: Context): Command {
   const command = new Command('append')
     .description('append as fast as possible, or at a rate')
     .addOption(option('--batch <N>', 'records per call', count('--batch', BATCH_RECORDS_MAX), 500))
-    .addOption(option('--in-flight <N>', 'calls under way', count('--in-flight', IN_FLIGHT_CALLS_MAX), 32))
+    .addOption(option('--in-flight <N>', 'calls in flight', count('--in-flight', IN_FLIGHT_CALLS_MAX), 32))
     .option('--rate <N>', 'records per second, sent at a fixed rate even if earlier ones are late', count('--rate'))
-    .addOption(option('--size <SIZE>', 'end after so many bytes of values', size('--size'), 4_096 * MIB, '4GiB'))
+    .addOption(option('--size <SIZE>', 'end after this many bytes of values', size('--size'), 4_096 * MIB, '4GiB'))
     .option('--check', 'read everything back and compare')
   return common(command, '1KiB').action(async (flags: AppendFlags) => {
     const { recordBytes, batch, inFlight, rate, duration, warmUp } = flags
@@ -123,7 +123,7 @@ function latencyBenchCommand(context: Context): Command {
 
 function readBenchCommand(context: Context): Command {
   const command = new Command('read')
-    .description('read a topic from its start, again and again: one of bench append --keep, or a new one')
+    .description('repeatedly read a topic from its start: a new one, or one kept by bench append --keep')
     .addOption(option('--size <SIZE>', 'bytes of values in a new topic', size('--size'), 256 * MIB, '256MiB'))
   return common(command, '1KiB').action(async (flags: Common & { readonly size: number }) => {
     const { recordBytes, warmUp } = flags
@@ -150,12 +150,20 @@ function common(command: Command, recordBytes: string): Command {
   return addClusterOptions(
     command
       .addOption(option('--record-bytes <SIZE>', 'bytes of each value', recordSize, bytes, recordBytes))
-      .addOption(option('--duration <TIME>', 'how long it is measured', duration('--duration', 1), 10_000, '10s'))
-      .addOption(option('--warm-up <TIME>', 'the same before that, unmeasured', duration('--warm-up', 0), 1_000, '1s'))
+      .addOption(option('--duration <TIME>', 'length of the measurement', duration('--duration', 1), 10_000, '10s'))
+      .addOption(option('--warm-up <TIME>', 'length of the unmeasured warm-up', duration('--warm-up', 0), 1_000, '1s'))
       .option('--topic <TOPIC>', 'a topic that is new, empty, or left by millrace bench (default: a new one)')
-      .option('--partitions <N>', 'of a new topic (default: 1)', count('--partitions', LIMITS.partitionsPerTopicMax))
-      .option('--replication <N>', 'of a new topic (default: min(3, nodes))', count('--replication', 9))
-      .option('--keep', 'leave a new topic there')
+      .option(
+        '--partitions <N>',
+        'partitions of a new topic (default: 1)',
+        count('--partitions', LIMITS.partitionsPerTopicMax),
+      )
+      .option(
+        '--replication <N>',
+        'replicas per partition of a new topic (default: min(3, nodes))',
+        count('--replication', 9),
+      )
+      .option('--keep', 'do not delete a new topic afterwards')
       .addOption(jsonOption()),
   )
 }
@@ -306,7 +314,7 @@ function bufferBytes({ callsInFlight, callRecords, recordBytes }: AppendPlan): n
   if (held > HELD_BYTES_MAX) {
     const what = `${callsInFlight} calls of ${callRecords} records of ${formatBytes(recordBytes)}`
     throw new CliError(
-      `${what} are ${formatBytes(held)} under way, and ${formatBytes(HELD_BYTES_MAX)} may be: lower --in-flight, --batch or --record-bytes`,
+      `${what} are ${formatBytes(held)} in flight, and the limit is ${formatBytes(HELD_BYTES_MAX)}: lower --in-flight, --batch or --record-bytes`,
       EXIT.usage,
     )
   }

@@ -54,7 +54,7 @@ export function writeCertificate(dir: string, name: string, issued: Issued, forc
     // A client may have any name, even `ca`, so check the owner before overwriting.
     if (!existsSync(cert) || ownerIn(cert) !== owner) {
       const advice = 'move it away, or choose another folder with --out'
-      throw new CliError(`${existing} is not of ${owner}, and is not replaced: ${advice}`, EXIT.usage)
+      throw new CliError(`${existing} does not belong to ${owner}, and is not replaced: ${advice}`, EXIT.usage)
     }
   }
   return write(dir, name, issued, force)

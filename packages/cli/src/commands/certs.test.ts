@@ -68,7 +68,7 @@ test('a CA is never replaced, and another certificate only by one of the same ow
   expect(await create('ca')).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('ca.crt exists') })
   expect(await create('client', 'ca', '--force')).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining('ca.crt is not of client ca, and is not replaced'),
+    stderr: expect.stringContaining('ca.crt does not belong to client ca, and is not replaced'),
   })
   rmSync(join(dir, 'ca.crt'))
   expect((await create('ca')).exitCode).toBe(2)

@@ -45,7 +45,7 @@ const OWN_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1']
 
 export function certsCommand(terminal: Terminal): Command {
   return new Command('certs')
-    .description('make a CA and certificates for nodes and clients, and show what a certificate says')
+    .description('create a CA and certificates for nodes and clients, and inspect certificates')
     .addCommand(authorityCommand(terminal))
     .addCommand(nodeCommand(terminal))
     .addCommand(clientCommand(terminal))
@@ -54,7 +54,7 @@ export function certsCommand(terminal: Terminal): Command {
 
 function authorityCommand(terminal: Terminal): Command {
   return common(
-    new Command('create-ca').description('make the CA of a new cluster, and print the id of the cluster'),
+    new Command('create-ca').description('create the CA of a new cluster, and print the id of the cluster'),
     3650,
   )
     .addOption(
@@ -63,7 +63,7 @@ function authorityCommand(terminal: Terminal): Command {
         .conflicts('nodes'),
     )
     .addOption(
-      new Option('--nodes <N>', 'nodes that found the cluster, from number 1; a new id is valid for these only')
+      new Option('--nodes <N>', 'number of founding nodes, numbered from 1; a new id is valid only for them')
         .argParser(text => parseCount(text, '--nodes', 1, NODES_MAX))
         .default(3),
     )
@@ -81,7 +81,7 @@ function authorityCommand(terminal: Terminal): Command {
 
 function nodeCommand(terminal: Terminal): Command {
   const command = new Command('create-node')
-    .description('make the certificate of a node')
+    .description('create the certificate of a node')
     .argument('<NODE>', 'number of the node', parseNode)
     .addOption(
       new Option(
@@ -100,14 +100,14 @@ function nodeCommand(terminal: Terminal): Command {
     if (json === true) return terminal.print(JSON.stringify(written))
     noteWritten(terminal, written)
     terminal.note(
-      `bring both to node ${node} with ${join(caDir, 'ca.crt')}, and name them in its settings tls.cert, tls.key and tls.ca`,
+      `copy both to node ${node} with ${join(caDir, 'ca.crt')}, and name them in its settings tls.cert, tls.key and tls.ca`,
     )
   })
 }
 
 function clientCommand(terminal: Terminal): Command {
   const command = new Command('create-client')
-    .description('make a certificate for a client, which names its identity')
+    .description('create a client certificate for an identity')
     .argument('<NAME>', 'name of the identity', parseIdentityName)
   return signed(command).action(async (name: string, { days, caDir, out, force, json }: SignFlags) => {
     const { createClientCertificate, openAuthority } = await import('@millrace/certificates')
@@ -115,13 +115,13 @@ function clientCommand(terminal: Terminal): Command {
     const written = writeCertificate(out, name, await createClientCertificate(authority, name, days), force === true)
     if (json === true) return terminal.print(JSON.stringify(written))
     noteWritten(terminal, written)
-    terminal.note(`what it may do: millrace tokens create ${name} --certificate --allow GRANT`)
+    terminal.note(`to grant permissions: millrace tokens create ${name} --certificate --allow GRANT`)
   })
 }
 
 function showCommand(terminal: Terminal): Command {
   return new Command('show')
-    .description('whose a certificate is, for which names, who signed it, and until when it is valid')
+    .description('show the owner, host names, issuer and expiry of certificates')
     .argument('<FILE...>', 'certificates in PEM')
     .addOption(jsonOption())
     .action((files: readonly string[], { json }: { readonly json?: boolean }) => {
@@ -135,7 +135,7 @@ function showCommand(terminal: Terminal): Command {
 function common(command: Command, days: number): Command {
   return command
     .addOption(
-      new Option('--days <N>', 'how long it is valid')
+      new Option('--days <N>', 'days until the certificate expires')
         .argParser(text => parseCount(text, '--days', 1, DAYS_MAX))
         .default(days),
     )

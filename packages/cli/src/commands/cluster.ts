@@ -22,16 +22,16 @@ interface StatusOptions extends ClusterFlags {
 /** @param setExitCode called with `failed` when the cluster is not healthy, so that scripts can tell */
 export function clusterCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
   const cluster = new Command('cluster').description(
-    'look at the cluster, change who belongs to it and what is where, save what is left of one',
+    'inspect the cluster, change its membership and placement, and recover from data loss',
   )
   for (const command of [...memberCommands(terminal), ...placementCommands(terminal)]) cluster.addCommand(command)
   cluster.addCommand(
     addClusterOptions(
       new Command('status')
-        .description('who leads, who is behind, what is under-replicated; exit code 1 if anything is')
+        .description('show leaders, replica lag and problems; exit code 1 if the cluster is not healthy')
         .addOption(jsonOption())
         .addOption(
-          new Option('--wait [TIME]', 'wait until every replica is in step, for at most this time')
+          new Option('--wait [TIME]', 'wait until every replica is in sync, for at most this time')
             .argParser(parseDuration)
             .preset('5m'),
         ),

@@ -41,25 +41,22 @@ export function consumeCommand(terminal: Terminal): Command {
       .argument('<TOPIC>')
       .argument(
         '[COMMAND...]',
-        'after --: runs once for each record, which it gets on stdin; done is exit code 0, anything else is a failure',
+        'after --: runs once per record, with the record on stdin; exit code 0 marks it done, any other fails it',
       )
-      .addOption(new Option('--group <NAME>', 'members with the same name share the records').makeOptionMandatory())
-      .option(
-        '--name <NAME>',
-        'who this worker is, for people who look at the group (default: host name and process id)',
+      .addOption(
+        new Option('--group <NAME>', 'the consumer group; its members share the records').makeOptionMandatory(),
       )
-      .option('--concurrency <N>', 'records at a time (default: 1)', text =>
+      .option('--name <NAME>', 'name of this worker, for operators (default: host name and process id)')
+      .option('--concurrency <N>', 'records handled concurrently (default: 1)', text =>
         parseCount(text, '--concurrency', 1, 1_000),
       )
       .option(
         '--timeout <DURATION>',
-        'how long COMMAND may take; then its record has failed, and it gets SIGTERM, and SIGKILL 5s later (default: as long as it needs)',
+        'fail the record after this time; COMMAND gets SIGTERM, and SIGKILL 5s later (default: none)',
         text => parseQuantity(text, { kind: 'duration', min: 1 }, '--timeout'),
       )
-      .option(
-        '-n, --count <N>',
-        'end after this many records are done or parked, and those that are being handled then',
-        text => parseCount(text, '--count', 1),
+      .option('-n, --count <N>', 'end after this many records are done or parked; running handlers finish', text =>
+        parseCount(text, '--count', 1),
       )
       .addOption(startOption())
       .addOption(orderOption())

@@ -26,7 +26,7 @@ export function devCommand(terminal: Terminal): Command {
   const fromCommandLine: OptionValueSource = 'cli'
   return new Command('dev')
     .description('start a cluster of node processes on this machine; Ctrl-C stops it')
-    .option('--dir <FOLDER>', 'where it keeps its data between runs', '.millrace')
+    .option('--dir <FOLDER>', 'data folder, kept between runs', '.millrace')
     .option(
       '--port <PORT>',
       'first client port; peer ports are ten higher, admin ports twenty, and those for Kafka clients thirty',
@@ -42,7 +42,7 @@ export function devCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--allow-origin <URL>',
-        'let the pages of a front end at this address call the nodes, such as http://localhost:5173; repeat it',
+        'allow browser requests (CORS) from this origin, such as http://localhost:5173; repeatable',
       )
         .env('MILLRACE_HTTP_ALLOWED_ORIGINS')
         .default([], 'none')

@@ -25,11 +25,14 @@ export function eraseCommand(terminal: Terminal): Command {
       .description('erase all records of a key or a stream, also from the files of the nodes')
       .argument('<TOPIC>')
       .argument('<KEY>')
-      .option('--now', 'begin to remove the bytes at once')
+      .option('--now', 'start purging the bytes immediately')
       .option('--wait', 'wait until all replicas have removed the bytes')
-      .option('--allow-gaps', 'needed until the offsets of the topic have gaps, which earlier SDKs cannot read')
+      .option('--allow-gaps', 'allow the first gaps in the offsets of the topic, which older SDKs cannot read')
       .addOption(
-        new Option('--status', 'erase nothing, and tell where the bytes still are').conflicts(['now', 'allowGaps']),
+        new Option('--status', 'erase nothing, and show which replicas still have the bytes').conflicts([
+          'now',
+          'allowGaps',
+        ]),
       )
       .addOption(jsonOption()),
   ).action(async (name: string, key: string, flags: EraseFlags) => {

@@ -21,18 +21,18 @@ interface CancelFlags extends JsonFlags {
 
 export function flowsCommand(terminal: Terminal): Command {
   return new Command('flows')
-    .description('see, cancel and finish last records that wait for their jobs')
+    .description('list, describe, cancel and finish flows')
     .addCommand(
       clusterCommand('list', 'list the flows whose last record is for this topic, in the order of their ids')
         .argument('<TOPIC>')
-        .option('--prefix <TEXT>', 'only ids that begin with it')
+        .option('--prefix <TEXT>', 'only ids with this prefix')
         .addOption(
           new Option('--state <STATE>', 'only flows in this state (default: all)').choices(Object.keys(FLOW_STATES)),
         )
         .action((topic: string, flags: ListFlags) => list(terminal, topic, flags)),
     )
     .addCommand(
-      flowCommand('describe', 'show how far a flow is, and what is missing').action(
+      flowCommand('describe', 'show the progress of a flow, and the jobs that it waits for').action(
         async (topic: string, id: string, flags: JsonFlags) => {
           const lines = await onFlow(flags, { topic, id }, async (client, name) => {
             const flow = await client.flows.get(name)
@@ -44,20 +44,20 @@ export function flowsCommand(terminal: Terminal): Command {
       ),
     )
     .addCommand(
-      flowCommand('cancel', 'end a flow, so that its last record never comes')
+      flowCommand('cancel', 'cancel a flow, and discard its last record')
         .option('--jobs', 'also cancel the jobs that have not ended')
         .action(async (topic: string, id: string, flags: CancelFlags) => {
           const { jobs = false } = flags
           const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.cancel(name, { jobs }))
-          const effect = `its last record does not come, and its jobs ${jobs ? 'are cancelled' : 'go on'}`
+          const effect = `its last record is discarded, and its jobs ${jobs ? 'are cancelled' : 'continue'}`
           reportEnd(terminal, flags, flow, 'cancelled', effect)
         }),
     )
     .addCommand(
-      flowCommand('finish', 'let the last record come now, without waiting for the jobs').action(
+      flowCommand('finish', 'release the last record now, without waiting for the jobs').action(
         async (topic: string, id: string, flags: JsonFlags) => {
           const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.finish(name))
-          reportEnd(terminal, flags, flow, 'finished', 'its last record comes now')
+          reportEnd(terminal, flags, flow, 'finished', 'its last record is released now')
         },
       ),
     )
@@ -65,8 +65,8 @@ export function flowsCommand(terminal: Terminal): Command {
 
 function flowCommand(name: string, description: string): Command {
   return clusterCommand(name, description)
-    .argument('<TOPIC>', 'of its last record')
-    .argument('<ID>', 'of its last record')
+    .argument('<TOPIC>', 'topic of the last record')
+    .argument('<ID>', 'id of the last record')
 }
 
 async function list(terminal: Terminal, topic: string, flags: ListFlags): Promise<void> {
@@ -113,7 +113,7 @@ async function onFlow<T>(
 ): Promise<T> {
   const flow = await withClient(flags, name.topic, client => run(client, name))
   if (flow !== undefined) return flow
-  throw new CliError(`${name.topic} has no flow ${printable(name.id)}; one that is over is forgotten after a day`)
+  throw new CliError(`${name.topic} has no flow ${printable(name.id)}; an ended flow is forgotten after a day`)
 }
 
 async function withClient<T>(flags: JsonFlags, topic: string, run: (client: Client) => Promise<T>): Promise<T> {

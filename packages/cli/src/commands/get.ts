@@ -22,10 +22,9 @@ export function getCommand(terminal: Terminal): Command {
       .argument('<TOPIC>')
       .argument('<KEY>')
       .addOption(
-        new Option(
-          '--position',
-          'first print a line with what append --expect takes: PARTITION:OFFSET, or none',
-        ).conflicts('json'),
+        new Option('--position', 'first print the position for append --expect: PARTITION:OFFSET, or none').conflicts(
+          'json',
+        ),
       )
       .addOption(jsonOption('one JSON object, with position, key and headers'))
       .addHelpText(

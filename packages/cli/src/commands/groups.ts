@@ -51,7 +51,7 @@ interface TakeBackFlags extends Omit<ReleaseFlags, 'reason' | 'count' | 'dryRun'
 }
 
 export function groupsCommand(terminal: Terminal): Command {
-  const groups = new Command('groups').description('see, move, pause and delete consumer groups')
+  const groups = new Command('groups').description('inspect, seek, pause and delete consumer groups')
   groups.addCommand(
     clusterCommand('list', 'list the groups of a topic, or of all')
       .argument('[TOPIC]')
@@ -63,7 +63,7 @@ export function groupsCommand(terminal: Terminal): Command {
       }),
   )
   groups.addCommand(
-    inGroup('describe', 'show how far a group is, who works, and what failed').action(
+    inGroup('describe', 'show the progress, workers and failures of a group').action(
       async (topic: string, group: string, flags: JsonFlags) => {
         const found = await withClient(flags, client => client.groups.describe(topic, group))
         if (flags.json === true) terminal.print(JSON.stringify(found))
@@ -79,9 +79,11 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(seekCommand(terminal))
   groups.addCommand(releaseCommand(terminal, 'retry', 'hand out parked records again', false))
   groups.addCommand(retryNowCommand(terminal))
-  groups.addCommand(releaseCommand(terminal, 'drop', 'give up parked records for good', true))
+  groups.addCommand(releaseCommand(terminal, 'drop', 'drop parked records permanently', true))
   groups.addCommand(takeBackCommand(terminal))
-  groups.addCommand(pauseCommand(terminal, 'pause', 'hand out nothing for now; members finish what they have', true))
+  groups.addCommand(
+    pauseCommand(terminal, 'pause', 'stop handing out records; workers finish those that they hold', true),
+  )
   groups.addCommand(pauseCommand(terminal, 'resume', 'hand out records again', false))
   groups.addCommand(
     inGroup('delete', 'delete a group; its members end').action(
@@ -108,17 +110,22 @@ async function withClient<T>(flags: JsonFlags, run: (client: Client) => Promise<
 }
 
 function recordsCommand(terminal: Terminal): Command {
-  return inGroup('records', 'list records that workers have, that failed and come again, or that are parked')
-    .addOption(new Option('--state <STATE>', 'only these (default: all)').choices(['handedOut', 'waiting', 'parked']))
-    .option('--reason <TEXT>', 'only what failed for this reason; # stands for any number')
+  return inGroup('records', 'list records that are handed out, waiting for a retry, or parked')
+    .addOption(
+      new Option('--state <STATE>', 'only records in this state (default: all)').choices([
+        'handedOut',
+        'waiting',
+        'parked',
+      ]),
+    )
+    .option('--reason <TEXT>', 'only records that failed for this reason; # stands for any number')
     .option('-n, --count <N>', 'at most this many (default: all)', text => parseCount(text, '--count', 1))
     .action(async (topic: string, group: string, { state, reason, count, ...flags }: RecordsFlags) => {
       const wanted = { ...(state !== undefined && { state }), ...(reason !== undefined && { reason }) }
       const found = await withClient(flags, client => allPages(client, topic, group, wanted, count))
       if (flags.json === true) terminal.print(JSON.stringify(found))
       else printOpenRecords(terminal, found)
-      for (const node of found.nodesMissing)
-        terminal.note(`node ${node} does not answer: what it knows is missing in this list`)
+      for (const node of found.nodesMissing) terminal.note(`node ${node} does not answer: this list is incomplete`)
     })
 }
 
@@ -133,12 +140,12 @@ interface FindFlags extends RecordFlags {
 
 function ofRecord(name: string, description: string): Command {
   return inGroup(name, description)
-    .requiredOption('--partition <N>', 'its partition', text => parseCount(text, '--partition', 0))
-    .requiredOption('--offset <N>', 'its offset', text => parseCount(text, '--offset', 0))
+    .requiredOption('--partition <N>', 'partition of the record', text => parseCount(text, '--partition', 0))
+    .requiredOption('--offset <N>', 'offset of the record', text => parseCount(text, '--offset', 0))
 }
 
 function findCommand(terminal: Terminal): Command {
-  return ofRecord('find', 'show where a record is for the group')
+  return ofRecord('find', 'show the state of a record in the group')
     .option('-f, --follow', 'show each change, until it is done or parked')
     .action(async (topic: string, group: string, { partition, offset, follow, ...flags }: FindFlags) => {
       const print = (found: FoundRecord): void =>
@@ -151,11 +158,11 @@ function findCommand(terminal: Terminal): Command {
 }
 
 function cancelCommand(terminal: Terminal): Command {
-  return ofRecord('cancel', 'end a record for the group, also while a worker handles it').action(
+  return ofRecord('cancel', 'cancel a record for the group, even while a worker handles it').action(
     async (topic: string, group: string, { partition, offset, ...flags }: RecordFlags) => {
       const cancelled = await withClient(flags, client => client.groups.cancel(topic, group, { partition, offset }))
       if (flags.json === true) terminal.print(JSON.stringify({ cancelled }))
-      else terminal.note(cancelled ? 'the record is over for the group' : 'the record was over before')
+      else terminal.note(cancelled ? 'the record is cancelled for the group' : 'the record had already ended')
     },
   )
 }
@@ -197,7 +204,7 @@ function createCommand(terminal: Terminal): Command {
 }
 
 function alterCommand(terminal: Terminal): Command {
-  const command = inGroup('alter', 'change how failures are handled')
+  const command = inGroup('alter', 'change the retry settings and limits of a group')
   return addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, false).action(
     async (topic: string, group: string, flags: JsonFlags) => {
       const settings = namedFields(GROUP_FIELDS, flags)
@@ -212,18 +219,18 @@ function pauseCommand(terminal: Terminal, name: string, description: string, pau
   return inGroup(name, description).action(async (topic: string, group: string, flags: JsonFlags) => {
     const altered = await withClient(flags, client => client.groups.alter(topic, group, { paused }))
     if (flags.json === true) terminal.print(JSON.stringify(altered))
-    else terminal.note(`group ${group} of ${topic} ${paused ? 'is paused' : 'goes on'}`)
+    else terminal.note(`group ${group} of ${topic} ${paused ? 'is paused' : 'is resumed'}`)
   })
 }
 
 function seekCommand(terminal: Terminal): Command {
-  return inGroup('seek', 'continue elsewhere, backwards too; records that members hold are taken from them')
+  return inGroup('seek', 'move a group forwards or backwards; records that workers hold are taken back')
     .addOption(
       new Option('--to <POSITION>', 'earliest, latest, an offset, a time (2026-11-21T08:00:00Z) or an age (90m)')
         .argParser(text => parseFrom(text, new Date(), '--to'))
         .makeOptionMandatory(),
     )
-    .option('--partition <N>', 'of this partition only', text => parseCount(text, '--partition', 0))
+    .option('--partition <N>', 'only this partition', text => parseCount(text, '--partition', 0))
     .option('--dry-run', 'only show what would happen')
     .action(async (topic: string, group: string, flags: SeekFlags) => {
       const { to, partition, dryRun = false } = flags
@@ -245,7 +252,7 @@ function seekCommand(terminal: Terminal): Command {
 /** Creates a command that applies to one record, one partition, or the whole topic. */
 function ofRecords(name: string, description: string): Command {
   return inGroup(name, description)
-    .option('--partition <N>', 'of this partition only', text => parseCount(text, '--partition', 0))
+    .option('--partition <N>', 'only this partition', text => parseCount(text, '--partition', 0))
     .option('--offset <N>', 'only this record', text => parseCount(text, '--offset', 0))
 }
 
@@ -259,7 +266,7 @@ function recordsIn({ partition, offset }: Pick<ReleaseFlags, 'partition' | 'offs
 }
 
 function retryNowCommand(terminal: Terminal): Command {
-  return ofRecords('retry-now', 'hand out records at once that wait for another attempt').action(
+  return ofRecords('retry-now', 'retry failed records immediately, skipping their backoff').action(
     async (topic: string, group: string, flags: Omit<TakeBackFlags, 'worker'>) => {
       const { offsets = [], ...partition } = recordsIn(flags)
       const request = { topic, group, ...partition, offsets: offsets.map(BigInt) }
@@ -271,8 +278,8 @@ function retryNowCommand(terminal: Terminal): Command {
 }
 
 function takeBackCommand(terminal: Terminal): Command {
-  return ofRecords('take-back', 'take records from workers that have them for too long, and give them to others')
-    .option('--worker <NAME>', 'only from this one, as describe calls it')
+  return ofRecords('take-back', 'take records back from stuck workers, and hand them to others')
+    .option('--worker <NAME>', 'only from this worker, as named by groups describe')
     .action(async (topic: string, group: string, { worker, ...flags }: TakeBackFlags) => {
       const options = recordsIn(flags)
       const taken = await withClient(flags, async client => {
@@ -305,7 +312,7 @@ async function membersNamed(client: Client, topic: string, group: string, name: 
 
 function releaseCommand(terminal: Terminal, name: string, description: string, drop: boolean): Command {
   return ofRecords(name, description)
-    .option('--reason <TEXT>', 'only what failed for this reason; # stands for any number')
+    .option('--reason <TEXT>', 'only records that failed for this reason; # stands for any number')
     .option('--dry-run', 'only show what would happen')
     .option('-n, --count <N>', 'at most this many, the first ones', text => parseCount(text, '--count', 1))
     .action(async (topic: string, group: string, flags: ReleaseFlags) => {

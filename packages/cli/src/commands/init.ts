@@ -32,19 +32,19 @@ function namedAlone(clusterId: string): CliError {
 export function initCommand(terminal: Terminal): Command {
   return addSettingOptions(new Command('init'))
     .description(
-      'prepare the empty data folder of a node of a new cluster; the first serve of all nodes founds it. With --join, of a node of a cluster that runs',
+      'prepare the empty data folder of a node: for a new cluster, founded when all nodes first serve, or with --join for a running one',
     )
-    .option('--cluster-id <ID>', 'the same for every node of a cluster; init of the first node makes one and prints it')
+    .option('--cluster-id <ID>', 'the id that all nodes share; the first init generates and prints one')
     .addOption(
       new Option(
         '--join <URLS>',
-        'client addresses of nodes of the cluster to join, which add-node or replace-node lets in',
+        'client addresses of the cluster to join; add-node or replace-node admits this node',
       ).conflicts('clusterId'),
     )
     .addOption(
       new Option(
         '--or-join',
-        'if the cluster of cluster.nodes exists, wait to be let in instead; for containers with an empty volume',
+        'if the cluster of cluster.nodes exists, wait to be admitted instead; for containers with an empty volume',
       ).conflicts(['join', 'nodes']),
     )
     .addOption(nodesOption('prepare').conflicts('join'))

@@ -19,7 +19,7 @@ interface DumpFlags extends DumpOptions {
 }
 
 export function logCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
-  const log = new Command('log').description('look into the data folder of a node that is stopped')
+  const log = new Command('log').description('inspect the data folder of a stopped node')
   log.addCommand(
     new Command('verify')
       .description(
@@ -36,9 +36,9 @@ export function logCommand(terminal: Terminal, setExitCode: (code: ExitCode) => 
     new Command('dump')
       .description('print the logs in a data folder, one line per entry; exit code 1 if anything is damaged')
       .argument('<DIR>', 'the data folder of a node; nothing in it is changed')
-      .option('--group <N>', 'of this Raft group only; 0 is the catalogue', text => parseCount(text, '--group', 0))
-      .option('--from <INDEX>', 'from this index of the group on', text => parseCount(text, '--from', 0))
-      .option('--rounds', 'segments and rounds too, before their entries')
+      .option('--group <N>', 'only this Raft group; 0 is the catalogue', text => parseCount(text, '--group', 0))
+      .option('--from <INDEX>', 'start at this log index', text => parseCount(text, '--from', 0))
+      .option('--rounds', 'also print segments and rounds, before their entries')
       .addOption(jsonOption('one JSON object per line'))
       .action(async (dir: string, { group, from, rounds, json }: DumpFlags) => {
         if (from !== undefined && group === undefined)

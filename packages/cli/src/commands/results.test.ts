@@ -134,7 +134,7 @@ describe('consume --append', () => {
     const jobs = await createTopic()
     const consume = (...args: string[]) => run('consume', jobs, '--group', 'g', ...args)
     expect(await consume('--append', jobs)).toMatchObject(failure(2, 'add -- COMMAND'))
-    expect(await consume('--append-json', '--', 'cat')).toMatchObject(failure(2, '--append-json belongs to --append'))
+    expect(await consume('--append-json', '--', 'cat')).toMatchObject(failure(2, '--append-json needs --append'))
     expect(await consume('--append', jobs, '--append-key', 'id', '--', 'cat')).toMatchObject(
       failure(2, '--append-key: "id"'),
     )

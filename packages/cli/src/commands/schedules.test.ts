@@ -40,18 +40,18 @@ test('schedules records with rules, lists them, and cancels them by a prefix', a
   await broker.advanceTime(2 * 3_600_000)
   await run('append mails --id a/tips --every 1h --times 3 --until 2999-01-01 --overlap sender')
   await run('append mails --id index --delay 1h --at-latest 2h')
-  expect((await run('append mails --every 1h --until 2001-01-01')).output).toContain('the repetition has ended')
+  expect((await run('append mails --every 1h --until 2001-01-01')).output).toContain('the schedule has ended')
   const { output } = await run('schedules list mails')
   expect(output).toContain('until 2999-01-01T00:00:00.000Z, 3 of 3 times left, waits for sender')
   expect(output).toMatch(/at the latest \S+ +index.*\nended +a\/once/)
   expect(await run('schedules cancel mails --prefix a/ --json')).toEqual({ exitCode: 0, output: '{"cancelled":2}\n' })
-  expect((await run('schedules cancel mails index')).output).toContain('index does not come any more')
+  expect((await run('schedules cancel mails index')).output).toContain('index is cancelled')
 })
 
 test.each([
-  ['append mails --times 2', 'belong to --cron or --every'],
+  ['append mails --times 2', 'need --cron or --every'],
   ['append mails --every 1h --times 0', '--times: "0" is no whole number'],
-  ['append mails --every 1h --at-latest 1m', '--at-latest belongs to --delay or --at'],
+  ['append mails --every 1h --at-latest 1m', '--at-latest needs --delay or --at'],
   ['schedules cancel mails', 'either an ID or --prefix'],
   ['schedules cancel mails a --prefix a', 'either an ID or --prefix'],
 ])('refuses %s', async (words, why) => {

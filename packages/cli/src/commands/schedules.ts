@@ -15,29 +15,29 @@ interface CancelFlags extends JsonFlags {
 }
 
 export function schedulesCommand(terminal: Terminal): Command {
-  const schedules = new Command('schedules').description('see and cancel records that wait to come')
+  const schedules = new Command('schedules').description('list and cancel scheduled records')
   schedules.addCommand(
-    clusterCommand('list', 'list the records that wait, the next one first')
+    clusterCommand('list', 'list scheduled records in order of due time')
       .argument('<TOPIC>')
       .action(async (topic: string, flags: JsonFlags) => {
         const found = await withSchedules(flags, topic, listAll)
         found.sort((a, b) => (a.due ?? 0) - (b.due ?? 0))
         if (flags.json === true) terminal.print(JSON.stringify(found))
-        else if (found.length === 0) terminal.note(`no record of ${topic} waits`)
+        else if (found.length === 0) terminal.note(`${topic} has no scheduled records`)
         else for (const line of tableLines(left('due', 'id', 'key', 'repeats'), found.map(row))) terminal.print(line)
       }),
   )
   schedules.addCommand(
-    clusterCommand('cancel', 'end the waiting of a record, or of many')
+    clusterCommand('cancel', 'cancel one scheduled record, or all with an id prefix')
       .argument('<TOPIC>')
       .argument('[ID]')
-      .option('--key <KEY>', 'as it was scheduled')
-      .addOption(new Option('--prefix <TEXT>', 'instead of ID: all whose ids begin with this').conflicts('key'))
+      .option('--key <KEY>', 'key of the scheduled record')
+      .addOption(new Option('--prefix <TEXT>', 'instead of ID: all records with this id prefix').conflicts('key'))
       .action(async (topic: string, id: string | undefined, flags: CancelFlags) => {
         const { prefix } = flags
         if (id !== undefined && prefix === undefined) await cancelOne(terminal, topic, id, flags)
         else if (id === undefined && prefix !== undefined) await cancelMany(terminal, topic, prefix, flags)
-        else throw new CliError('say either an ID or --prefix', EXIT.usage)
+        else throw new CliError('give either an ID or --prefix', EXIT.usage)
       }),
   )
   return schedules
@@ -47,8 +47,8 @@ async function cancelOne(terminal: Terminal, topic: string, id: string, flags: C
   const { key } = flags
   const cancelled = await withSchedules(flags, topic, all => all.cancel({ id, key }))
   if (flags.json === true) terminal.print(JSON.stringify({ id, cancelled }))
-  else if (cancelled) terminal.note(`${id} does not come any more`)
-  else terminal.note(`no record waits as ${id}${key === undefined ? ' without a key' : ` with the key ${key}`}`)
+  else if (cancelled) terminal.note(`${id} is cancelled`)
+  else terminal.note(`no record is scheduled as ${id}${key === undefined ? ' without a key' : ` with the key ${key}`}`)
 }
 
 async function cancelMany(terminal: Terminal, topic: string, prefix: string, flags: CancelFlags): Promise<void> {

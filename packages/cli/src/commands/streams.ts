@@ -46,7 +46,7 @@ export function streamsCommand(terminal: Terminal): Command {
         ),
     )
     .addCommand(
-      ofStream('close', 'close a stream: its readers end, and it takes no more data').action(
+      ofStream('close', 'close a stream: its readers end, and it accepts no more data').action(
         change('closed', async ({ open, signal }) => {
           const stream = open()
           // Check that the stream exists: closing a mistyped name would create it.
@@ -92,7 +92,9 @@ async function append({ open, signal }: StreamWork, value: string, type: string 
   try {
     if (isJson(contentType)) JSON.parse(value)
   } catch (cause) {
-    throw new CliError(`the stream takes JSON, and the value is none: ${describeError(cause)}`, EXIT.usage, { cause })
+    throw new CliError(`the stream takes JSON, and the value is not valid JSON: ${describeError(cause)}`, EXIT.usage, {
+      cause,
+    })
   }
   return await open(contentType).append(Buffer.from(value), { signal })
 }

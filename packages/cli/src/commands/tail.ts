@@ -42,12 +42,12 @@ export function tailCommand(terminal: Terminal): Command {
           .conflicts('last'),
       )
       .addOption(
-        new Option('--last <N>', 'begin with the newest records, so many of all partitions together')
+        new Option('--last <N>', 'start with the newest N records across all partitions')
           .argParser(text => parseCount(text, '--last', 1))
           .conflicts('from'),
       )
-      .option('--key <KEY>', 'with this key only; the topic needs an index by key')
-      .option('--partition <N>', 'of this partition only', text => parseCount(text, '--partition', 0))
+      .option('--key <KEY>', 'only this key; the topic needs an index by key')
+      .option('--partition <N>', 'only this partition', text => parseCount(text, '--partition', 0))
       .option('-n, --count <N>', 'end after this many records', text => parseCount(text, '--count', 1))
       .option('-f, --follow', 'wait for new records')
       .option('--no-follow', 'end at the end of the log')

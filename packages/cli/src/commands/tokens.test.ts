@@ -125,8 +125,8 @@ test('a token can be for one consumer group, and have an end', async () => {
 
 test.each([
   ['soon', /--expires: "soon" is neither a time such as .* nor a duration such as 90d/],
-  ['2020-01-01', /--expires: 2020-01-01T00:00:00.000Z is over/],
-  ['0d', /is over/],
+  ['2020-01-01', /--expires: 2020-01-01T00:00:00.000Z is in the past/],
+  ['0d', /is in the past/],
   ['999999999999999999d', /is not a duration/],
 ])('the end %s is refused without asking the cluster', async (end, message) => {
   const refused = await tokens('create', 'guest', '--allow', 'monitor', '--expires', end)
@@ -218,10 +218,10 @@ test('an account is revoked and readmitted, with a note on what the cluster cann
   const body = JSON.stringify({ name: ACCOUNT })
   const { exitCode, stderr } = await tokens('revoke', ACCOUNT)
   expect([exitCode, asked.at(-2)]).toMatchObject([0, { method: 'RevokeIdentity', body }])
-  expect(stderr).toMatch(/is revoked\n.*the claim sub.*not a user name\n.*have not ended count again\n$/)
+  expect(stderr).toMatch(/is revoked\n.*the claim sub.*not a user name\n.*unexpired tokens are valid again\n$/)
   expect(JSON.parse((await tokens('revoke', ACCOUNT, '--json')).stdout)).toEqual({ revoked: ACCOUNT })
 
-  expect(await tokens('readmit', ACCOUNT)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('not ended') })
+  expect(await tokens('readmit', ACCOUNT)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('unexpired') })
   expect(asked.at(-1)).toMatchObject({ method: 'ReadmitAccount', body })
   expect(JSON.parse((await tokens('readmit', ACCOUNT, '--json')).stdout)).toEqual({ readmitted: ACCOUNT })
 })

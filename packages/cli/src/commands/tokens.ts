@@ -44,7 +44,7 @@ interface CreateFlags extends JsonFlags {
 
 export function tokensCommand(terminal: Terminal): Command {
   return new Command('tokens')
-    .description('say who may use a cluster, and what each may do')
+    .description('manage identities, their tokens and permissions')
     .addCommand(createCommand(terminal))
     .addCommand(listCommand(terminal))
     .addCommand(printTokenCommand(terminal))
@@ -59,17 +59,17 @@ function createCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--allow <GRANT>',
-        'append, read, consume or manage with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; stream with streams, as in stream:chats/* or stream:chats/user-7/*; or monitor; repeat it',
+        'append, read, consume or manage with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; stream with streams, as in stream:chats/* or stream:chats/user-7/*; or monitor; repeatable',
       )
         .argParser((text: string, before: readonly string[]) => [...before, text])
         .default([], 'none'),
     )
     .option('--admin', 'allow everything')
-    .option('--certificate', 'make no token: a client certificate with this name counts')
+    .option('--certificate', 'authenticate with a client certificate of this name instead of a token')
     .addOption(
       new Option(
         '--signer <FILE>',
-        'make no token: the identity signs tokens for streams; the file has its public Ed25519 key, in PEM',
+        'create no token: the identity signs tokens for streams; the file has its public Ed25519 key, in PEM',
       ).conflicts(['admin', 'certificate']),
     )
     .addOption(
@@ -78,11 +78,7 @@ function createCommand(terminal: Terminal): Command {
         'as --signer, with a new key pair: writes the private key to this file',
       ).conflicts(['admin', 'certificate', 'signer']),
     )
-    .option(
-      '--expires <WHEN>',
-      'from when on it is refused: a time, or a duration such as 90d (default: never)',
-      parseEnd,
-    )
+    .option('--expires <WHEN>', 'expiry of the identity: a time, or a duration such as 90d (default: never)', parseEnd)
     .addOption(jsonOption())
   addFieldOptions(command, IDENTITY_LIMITS, LIMIT_MEANINGS, true)
   return addClusterOptions(command).action((name: string, flags: CreateFlags) => createToken(terminal, name, flags))
@@ -123,7 +119,7 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
   if (isSigner)
     terminal.note(`the private key signs tokens: signStreamToken({ key, signer: '${name}', topic, prefix, allow })`)
   else if (token === undefined)
-    terminal.note(`a client certificate with this name counts: millrace certs create-client ${name}`)
+    terminal.note(`it authenticates with a client certificate: millrace certs create-client ${name}`)
   else printToken(terminal, `the token of ${name}`, token)
 }
 
@@ -134,7 +130,7 @@ export function printToken(terminal: Terminal, what: string, token: string): voi
 }
 
 function listCommand(terminal: Terminal): Command {
-  const command = clusterCommand('list', 'list all identities, what each may do, and the accounts that are revoked')
+  const command = clusterCommand('list', 'list all identities with their permissions, and revoked accounts')
   command.option('--revoked', 'only the revoked accounts; without it, --json has only the identities')
   return command.action(async (flags: ListFlags) => {
     const { identities, usesSinceTime, revokedAccounts } = await ask(clusterOf(flags), listIdentities, {})
@@ -163,14 +159,14 @@ function printRevoked(terminal: Terminal, accounts: readonly RevokedAccount[], {
 function revokeCommand(terminal: Terminal): Command {
   const command = new Command('revoke')
     .description(
-      'remove an identity: its token, its certificate, or the tokens that it signed count no more, also on open connections; or lock an account out until it is readmitted',
+      'remove an identity, which invalidates its token, certificate or signed tokens, even on open connections; or lock an account out until it is readmitted',
     )
     .argument(
       '<NAME>',
       'name of the identity, or ISSUER#SUB of an account, where SUB is the claim sub and not a user name',
       parseIdentityOrAccountName,
     )
-    .option('--force', 'also the last administrator')
+    .option('--force', 'allow revoking the last administrator')
     .addOption(jsonOption())
   return addClusterOptions(command).action(async (name: string, flags: RevokeFlags) => {
     const target = clusterOf(flags)
@@ -204,16 +200,16 @@ function checkRevoked(terminal: Terminal, name: string, revoked: readonly Revoke
     terminal.note(
       'this node has not seen it lately: the part after # must be the claim sub, as in "who" of the audit log, and not a user name',
     )
-  terminal.note('after millrace tokens readmit, its tokens that have not ended count again')
+  terminal.note('after millrace tokens readmit, its unexpired tokens are valid again')
 }
 
 function readmitCommand(terminal: Terminal): Command {
-  return clusterCommand('readmit', 'let a revoked account in again, also with earlier tokens that have not ended')
+  return clusterCommand('readmit', 'readmit a revoked account; its unexpired tokens become valid again')
     .argument('<NAME>', 'ISSUER#SUB of the account', parseAccountName)
     .action(async (name: string, flags: JsonFlags) => {
       await change(clusterOf(flags), readmitAccount, { name })
       if (flags.json === true) terminal.print(JSON.stringify({ readmitted: name }))
-      else terminal.note(`${name} is readmitted: its tokens count again, also earlier ones that have not ended`)
+      else terminal.note(`${name} is readmitted: its unexpired tokens are valid again, including earlier ones`)
     })
 }
 
@@ -311,5 +307,5 @@ function parseEnd(text: string): Date {
       EXIT.usage,
     )
   if (end > now) return end
-  throw new CliError(`--expires: ${end.toISOString()} is over`, EXIT.usage)
+  throw new CliError(`--expires: ${end.toISOString()} is in the past`, EXIT.usage)
 }

@@ -88,7 +88,7 @@ function addSettings(command: Command, withDefaults: boolean): Command {
 }
 
 function alterCommand(terminal: Terminal): Command {
-  const command = clusterCommand('alter', 'change a topic; what is not named stays as it is').argument('<TOPIC>')
+  const command = clusterCommand('alter', 'change the given settings of a topic').argument('<TOPIC>')
   return addSettings(command, false).action(async (name: string, options: JsonFlags) => {
     const topic = await alterTopic(clusterOf(options), name, namedFields(TOPIC_FIELDS, options))
     if (options.json === true) terminal.print(JSON.stringify(topicJson(topic)))
@@ -99,7 +99,7 @@ function alterCommand(terminal: Terminal): Command {
 function createCommand(terminal: Terminal): Command {
   const command = clusterCommand('create', 'create a topic').argument('<TOPIC>')
   return addSettings(command, true)
-    .option('--if-not-exists', 'succeed where it exists already')
+    .option('--if-not-exists', 'succeed if the topic already exists')
     .action(async (name: string, options: CreateOptions) => {
       const { ifNotExists = false } = options
       const settings = namedFields(TOPIC_FIELDS, options)
@@ -112,10 +112,12 @@ function createCommand(terminal: Terminal): Command {
 }
 
 function trimCommand(terminal: Terminal): Command {
-  return clusterCommand('trim', 'remove the oldest records of a partition, for good')
+  return clusterCommand('trim', 'permanently remove the oldest records of a partition')
     .argument('<TOPIC>')
     .requiredOption('--partition <P>', 'the partition', text => parseCount(text, '--partition', 0))
-    .requiredOption('--before <OFFSET>', 'records below this offset go', text => parseCount(text, '--before', 0))
+    .requiredOption('--before <OFFSET>', 'remove the records below this offset', text =>
+      parseCount(text, '--before', 0),
+    )
     .option('--force', 'also remove records that consumer groups have not done')
     .action(async (name: string, options: TrimOptions) => {
       const { partition, before, force = false } = options

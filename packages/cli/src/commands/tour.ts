@@ -21,7 +21,7 @@ const LINES_MAX = 5_000_000
 
 export function tourCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
   return new Command('tour')
-    .description('three nodes, one killed while appends are under way, and the proof that nothing was lost')
+    .description('start three nodes, kill the leader during appends, and verify that nothing was lost')
     .option('--input <FILE>', 'the lines to append (default: a file of millrace)')
     .option(
       '--lines <N>',

@@ -54,7 +54,7 @@ export async function runDev(terminal: Terminal, options: DevOptions): Promise<v
     await runCluster(terminal, folder, ports, options)
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error
-    const advice = 'make room, or choose another folder with --dir'
+    const advice = 'free some space, or choose another folder with --dir'
     throw new CliError(`the disk of ${options.dir} is full: ${advice}`, EXIT.failed, { cause: error })
   } finally {
     await folder.release()

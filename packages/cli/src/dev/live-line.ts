@@ -5,7 +5,7 @@
 import { sleep } from '@millrace/record/real-timers'
 import { type ClusterSummary, leadersPerNode } from '../cluster/cluster-summary.ts'
 import { fit } from '../terminal/fit.ts'
-import { formatBytes, formatCount } from '../terminal/quantities.ts'
+import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 const INTERVAL_MS = 1000
@@ -37,7 +37,7 @@ export function stateText(summary: ClusterSummary): string {
   const up = summary.nodes.filter(node => node.status !== undefined).length
   const leaders = [...leadersPerNode(summary)].map(([node, count]) => `${node}:${count}`).join(' ')
   const without = summary.partitions.filter(partition => partition.leader === 0).length
-  const missing = without === 0 ? '' : ` · ${without} without a leader`
+  const missing = without === 0 ? '' : ` · ${formatCounted(without, 'partition')} without a leader`
   return `nodes ${up}/${summary.nodes.length} · leaders ${leaders}${missing}`
 }
 

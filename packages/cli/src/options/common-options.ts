@@ -50,7 +50,7 @@ export function addClusterOptions(command: Command): Command {
     new Option('--cert-key <FILE>', 'private key of the client certificate').env('MILLRACE_CERT_KEY'),
     new Option(
       '--token <TOKEN>',
-      'who you are, from millrace tokens create; @FILE reads it from a file (default: your login)',
+      'access token from millrace tokens create; @FILE reads it from a file (default: your login)',
     ).env('MILLRACE_TOKEN'),
   ])
 }
@@ -182,7 +182,7 @@ export function urlsFrom(
 export function encodingOption(what: string): Option {
   return new Option(
     '--encoding <NAME>',
-    `what ${what} is written in, such as windows-1252 or shift_jis (default: UTF-8, or what its byte-order mark says)`,
+    `encoding of ${what}, such as windows-1252 or shift_jis (default: UTF-8, unless it has a byte-order mark)`,
   ).argParser(parseEncoding)
 }
 

@@ -22,7 +22,7 @@ export function partOfOption(what: 'records' | 'results'): Option {
 export function afterOption(): Option {
   return new Option(
     '--after <TOPIC/GROUP:JOBS>',
-    'the record is the last one of the flow --id, and comes when the group has ended its jobs: rows/import:jobs=500 waits for 500 and all that they add, rows/import:done=500 or rows/import:500 for any 500; without TOPIC/, in any topic; repeat it to wait for several',
+    'schedule the last record of the flow --id, released when the group has ended its jobs: rows/import:jobs=500 waits for 500 and all that they add, rows/import:done=500 or rows/import:500 for any 500; without TOPIC/, in any topic; repeat it to wait for several groups',
   ).argParser(parseAfter)
 }
 

@@ -14,10 +14,7 @@ export function addSettingOptions(command: Command): Command {
   return command
     .option('--config <FILE>', 'settings as YAML or JSON (or the variable MILLRACE_CONFIG)')
     .addOption(
-      new Option(
-        '--set <NAME=VALUE>',
-        'one setting, over file and variables, such as listen.client=127.0.0.1:7071; repeat it',
-      )
+      new Option('--set <NAME=VALUE>', 'override one setting, such as listen.client=127.0.0.1:7071; repeatable')
         .default({}, 'none')
         .argParser(addSetting),
     )
@@ -28,7 +25,7 @@ export function addSettingOptions(command: Command): Command {
  * @param what the verb for the help text
  */
 export function nodesOption(what: string): Option {
-  const description = `${what} so many nodes, with consecutive numbers and ports, and a folder each in dataDir`
+  const description = `${what} this many nodes, with consecutive numbers and ports, and a folder each in dataDir`
   return new Option('--nodes <N>', description).argParser(text => parseCount(text, '--nodes', 1, NODES_MAX))
 }
 

@@ -25,7 +25,7 @@ export function addResultOptions(command: Command): Command {
   const options = [
     new Option(
       '--append <TOPIC>',
-      'each line that COMMAND prints is a record for this topic, stored exactly if its record counts as done; at most 2MiB',
+      'append each line that COMMAND prints to this topic, atomically with marking its record done; at most 2MiB',
     ),
     new Option('--append-json', 'the results are JSON'),
     new Option(
@@ -51,7 +51,7 @@ export function resultTargetOf(flags: ResultFlags, note: (line: string) => void)
     const others = { 'append-json': appendJson, 'append-key': appendKey, 'part-of': partOf, null: nul, encoding }
     const [given] = Object.entries(others).find(([, value]) => value !== undefined) ?? []
     if (given === undefined) return undefined
-    throw new CliError(`--${given} belongs to --append`, EXIT.usage)
+    throw new CliError(`--${given} needs --append`, EXIT.usage)
   }
   const json = appendJson === true || appendKey !== undefined
   const parse = json ? jsonRecord(appendKey, '--append-key') : plainRecord

@@ -26,25 +26,29 @@ export type When = Pick<
 
 export function addScheduleOptions(command: Command): Command {
   const options = [
-    new Option('--delay <DURATION>', 'the records come later, such as 10m').argParser(parseDuration),
-    new Option('--at <TIME>', 'they come then, such as 2026-11-21T08:00:00Z').argParser(timeParser('--at')),
-    new Option('--cron <EXPRESSION>', "they come again and again, such as '0 9 * * MON-FRI'"),
-    new Option('--time-zone <ZONE>', 'of --cron, such as Europe/Berlin (default: UTC)'),
-    new Option('--every <DURATION>', 'they come again and again after this time, such as 30s').argParser(parseDuration),
-    new Option('--until <TIME>', 'with --cron or --every: they do not come after this time').argParser(
+    new Option('--delay <DURATION>', 'release the records after this delay, such as 10m').argParser(parseDuration),
+    new Option('--at <TIME>', 'release the records at this time, such as 2026-11-21T08:00:00Z').argParser(
+      timeParser('--at'),
+    ),
+    new Option('--cron <EXPRESSION>', "release the records on a recurring schedule, such as '0 9 * * MON-FRI'"),
+    new Option('--time-zone <ZONE>', 'time zone of --cron, such as Europe/Berlin (default: UTC)'),
+    new Option('--every <DURATION>', 'release the records repeatedly at this interval, such as 30s').argParser(
+      parseDuration,
+    ),
+    new Option('--until <TIME>', 'with --cron or --every: the last possible release time').argParser(
       timeParser('--until'),
     ),
-    new Option('--times <N>', 'with --cron or --every: they come so often').argParser(parseTimes),
+    new Option('--times <N>', 'with --cron or --every: the maximum number of releases').argParser(parseTimes),
     new Option(
       '--overlap <GROUP>',
-      'with --cron or --every: skip a time while this group has not done the last record',
+      'with --cron or --every: skip occurrences until this group has done or parked the previous one',
     ),
     new Option(
       '--at-latest <DURATION>',
       'with --delay or --at: the longest wait, however often the record is replaced',
     ).argParser(parseDuration),
   ]
-  for (const option of options) command.addOption(option.helpGroup('Later:'))
+  for (const option of options) command.addOption(option.helpGroup('Scheduling:'))
   return command
 }
 
@@ -57,12 +61,12 @@ export function whenOf(flags: ScheduleFlags): When | undefined {
   const given = Object.entries({ delay, at, cron, every }).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`],
   )
-  if (given.length > 1) throw new CliError(`${given.join(' and ')}: say one of them`, EXIT.usage)
-  if (timeZone !== undefined && cron === undefined) throw new CliError('--time-zone belongs to --cron', EXIT.usage)
+  if (given.length > 1) throw new CliError(`${given.join(' and ')}: use only one of them`, EXIT.usage)
+  if (timeZone !== undefined && cron === undefined) throw new CliError('--time-zone needs --cron', EXIT.usage)
   if ((until ?? times ?? overlap) !== undefined && (cron ?? every) === undefined)
-    throw new CliError('--until, --times and --overlap belong to --cron or --every', EXIT.usage)
+    throw new CliError('--until, --times and --overlap need --cron or --every', EXIT.usage)
   if (atLatest !== undefined && (delay ?? at) === undefined)
-    throw new CliError('--at-latest belongs to --delay or --at', EXIT.usage)
+    throw new CliError('--at-latest needs --delay or --at', EXIT.usage)
   if (given.length === 0) return undefined
   return {
     ...(delay !== undefined && { delayMs: delay }),
@@ -81,7 +85,7 @@ function timeParser(option: string): (text: string) => Date {
   return text => {
     const timeMs = parseTime(text)
     if (timeMs !== undefined) return new Date(timeMs)
-    throw new CliError(`${option}: "${text}" is no time such as 2026-11-21T08:00:00Z`, EXIT.usage)
+    throw new CliError(`${option}: "${text}" is not a time such as 2026-11-21T08:00:00Z`, EXIT.usage)
   }
 }
 

@@ -45,8 +45,8 @@ function flowText({ topic, id, state }: Flow): string {
 }
 
 function dueText(due: number, records: number): string {
-  if (!Number.isFinite(due)) return 'nothing comes, since the repetition has ended'
-  return `${records === 1 ? 'it' : 'the first'} comes at ${new Date(due).toISOString()}`
+  if (!Number.isFinite(due)) return 'nothing is due, since the schedule has ended'
+  return `${records === 1 ? 'it' : 'the first'} is due at ${new Date(due).toISOString()}`
 }
 
 /** Formats the append summary as one line of JSON. */

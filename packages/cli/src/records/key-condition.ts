@@ -38,7 +38,7 @@ export class ConditionFailed extends CliError {
     { advice = '', ...options }: ErrorOptions & { advice?: string } = {},
   ) {
     const where = `offset ${obstacle.offset} of partition ${obstacle.partition} (${positionText(obstacle)})`
-    const message = `the key ${JSON.stringify(key)} has a record at ${where}, which is in the way${advice}`
+    const message = `the key ${JSON.stringify(key)} has a record at ${where}, so the condition fails${advice}`
     super(message, EXIT.conditionFailed, options)
     this.obstacle = obstacle
   }

@@ -24,13 +24,13 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT]
 
 /** The help text of each exit code. */
 export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
-  0: 'Everything that was asked for is done.',
-  1: 'It ran and failed, wholly or in part; stderr says what.',
+  0: 'Success.',
+  1: 'The command failed, wholly or in part; see stderr.',
   2: 'The command line, a setting or the input is wrong.',
   3: 'No node of the cluster could be reached.',
   4: 'A port or a folder is in use by another process.',
   5: 'get: the key has no record.',
   6: 'get: the key is deleted; its newest record is a tombstone.',
-  7: 'append --expect: a record of the key is in the way; nothing was stored.',
-  130: 'Ctrl-C before its end.',
+  7: 'append --expect: the key has a conflicting record; nothing was stored.',
+  130: 'Interrupted by Ctrl-C.',
 }

@@ -24,16 +24,16 @@ export function lostRangeCommand(terminal: Terminal): Command {
   return addClusterOptions(
     new Command('lost-range')
       .description(
-        'give up records that are damaged on every replica, or the entry at which a partition has halted, so that it goes on',
+        'abandon records that are damaged on every replica, or the entry at which a partition has halted, so that it continues',
       )
       .argument('<TOPIC>', 'name of the topic')
       .argument('<PARTITION>', 'number of the partition', (text: string) => parseCount(text, 'PARTITION', 0))
       .addOption(
-        new Option('--without <NODE>', 'a node that is gone for good, and need not be asked; may be repeated')
+        new Option('--without <NODE>', 'do not query this permanently lost node; repeatable')
           .argParser((text: string, sofar: readonly number[]) => [...sofar, parseNode(text)])
           .default([], 'none'),
       )
-      .option('--accept-data-loss', 'do it; without this, only show what would be given up')
+      .option('--accept-data-loss', 'abandon the data; without this, only show what would be lost')
       .addOption(jsonOption()),
   ).action((topic: string, partition: number, flags: LostRangeFlags) => lostRange(terminal, topic, partition, flags))
 }
@@ -98,7 +98,7 @@ function refusal(topic: string, partition: number, without: readonly number[], g
       ? 'start every node that may still have them, then'
       : 'a version that can apply the entry loses nothing. If you cannot wait for one,'
   return new CliError(
-    `nothing was changed: ${first} say millrace cluster lost-range ${topic} ${partition}${nodes} --accept-data-loss`,
+    `nothing was changed: ${first} run millrace cluster lost-range ${topic} ${partition}${nodes} --accept-data-loss`,
     EXIT.usage,
   )
 }

@@ -18,10 +18,10 @@ const NAMES_MAX = 5
 
 /** @param setExitCode called with `failed` when the node may not stop */
 export function mayStopCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
-  return clusterCommand('may-stop', 'whether the partitions keep their majority without a node; exit code 1 if not')
+  return clusterCommand('may-stop', 'check that all partitions keep their majority without a node; exit code 1 if not')
     .argument('<NODE>', 'number of the node', parseNode)
     .addOption(
-      new Option('--wait [TIME]', 'announce the stop to other nodes, and wait for a yes for at most this time')
+      new Option('--wait [TIME]', 'announce the stop to other nodes, and wait at most this long until it is safe')
         .argParser(parseDuration)
         .preset('5m'),
     )
@@ -54,5 +54,5 @@ function printVerdict(terminal: Terminal, node: number, { mayStop, reason, pausi
 /** Formats a warning that lists the Raft groups that lose their majority while a node is down. */
 export function pausingWarning(pausing: readonly string[]): string {
   const more = pausing.length > NAMES_MAX ? `, and ${pausing.length - NAMES_MAX} more` : ''
-  return `with fewer than three replicas, these stand still while it is down: ${pausing.slice(0, NAMES_MAX).join(', ')}${more}`
+  return `with fewer than three replicas, these are unavailable while it is down: ${pausing.slice(0, NAMES_MAX).join(', ')}${more}`
 }

@@ -14,17 +14,17 @@ interface MemberOptions extends ClusterFlags {
 
 export function memberCommands(terminal: Terminal): readonly Command[] {
   return [
-    memberCommand('add-node', 'let a new node into the cluster, and wait until it takes part', (node, options) =>
+    memberCommand('add-node', 'admit a new node to the cluster, and wait until it has joined', (node, options) =>
       admit(terminal, node, false, options),
     ),
     memberCommand(
       'replace-node',
-      'let a new data folder take the place of a node whose folder is lost, and wait until it has everything',
+      'replace the lost data folder of a node with an empty one, and wait until it has caught up',
       (node, options) => admit(terminal, node, true, options),
     ),
     memberCommand(
       'remove-node',
-      'give the replicas of a node to the others, and wait until it can be switched off',
+      'move the replicas of a node to other nodes, and wait until it can be switched off',
       (node, options) => remove(terminal, node, options),
     ),
   ]
@@ -37,7 +37,7 @@ function memberCommand(name: string, description: string, action: Action): Comma
     new Command(name)
       .description(description)
       .argument('<NODE>', 'number of the node', parseNode)
-      .addOption(new Option('--no-wait', 'only start it; the cluster continues in the background')),
+      .addOption(new Option('--no-wait', 'only start the change; the cluster continues in the background')),
   ).action(action)
 }
 
@@ -46,7 +46,7 @@ async function admit(terminal: Terminal, node: number, replace: boolean, options
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
   const start = `millrace init --join ${cluster.urls[0]}, then millrace serve`
-  terminal.note(`node ${node} may join; ${whose}: ${start}, unless it waits already`)
+  terminal.note(`node ${node} may join; ${whose}: ${start}, unless it is already waiting`)
   if (!options.wait) return
   await watch(cluster, node, terminal, ({ admits, groups, settled }) => {
     if (admits) return 'waits for the node to join'

@@ -70,11 +70,9 @@ function printMoves(terminal: Terminal, { moves }: BalanceClusterResponse): void
 function drainCommand(terminal: Terminal): Command {
   return addClusterOptions(
     new Command('drain-node')
-      .description(
-        'before maintenance: a node leads nothing any more, and its replicas go to other nodes where there is one for them',
-      )
+      .description('before maintenance, move all leadership off a node, and its replicas where possible')
       .argument('<NODE>', 'number of the node', parseNode)
-      .option('--undo', 'it takes part again; millrace cluster balance gives it partitions')
+      .option('--undo', 'end the drain; millrace cluster balance then moves partitions back')
       .addOption(noWait()),
   ).action((node: number, options: DrainOptions) => drain(terminal, node, options))
 }
@@ -104,7 +102,7 @@ function moveLeaderCommand(terminal: Terminal): Command {
       .description('let another replica lead a partition, until its next election')
       .argument('<TOPIC>')
       .argument('<PARTITION>', 'number of the partition', (text: string) => parseCount(text, 'PARTITION', 0))
-      .argument('<NODE>', 'number of the node that is to lead', parseNode),
+      .argument('<NODE>', 'number of the new leader node', parseNode),
   ).action(async (topic: string, partition: number, toNode: number, flags: ClusterFlags) => {
     await change(clusterOf(flags), ClusterService.method.transferLeadership, { topic, partition, toNode })
     terminal.note(`node ${toNode} leads ${topic}/${partition}`)
@@ -113,7 +111,7 @@ function moveLeaderCommand(terminal: Terminal): Command {
 
 function updateCommand(terminal: Terminal): Command {
   const command = new Command('update-node')
-    .description('give a node another address, which counts instead of those in configurations, or a rack')
+    .description('set the rack of a node, or an address that overrides the configured one')
     .argument('<NODE>', 'number of the node', parseNode)
   addFieldOptions(command, NODE_FIELDS, NODE_MEANINGS, false)
   return addClusterOptions(command).action(async (node: number, flags: ClusterFlags) => {
@@ -124,7 +122,7 @@ function updateCommand(terminal: Terminal): Command {
 }
 
 function noWait(): Option {
-  return new Option('--no-wait', 'only start it; the cluster continues in the background')
+  return new Option('--no-wait', 'only start the change; the cluster continues in the background')
 }
 
 function waitingFor(groups: number): string | undefined {

@@ -21,9 +21,9 @@ interface RecoverFlags {
 
 export function recoverCommand(terminal: Terminal): Command {
   return new Command('recover')
-    .description('make one surviving node of a lost majority the whole cluster; what only the lost nodes held is gone')
+    .description('after losing a majority, make one survivor a new cluster; data that only other nodes held is lost')
     .requiredOption('--data-dir <DIR>', 'the data folder of the survivor, which must not run')
-    .option('--accept-data-loss', 'do it; without this, only show what the folder holds')
+    .option('--accept-data-loss', 'recover the node; without this, only show what the folder holds')
     .addOption(jsonOption())
     .action((flags: RecoverFlags) => recover(terminal, flags))
 }
@@ -40,7 +40,7 @@ async function recover(terminal: Terminal, { dataDir, acceptDataLoss = false, js
 function refusal(dataDir: string): CliError {
   const advice = 'compare this with the other survivors and with your backups'
   return new CliError(
-    `the node is not recovered yet: ${advice}, then say millrace cluster recover --data-dir ${dataDir} --accept-data-loss`,
+    `the node is not recovered yet: ${advice}, then run millrace cluster recover --data-dir ${dataDir} --accept-data-loss`,
     EXIT.usage,
   )
 }

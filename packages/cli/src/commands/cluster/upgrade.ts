@@ -16,8 +16,8 @@ interface UpgradeOptions extends ClusterFlags {
 export function upgradeCommand(terminal: Terminal): Command {
   return addClusterOptions(
     new Command('upgrade')
-      .description('after all nodes have a new version: let the cluster use what only that version knows')
-      .addOption(new Option('--dry-run', 'only show what each node knows'))
+      .description('raise the feature level after all nodes run a new version')
+      .addOption(new Option('--dry-run', 'only show the feature level that each node supports'))
       .addOption(jsonOption()),
   ).action(async ({ json = false, dryRun = false, ...flags }: UpgradeOptions) => {
     const cluster = clusterOf(flags)

@@ -41,8 +41,8 @@ interface LoginFlags extends AddressFlags {
 export function loginCommand(terminal: Terminal): Command {
   const command = new Command('login')
     .description("log in with your company's account; the other commands then need no token")
-    .option('--device', 'show a code to enter in a browser on any machine, as where no browser can be opened')
-    .option('--no-device', 'use a browser on this machine, also if you have to open it yourself')
+    .option('--device', 'show a code to enter in a browser on any machine (default if no browser can be opened)')
+    .option('--no-device', 'use a browser on this machine, even if you have to open it yourself')
     .addOption(
       new Option(
         '--port <PORT>',
@@ -59,7 +59,7 @@ export function loginCommand(terminal: Terminal): Command {
     )
     .option('--plaintext', 'accept a cluster or provider with http:// that is not on this machine')
     .addOption(
-      new Option('--timeout <DURATION>', 'how long to wait for you')
+      new Option('--timeout <DURATION>', 'time allowed to complete the login')
         .argParser(text => parseQuantity(text, { kind: 'duration', min: 1, max: 86_400_000 }, '--timeout'))
         .default(TIMEOUT_MS, '10m'),
     )

@@ -8,8 +8,8 @@ import { printable } from '../../terminal/printable.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 export function whoamiCommand(terminal: Terminal): Command {
-  return clusterCommand('whoami', 'show who you are to the cluster, and when your token ends').action(
-    (flags: JsonFlags) => printCaller(terminal, clusterOf(flags), flags.json === true),
+  return clusterCommand('whoami', 'show your identity, and when your token expires').action((flags: JsonFlags) =>
+    printCaller(terminal, clusterOf(flags), flags.json === true),
   )
 }
 

@@ -26,7 +26,7 @@ export function listCommand(terminal: Terminal): Command {
     new Command('list')
       .description('list streams, the newest first')
       .argument('<TOPIC>')
-      .option('--prefix <TEXT>', 'only names that begin with it')
+      .option('--prefix <TEXT>', 'only names with this prefix')
       .option('--since <TIME>', 'only those created since a time (2026-11-21T08:00:00Z) or an age (90m)', text =>
         parseUntil(text, new Date(), '--since'),
       )

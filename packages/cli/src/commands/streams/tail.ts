@@ -24,7 +24,7 @@ export function tailCommand(terminal: Terminal): Command {
       .argument('<STREAM>')
       .option('--from <POSITION>', 'earliest, latest, or an offset that --json has printed', 'earliest')
       .option('-f, --follow', 'wait for more until the stream is closed')
-      .option('--no-follow', 'end at its present end')
+      .option('--no-follow', 'stop at the current end of the stream')
       .addOption(jsonOption('one JSON object per line, with offset and time')),
   ).action((topic: string, name: string, flags: TailFlags) =>
     withStream(terminal, flags, topic, name, work => tail(terminal, work, flags)),
