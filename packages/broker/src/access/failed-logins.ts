@@ -40,5 +40,11 @@ export class FailedLogins {
 
 /** Maps an IPv6 address to its /64 prefix, which one machine usually owns entirely. IPv4 addresses are unchanged. */
 export function networkOf(address: string): string {
-  return isIPv6(address) && !address.startsWith('::ffff:') ? address.split(':').slice(0, 4).join(':') : address
+  if (!isIPv6(address) || address.startsWith('::ffff:')) return address
+  const [head = [], tail = []] = address
+    .replace(/%.*/, '')
+    .split('::')
+    .map(part => part.split(':').filter(group => group !== ''))
+  const omitted = Array.from({ length: 8 - head.length - tail.length }, () => '0')
+  return [...head, ...omitted, ...tail].slice(0, 4).join(':')
 }
