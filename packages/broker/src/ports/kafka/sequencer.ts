@@ -8,8 +8,11 @@ export class Sequencer {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#last.set(name, promise)
     const end = (): void => {
-      if (this.#last.get(name) === promise) this.#last.delete(name)
-      resolve()
+      // An operation that fails while it prepares must not let its successor overtake its predecessor.
+      void before.then(() => {
+        if (this.#last.get(name) === promise) this.#last.delete(name)
+        resolve()
+      })
     }
     return { before, end }
   }
