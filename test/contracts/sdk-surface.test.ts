@@ -40,7 +40,7 @@ test.each<[string, () => Promise<unknown>]>([
   const error = await chargeTheCustomer().catch((reason: unknown) => reason)
   expect(error).toMatchObject({ code: 'UNKNOWN_TOPIC', stack: expect.stringContaining('chargeTheCustomer') })
   const printed = inspect(error)
-  expect(printed).toMatch(/^MillraceError: there is no topic none.*\n/)
+  expect(printed).toMatch(/^MillraceError: there is no topic none; .*millrace topics create none.*\n/)
   expect(printed).toContain("{ code: 'UNKNOWN_TOPIC', outcome: 'not_stored', retryable: false")
   expect(printed.split('\n').length).toBeLessThan(12)
 })

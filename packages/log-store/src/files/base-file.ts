@@ -43,7 +43,7 @@ export function decodeBaseFile(bytes: Uint8Array): BaseFile | FormatFault {
   if (typeof view === 'string') return view
   if (view.getUint32(8, true) !== bytes.length) return 'short'
   const configuration = bytes.slice(FIXED_BYTES)
-  if (view.getUint32(12, true) !== configuration.length) return 'value'
+  if (view.getUint32(12, true) !== configuration.length) return 'invalid field or padding'
   if (view.getUint32(120, true) !== crc32(configuration)) return 'checksum'
   const base = {
     index: getU64(view, 32),

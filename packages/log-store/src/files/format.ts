@@ -23,7 +23,7 @@ export type Magic = (typeof Magic)[keyof typeof Magic]
 export const FORMAT_VERSION = 1
 
 /** The reason why a stored structure failed to decode. */
-export type FormatFault = 'short' | 'magic' | 'checksum' | 'version' | 'value'
+export type FormatFault = 'short' | 'magic' | 'checksum' | 'version' | 'invalid field or padding'
 
 /** Rounds a position up to a multiple of the sector size. */
 export function alignToSector(position: number): number {

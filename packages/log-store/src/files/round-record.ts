@@ -92,7 +92,7 @@ export function encodeRoundRecord(record: RoundRecord): Uint8Array {
 export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault {
   const view = openStructure(bytes, ROUND_RECORD_BYTES, Magic.round)
   if (typeof view === 'string') return view
-  if (view.getUint32(8, true) !== ROUND_RECORD_BYTES) return 'value'
+  if (view.getUint32(8, true) !== ROUND_RECORD_BYTES) return 'invalid field or padding'
   return {
     generation: view.getUint32(12, true),
     salt: bytes.slice(16, 16 + SALT_BYTES),

@@ -126,7 +126,7 @@ export function segmentHeaderLength(fixed: Uint8Array): number | FormatFault {
   const view = openStructure(fixed, SEGMENT_HEADER_FIXED_BYTES, Magic.segment)
   if (typeof view === 'string') return view
   const length = view.getUint32(8, true)
-  return length === alignToSector(length) && length <= SEGMENT_HEADER_BYTES_MAX ? length : 'value'
+  return length === alignToSector(length) && length <= SEGMENT_HEADER_BYTES_MAX ? length : 'invalid field or padding'
 }
 
 /** Decodes and verifies a whole header. The result contains copies. */
@@ -136,12 +136,12 @@ export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeader | FormatFa
   if (bytes.length < length) return 'short'
   const view = viewOf(bytes)
   const configurationsLength = view.getUint32(84, true)
-  if (SEGMENT_HEADER_FIXED_BYTES + configurationsLength > length) return 'value'
+  if (SEGMENT_HEADER_FIXED_BYTES + configurationsLength > length) return 'invalid field or padding'
   const carrier = bytes.slice(SEGMENT_HEADER_FIXED_BYTES, SEGMENT_HEADER_FIXED_BYTES + configurationsLength)
   if (crc32(carrier) !== view.getUint32(120, true)) return 'checksum'
-  if (!allZero(bytes, SEGMENT_HEADER_FIXED_BYTES + configurationsLength, length)) return 'value'
+  if (!allZero(bytes, SEGMENT_HEADER_FIXED_BYTES + configurationsLength, length)) return 'invalid field or padding'
   const configurations = decodeConfigurations(carrier, view.getUint32(68, true))
-  if (configurations === null) return 'value'
+  if (configurations === null) return 'invalid field or padding'
   const generation = view.getUint32(80, true)
   return {
     length,

@@ -56,7 +56,7 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
   const view = openStructure(bytes, VOTE_SLOT_BYTES, Magic.vote)
   if (typeof view === 'string') return view
   const state = view.getUint8(6)
-  if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped) return 'value'
+  if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped) return 'invalid field or padding'
   return {
     slot,
     sequence: getU64(view, 8),

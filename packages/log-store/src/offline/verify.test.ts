@@ -230,7 +230,7 @@ test.each([
   [`${BUSY}/base`, 33, 0, 'base record: checksum'],
   [`${BUSY}/base`, 129, 0, 'base record: checksum'],
   [QUIET_SEGMENT, 20, 0, 'segment header: checksum'],
-  [QUIET_SEGMENT, 400, 128, 'configurations of the segment header: value'],
+  [QUIET_SEGMENT, 400, 128, 'configurations of the segment header: invalid field or padding'],
 ])('reports a flipped bit in %s, byte %i', async (file, flipped, position, what) => {
   const folder = await copy()
   await flip(folder, file, flipped)

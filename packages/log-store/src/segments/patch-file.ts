@@ -86,7 +86,7 @@ function decodeHeader(bytes: Uint8Array): PatchHeader | FormatFault {
   const view = openStructure(bytes.subarray(0, HEADER_BYTES), HEADER_BYTES, Magic.patch)
   if (typeof view === 'string') return view
   if (bytes.length < ROUND_AT) return 'short'
-  if (!allZero(bytes, HEADER_BYTES)) return 'value'
+  if (!allZero(bytes, HEADER_BYTES)) return 'invalid field or padding'
   const first = getU64(view, 32)
   return {
     generation: view.getUint32(12, true),

@@ -60,7 +60,7 @@ export async function readSnapshotHeader(file: DiskFile, group: number): Promise
   const view = openStructure(fixed.subarray(0, await file.read(fixed, 0)), HEADER_BYTES, Magic.snapshot)
   if (typeof view === 'string') return view
   const configurationBytes = view.getUint32(8, true)
-  if (getU64(view, 16) !== group || configurationBytes > CONFIGURATION_BYTES_MAX) return 'value'
+  if (getU64(view, 16) !== group || configurationBytes > CONFIGURATION_BYTES_MAX) return 'invalid field or padding'
   const configuration = new Uint8Array(configurationBytes)
   if ((await file.read(configuration, HEADER_BYTES)) < configurationBytes) return 'short'
   if (crc32(configuration) !== view.getUint32(12, true)) return 'checksum'

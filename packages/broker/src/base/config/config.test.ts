@@ -65,6 +65,13 @@ describe('sources', () => {
     expect(loadConfig({ file: path })).toMatchObject({ node: 2, log: { level: 'warn' } })
   })
 
+  test('a file may have CR line ends', () => {
+    expect(loadConfig({ file: file('# node two\rnode: 2\rlog:\r  level: warn\r') })).toMatchObject({
+      node: 2,
+      log: { level: 'warn' },
+    })
+  })
+
   test('a file in another encoding is refused, which is named', () => {
     const path = file('')
     writeFileSync(path, Buffer.from('dataDir: /srv/müller\n', 'latin1'))

@@ -84,7 +84,8 @@ function readFile(file: string, given: Map<string, Given>): void {
 function readText(file: string): string {
   const bytes = toUtf8(readFileSync(file))
   if (!isUtf8(bytes)) throw new TextError(`${describeOtherText(likelyEncoding(bytes))}; save it as UTF-8`)
-  return Buffer.from(bytes).toString()
+  // YAML accepts a lone CR as a line break, but the parser does not.
+  return Buffer.from(bytes).toString().replace(/\r\n?/g, '\n')
 }
 
 function readVariables(env: Readonly<Record<string, string | undefined>>, given: Map<string, Given>): void {

@@ -74,10 +74,15 @@ const parameters: Schema = v.pipe(
 
 /** Claim values must not be YAML numbers: the parser would round long ones and drop leading zeros. */
 const claimValue: Schema = v.pipe(
+  v.custom(value => value !== null && value !== '', "must not be empty: name the claim's value, or '*' for any"),
   v.union([v.string(), v.boolean()], 'must be text, true or false: put a number in quotes'),
   v.transform(String),
-  v.minLength(1, 'must not be empty'),
   v.regex(/^[^*]*\*?$/, 'may have a * only as its last character'),
+)
+
+const claimName: Schema = v.custom(
+  name => typeof name === 'string' && name !== '',
+  'must name a claim of the token, such as sub, aud or groups',
 )
 
 const WHEN_RULE = "must be a map of claims and their values, such as { groups: operators }; { sub: '*' } is everybody"
@@ -88,7 +93,7 @@ const WHEN_RULE = "must be a map of claims and their values, such as { groups: o
 const when: Schema = v.pipe(
   v.custom<object>(value => typeof value === 'object' && value !== null && !Array.isArray(value), WHEN_RULE),
   v.transform((value): unknown => new Map(Object.entries(value))),
-  v.map(text, oneOrMore(claimValue)),
+  v.map(claimName, oneOrMore(claimValue)),
   v.minSize(1, WHEN_RULE),
   v.transform(claims => Object.fromEntries(claims)),
 )
@@ -133,8 +138,8 @@ const provider: Schema = v.pipe(
     {
       issuer,
       audience: oneOrMore(text),
-      audienceClaim: v.optional(text),
-      subjectClaim: v.optional(oneOrMore(text)),
+      audienceClaim: v.optional(claimName),
+      subjectClaim: v.optional(oneOrMore(claimName)),
       permissions: oneOrMore(line),
       clientId: v.optional(text),
       scopes: v.optional(oneOrMore(text), ['openid']),

@@ -137,7 +137,7 @@ function* runsOf(text: string): Generator<string | undefined> {
 }
 
 /** Index of the string's closing quote, or the length of the text if there is none. */
-function stringEnd(text: string, opening: number): number {
+export function stringEnd(text: string, opening: number): number {
   for (let at = text.indexOf('"', opening + 1); at !== -1; at = text.indexOf('"', at + 1)) {
     let backslashes = 0
     while (text.charCodeAt(at - 1 - backslashes) === BACKSLASH) backslashes++

@@ -1,5 +1,5 @@
 /**
- * Renders labelled metrics in Prometheus' text format. With thousands of topics, prom-client would be many times
+ * Renders labelled metrics in Prometheus' text format. With thousands of topics, the client library would be many times
  * slower.
  */
 export interface LabelledMetric<T> {

@@ -1,6 +1,6 @@
 /**
  * A histogram for the hot path: fixed buckets in a typed array, without allocation or label look-up per observation.
- * Renders itself in Prometheus' text format, for the page that prom-client makes.
+ * Renders itself in Prometheus' text format, to be appended to the registry's page.
  */
 
 /** Upper bounds in seconds: 0.1 ms to 10 s, roughly three per decade. */

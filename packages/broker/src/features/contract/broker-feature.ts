@@ -31,7 +31,7 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
 }
 
 /**
- * Registers the metrics that prom-client renders. The returned function is called once for each scrape, before the registry is
+ * Registers the metrics that the registry renders. The returned function is called once for each scrape, before the registry is
  * read, and renders the labelled metrics.
  */
 export type AddMetrics = (registry: Registry, topics: Topics) => () => Promise<string> | string

@@ -265,9 +265,9 @@ function infoOf(stream: StreamRef, { state, origin, updateTimeMs }: StreamView):
   }
 }
 
-/** Extends an UNKNOWN_TOPIC error with the command that creates a topic for streams. */
+/** Replaces the remedy of an UNKNOWN_TOPIC error with the command that creates a topic for streams. */
 function withAdvice(error: unknown, topic: string): unknown {
   if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) return error
-  const message = `${error.message}; create it with: millrace topics create ${topic} --keys`
+  const message = `there is no topic ${topic}; create it with: millrace topics create ${topic} --keys`
   return new MillraceError(error.code, message, { cause: error, details: error.details })
 }

@@ -1,5 +1,6 @@
 /** Parses and validates request bodies that consist of one JSON object with known members. */
 
+import { isUtf8 } from 'node:buffer'
 import type { DescField } from '@bufbuild/protobuf'
 import {
   type Field,
@@ -16,6 +17,7 @@ import * as v from 'valibot'
 import type { CallRights } from '../../access/call-rights.ts'
 import { FEW_VALUES, reserveForValues } from '../../access/reserve-for-values.ts'
 import { hintFor } from '../../base/config/nearest-name.ts'
+import { findJsonFault } from '../../base/slicing/json-fault.ts'
 import { countJsonValues, parseJsonSliced, quoteMembers } from '../../base/slicing/json-sliced.ts'
 import { runSliced } from '../../base/slicing/run-sliced.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
@@ -117,9 +119,10 @@ async function parseObject(
 ): Promise<object> {
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   const signal = closedSignal(response)
+  if (!isUtf8(body)) throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON in UTF-8; send ${example}`)
+  const sent = new TextDecoder().decode(body)
   let tree: unknown
   try {
-    const sent = new TextDecoder('utf-8', { fatal: true }).decode(body)
     const text = recordDepth === undefined ? sent : await runSliced(quoteMembers(sent, 'value', recordDepth), signal)
     const values = await runSliced(countJsonValues(text), signal)
     if (values > BODY_VALUES_MAX) throw tooManyValues(list)
@@ -128,7 +131,9 @@ async function parseObject(
     tree = await runSliced(parseJsonSliced(text), signal)
   } catch (error) {
     if (error instanceof MillraceError) throw error
-    throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON; send ${example}`, { cause: error })
+    // Valid JSON fails too if it exceeds a limit of the parser, which the error names.
+    const fault = (await runSliced(findJsonFault(sent), signal)) ?? (error as Error).message
+    throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON: ${fault}; send ${example}`, { cause: error })
   }
   if (typeof tree === 'object' && tree !== null && !Array.isArray(tree)) return tree
   throw new MillraceError('INVALID_ARGUMENT', `body: must be an object such as ${example}`)

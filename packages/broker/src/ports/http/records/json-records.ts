@@ -104,7 +104,9 @@ function parsed(json: string, where: string): unknown {
   try {
     return JSON.parse(json)
   } catch (cause) {
-    throw new MillraceError('INVALID_ARGUMENT', `${where}.value: is not JSON`, { cause })
+    throw new MillraceError('INVALID_ARGUMENT', `${where}.value: is not JSON: ${(cause as SyntaxError).message}`, {
+      cause,
+    })
   }
 }
 

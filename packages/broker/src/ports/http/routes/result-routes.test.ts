@@ -150,7 +150,9 @@ describe('POST /v1/records', () => {
         refusal(status, text),
       )
     const broken = `{"records":[{"topic":"${good}","value":{a:1}}]}`
-    expect(await post('/v1/records', broken)).toMatchObject(refusal(400, 'records.0.value: is not JSON'))
+    expect(await post('/v1/records', broken)).toMatchObject(refusal(400, 'records.0.value: is not JSON: '))
+    const trailingComma = `{"records":[\n${'{"value":{"a":1}},\n'.repeat(2_000)}]}`
+    expect(await post('/v1/records', trailingComma)).toMatchObject(refusal(400, 'a value at line 2002, column 1'))
     expect(await appendAll()).toMatchObject(refusal(400, 'records: there is none'))
     expect([await read(good), await read(topic)]).toEqual([[], []])
   })

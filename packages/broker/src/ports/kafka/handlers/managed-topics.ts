@@ -38,7 +38,8 @@ export class ManagedTopics {
   /** @throws MillraceError UNKNOWN_TOPIC, and the errors of {@link find} */
   async get(name: string): Promise<TopicInfo> {
     const topic = await this.find(name)
-    if (topic === undefined) throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${name}`)
+    if (topic === undefined)
+      throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${name}; check the name, or create the topic`)
     return topic
   }
 }
