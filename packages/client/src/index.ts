@@ -11,7 +11,7 @@ import { MillraceError, zstdSupported } from '@millrace/record'
 import { Client } from './client.ts'
 import { type ConnectOptions, resolveOptions, type Target, targetOf } from './client-options.ts'
 import { consumeTopic, consumeTopics } from './consume-topics.ts'
-import { AppendStream } from './links/append-stream.ts'
+import { AppendStreamLink } from './links/append-stream.ts'
 import { nodeCredentials } from './transport/node-credentials.ts'
 import { nodeDial } from './transport/node-dial.ts'
 
@@ -39,7 +39,7 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
     dial: dial ?? (url => nodeDial(url, credentials)),
     token: options.token,
     tracing: options.tracing,
-    appendStream: (...link: ConstructorParameters<typeof AppendStream>) => new AppendStream(...link),
+    appendStream: (...link: ConstructorParameters<typeof AppendStreamLink>) => new AppendStreamLink(...link),
     reads: 'frames',
     consumeTopic,
     consumeTopics,

@@ -10,7 +10,14 @@ export {
   readBatch,
 } from './batch/record-batch.ts'
 export { COMPRESSIONS, type Compression } from './batch/unpack.ts'
-export { answerInSteps, answerTo, type RequestHead, readBody, readBodyInSteps, readHead } from './codec/envelope.ts'
+export {
+  answerTo,
+  encodeResponseInSteps,
+  type RequestHeader,
+  readBody,
+  readBodyInSteps,
+  readHead,
+} from './codec/envelope.ts'
 export { MessageSplitter } from './codec/message-splitter.ts'
 export { LimitError, ProtocolError } from './codec/protocol-error.ts'
 export type { Reader } from './codec/reader.ts'

@@ -289,7 +289,7 @@ test('abandoned jobs that their partition has forgotten do not hold the next flo
 })
 
 test('a leader checks its waiting flows over several turns', async () => {
-  limit({ flowsAtOnce: 2 })
+  limit({ flowsPerBatch: 2 })
   const { nodes, schedule } = await start(1)
   const ids = ['a', 'b', 'c']
   for (const id of ids) await schedule(1n, id)
@@ -301,7 +301,7 @@ test('a leader checks its waiting flows over several turns', async () => {
 })
 
 test('a cancel passes down to few inner flows at a time, and reaches all', async () => {
-  limit({ unconfirmedCancels: 1, flowsAtOnce: 1 })
+  limit({ unconfirmedCancels: 1, flowsPerBatch: 1 })
   const { nodes, call, create, schedule, flow } = await start(1)
   await create('rows', 4)
   await schedule(9n)

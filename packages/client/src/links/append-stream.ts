@@ -29,7 +29,7 @@ interface Pending {
   readonly answered: (answer: Answer) => void
 }
 
-export class AppendStream implements AppendLink {
+export class AppendStreamLink implements AppendLink {
   readonly id: number
   readonly url: string
   readonly inflightBatchesMax: number = LIMITS.producerInflightBatchesMax

@@ -9,7 +9,7 @@
  * Records with key conditions get separate batches. If the leader rejects some of them, those fail and the rest is
  * resent. Rejected jobs of flows are handled the same way in any batch.
  */
-import { MillraceError, type RecordInput, storedPlaces } from '@millrace/record'
+import { MillraceError, type RecordInput, storedPositions } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
 import { type TimeLimit, timeLimit } from '../base/running-clock.ts'
 import type { StatusBoard } from '../cluster/client-status.ts'
@@ -425,7 +425,7 @@ export class PartitionAppender {
     if (answer.ok) {
       const { partition } = this
       const { baseOffset, timestamp, known, dueTimes } = answer
-      const positions = known && storedPlaces(answer, waiters.length)
+      const positions = known && storedPositions(answer, waiters.length)
       for (let i = 0; i < waiters.length; i++) {
         const position = positions?.[i] ?? { offset: baseOffset + i, timestamp }
         const due = dueTimes?.[i]

@@ -6,7 +6,7 @@ import { Reader } from './reader.ts'
 import { finish, type Steps } from './steps.ts'
 import { Writer } from './writer.ts'
 
-export interface RequestHead {
+export interface RequestHeader {
   readonly apiKey: number
   readonly version: number
   /** Echoed in the response, so that the client can match it to its request. */
@@ -19,7 +19,7 @@ export interface RequestHead {
  * @param message the request without its length prefix
  * @throws ProtocolError if it is truncated
  */
-export function readHead(message: Uint8Array): { readonly head: RequestHead; readonly reader: Reader } {
+export function readHead(message: Uint8Array): { readonly head: RequestHeader; readonly reader: Reader } {
   const reader = new Reader(message)
   const apiKey = reader.int16()
   const version = reader.int16()
@@ -33,14 +33,14 @@ export function readHead(message: Uint8Array): { readonly head: RequestHead; rea
  * Parses the request body that follows the header.
  * @throws ProtocolError if it is malformed
  */
-export function readBody<Q extends Fields>(api: Api<Q>, head: RequestHead, reader: Reader): MessageOf<Q> {
+export function readBody<Q extends Fields>(api: Api<Q>, head: RequestHeader, reader: Reader): MessageOf<Q> {
   return finish(readBodyInSteps(api, head, reader))
 }
 
 /** Parses a request body incrementally, for requests that may have long arrays. */
 export function readBodyInSteps<Q extends Fields>(
   api: Api<Q>,
-  { version }: RequestHead,
+  { version }: RequestHeader,
   reader: Reader,
 ): Steps<MessageOf<Q>> {
   if (version >= api.flexibleSince) skipTagged(reader)
@@ -50,10 +50,10 @@ export function readBodyInSteps<Q extends Fields>(
 /** Encodes a response with its header and length prefix. */
 export function answerTo<A extends Fields>(
   api: Api<Fields, A>,
-  head: RequestHead,
+  head: RequestHeader,
   answer: DraftOf<A>,
 ): readonly Uint8Array[] {
-  return finish(answerInSteps(api, head, answer, new Writer()))
+  return finish(encodeResponseInSteps(api, head, answer, new Writer()))
 }
 
 /**
@@ -61,9 +61,9 @@ export function answerTo<A extends Fields>(
  *
  * @param writer an empty writer; the caller may check its length between steps
  */
-export function* answerInSteps<A extends Fields>(
+export function* encodeResponseInSteps<A extends Fields>(
   api: Api<Fields, A>,
-  { version, correlationId }: RequestHead,
+  { version, correlationId }: RequestHeader,
   answer: DraftOf<A>,
   writer: Writer,
 ): Steps<readonly Uint8Array[]> {

@@ -2,7 +2,7 @@ import { AssignerProtocol } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { KafkaError } from '../messages/error-codes.ts'
 import { ClassicGroup } from './classic-group.ts'
-import type { JoinAnswer, JoinRequest, SyncAnswer } from './group-member.ts'
+import type { JoinRequest, JoinResponse, SyncResponse } from './group-member.ts'
 
 const SESSION_MS = 10_000
 const REBALANCE_MS = 30_000
@@ -39,8 +39,8 @@ class World {
     this.nowMs = untilMs
   }
 
-  join(clientId: string, rest: Partial<JoinRequest> = {}): JoinAnswer[] {
-    const answers: JoinAnswer[] = []
+  join(clientId: string, rest: Partial<JoinRequest> = {}): JoinResponse[] {
+    const answers: JoinResponse[] = []
     const request: JoinRequest = {
       memberId: '',
       instanceId: null,
@@ -58,8 +58,8 @@ class World {
     return answers
   }
 
-  sync(joined: JoinAnswer, assignments: Readonly<Record<string, string>> = {}): SyncAnswer[] {
-    const answers: SyncAnswer[] = []
+  sync(joined: JoinResponse, assignments: Readonly<Record<string, string>> = {}): SyncResponse[] {
+    const answers: SyncResponse[] = []
     const request = {
       memberId: joined.memberId,
       instanceId: null,
@@ -74,14 +74,14 @@ class World {
     return answers
   }
 
-  heartbeat({ memberId, generation }: JoinAnswer): KafkaError {
+  heartbeat({ memberId, generation }: JoinResponse): KafkaError {
     return this.group.heartbeat({ memberId, instanceId: null, generation }, this.nowMs)
   }
 
   /** A group with these members, each of which reads a partition of its own. */
-  stable(...clients: readonly string[]): JoinAnswer[] {
+  stable(...clients: readonly string[]): JoinResponse[] {
     const first = this.join(clients[0]!)
-    const joined = clients.slice(1).reduce<JoinAnswer[][]>(
+    const joined = clients.slice(1).reduce<JoinResponse[][]>(
       (all, client) => {
         const known = all.map(answers => answers.at(-1)!)
         const next = this.join(client)

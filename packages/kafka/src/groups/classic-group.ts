@@ -9,14 +9,14 @@ import { KafkaError } from '../messages/error-codes.ts'
 import { asksForSameTopics, CONSUMER_PROTOCOL } from './consumer-protocol.ts'
 import {
   GroupMember,
-  type JoinAnswer,
   type JoinRequest,
+  type JoinResponse,
   type MemberPosition,
   NOTHING,
   refusedJoin,
   refusedSync,
-  type SyncAnswer,
   type SyncRequest,
+  type SyncResponse,
 } from './group-member.ts'
 
 export type ClassicState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
@@ -100,7 +100,7 @@ export class ClassicGroup {
    * Handles JoinGroup.
    * @returns the id of the member that was added, updated or made pending, if any
    */
-  join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string | undefined {
+  join(request: JoinRequest, nowMs: number, answer: (answer: JoinResponse) => void): string | undefined {
     const { memberId, instanceId } = request
     if (!this.#hasCommonProtocol(request)) answer(refusedJoin(KafkaError.INCONSISTENT_GROUP_PROTOCOL, memberId))
     else if (memberId === '') return this.#joinNew(request, nowMs, answer)
@@ -126,7 +126,7 @@ export class ClassicGroup {
     return isAwaited && this.#syncRefusal(request) === undefined
   }
 
-  sync(request: SyncRequest, nowMs: number, answer: (answer: SyncAnswer) => void): void {
+  sync(request: SyncRequest, nowMs: number, answer: (answer: SyncResponse) => void): void {
     const { memberId, assignments } = request
     const refusal = this.#syncRefusal(request)
     if (refusal !== undefined) {
@@ -223,7 +223,7 @@ export class ClassicGroup {
     this.#options.onGone(id)
   }
 
-  #joinNew(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string {
+  #joinNew(request: JoinRequest, nowMs: number, answer: (answer: JoinResponse) => void): string {
     const { clientId, instanceId, needsId, sessionTimeoutMs } = request
     const known = instanceId === null ? undefined : this.#instance(instanceId)
     const id = this.#options.newMemberId(instanceId ?? clientId)
@@ -237,7 +237,7 @@ export class ClassicGroup {
   }
 
   /** @param gatherMs minimum time that a previously empty consumer group waits for more members */
-  #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void, gatherMs = 0): void {
+  #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinResponse) => void, gatherMs = 0): void {
     const member = new GroupMember(id, request, nowMs)
     this.#members.set(id, member)
     member.waitForGeneration(answer)
@@ -250,7 +250,7 @@ export class ClassicGroup {
     id: string,
     request: JoinRequest,
     nowMs: number,
-    answer: (answer: JoinAnswer) => void,
+    answer: (answer: JoinResponse) => void,
   ): void {
     const member = new GroupMember(id, request, nowMs)
     const leaderBefore = this.#leader
@@ -286,7 +286,12 @@ export class ClassicGroup {
    * Handles JoinGroup from a known member.
    * @returns whether the request replaced the member's previous one
    */
-  #joinAgain(member: GroupMember, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): boolean {
+  #joinAgain(
+    member: GroupMember,
+    request: JoinRequest,
+    nowMs: number,
+    answer: (answer: JoinResponse) => void,
+  ): boolean {
     const isSame = member.hasSameProtocols(request)
     // An unchanged join means that the last response was lost, except from the group's leader, which wants a rebalance.
     const knowsGeneration = this.#state === 'Stable' && member.id !== this.#leader
@@ -378,7 +383,7 @@ export class ClassicGroup {
     return common.reduce((best, name) => (votes.get(name)! > votes.get(best)! ? name : best), preferred)
   }
 
-  #generationFor({ id }: GroupMember): JoinAnswer {
+  #generationFor({ id }: GroupMember): JoinResponse {
     const protocol = this.#protocol
     const members = (id === this.#leader ? this.members : []).map(member => {
       return { memberId: member.id, instanceId: member.request.instanceId, metadata: member.metadataFor(protocol) }

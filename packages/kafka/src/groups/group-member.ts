@@ -27,7 +27,7 @@ export interface JoinRequest {
   readonly maySkipAssignment: boolean
 }
 
-export interface JoinAnswer {
+export interface JoinResponse {
   readonly error: KafkaError
   readonly memberId: string
   readonly generation: number
@@ -60,7 +60,7 @@ export interface SyncRequest extends MemberPosition {
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[]
 }
 
-export interface SyncAnswer {
+export interface SyncResponse {
   readonly error: KafkaError
   readonly protocolType: string | null
   readonly protocol: string | null
@@ -78,8 +78,8 @@ export class GroupMember {
   /** When the member's session expires unless it sends another request. */
   #sessionDeadlineMs: number
   /** Callbacks of pending join requests. A client that retries has several, and all get the same response. */
-  #joined: ((answer: JoinAnswer) => void)[] = []
-  #synced: ((answer: SyncAnswer) => void)[] = []
+  #joined: ((answer: JoinResponse) => void)[] = []
+  #synced: ((answer: SyncResponse) => void)[] = []
 
   constructor(id: string, request: JoinRequest, nowMs: number) {
     this.id = id
@@ -116,24 +116,24 @@ export class GroupMember {
     return known.length === protocols.length && protocols.every(isSame)
   }
 
-  waitForGeneration(answer: (answer: JoinAnswer) => void): void {
+  waitForGeneration(answer: (answer: JoinResponse) => void): void {
     this.#joined.push(answer)
     if (this.#joined.length > WAITING_MAX) this.#joined.shift()!(refusedJoin(KafkaError.REBALANCE_IN_PROGRESS, this.id))
   }
 
-  waitForAssignment(answer: (answer: SyncAnswer) => void): void {
+  waitForAssignment(answer: (answer: SyncResponse) => void): void {
     this.#synced.push(answer)
     if (this.#synced.length > WAITING_MAX) this.#synced.shift()!(refusedSync(KafkaError.REBALANCE_IN_PROGRESS))
   }
 
-  answerJoin(answer: JoinAnswer, nowMs: number): void {
+  answerJoin(answer: JoinResponse, nowMs: number): void {
     const joined = this.#joined
     this.#joined = []
     this.noteActivity(nowMs)
     for (const respond of joined) respond(answer)
   }
 
-  answerSync(answer: SyncAnswer, nowMs: number): void {
+  answerSync(answer: SyncResponse, nowMs: number): void {
     const synced = this.#synced
     this.#synced = []
     this.noteActivity(nowMs)
@@ -151,11 +151,11 @@ export class GroupMember {
   }
 }
 
-export function refusedJoin(error: KafkaError, memberId: string): JoinAnswer {
+export function refusedJoin(error: KafkaError, memberId: string): JoinResponse {
   const noLeader = { leader: '', skipAssignment: false, members: [] }
   return { error, memberId, generation: -1, protocolType: null, protocol: null, ...noLeader }
 }
 
-export function refusedSync(error: KafkaError): SyncAnswer {
+export function refusedSync(error: KafkaError): SyncResponse {
   return { error, protocolType: null, protocol: null, assignment: NOTHING }
 }

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path'
 import { asError, LogError } from '../contract/log-error.ts'
-import { type Disk, errnoOf, listIfThere, retryOutOfFiles } from '../disk/disk.ts'
+import { type Disk, errnoOf, listIfExists, retryOutOfFiles } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 import { isClaimName } from './folder-claim.ts'
 import { LOG_FOLDER, SNAPSHOTS_FOLDER } from './folder-layout.ts'
@@ -53,7 +53,7 @@ export type FolderState =
  * @throws LogError `IDENTITY` if it contains data but no readable identity, `FORMAT_VERSION`
  */
 export async function inspectDataFolder(path: string, disk: Disk = nodeDisk): Promise<FolderState> {
-  const names = await listIfThere(disk, path)
+  const names = await listIfExists(disk, path)
   if (names === null) return { kind: 'missing' }
   const identity = await readIdentity(disk, path)
   if (identity !== null) return { kind: 'existing', identity }

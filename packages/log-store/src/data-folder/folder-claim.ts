@@ -15,7 +15,7 @@ import { hostname } from 'node:os'
 import { resolve as absolute } from 'node:path'
 import { promisify } from 'node:util'
 import { performance, setTimeout, wallMs } from '@millrace/record/real-timers'
-import { errnoOf, removeIfThere } from '../disk/disk.ts'
+import { errnoOf, removeIfExists } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 
 const NAME = /^lock-[0-9a-f]{11}-[0-9a-f]{6}-(\d+)-(.+?)(\.new)?$/
@@ -61,7 +61,7 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
     throw error
   })
   const release = async (): Promise<void> => {
-    await removeIfThere(nodeDisk, `${address.path}/${own.name}`)
+    await removeIfExists(nodeDisk, `${address.path}/${own.name}`)
     await closeServer(own.server)
     await address.forget()
   }
@@ -71,7 +71,7 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
       const { active, abandoned } = await findClaims(address.path, own.name)
       const [first] = active
       if (first === undefined) {
-        for (const name of abandoned) await removeIfThere(nodeDisk, `${address.path}/${name}`)
+        for (const name of abandoned) await removeIfExists(nodeDisk, `${address.path}/${name}`)
         return { release }
       }
       // Lock socket names start with a timestamp. When processes race, the earliest keeps its claim and waits for the

@@ -12,7 +12,7 @@ import { readFileSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import type { Server } from 'node:net'
 import { LogError } from '../contract/log-error.ts'
-import { type Disk, errnoOf, isOutOfFiles, openIfThere, readWhole } from '../disk/disk.ts'
+import { type Disk, errnoOf, isOutOfFiles, openIfExists, readWhole } from '../disk/disk.ts'
 import { isWindows, openExclusively } from '../disk/windows-files.ts'
 import { type Claimant, claimFolder, closeServer, type FolderClaim, findClaimant, listen } from './folder-claim.ts'
 
@@ -209,7 +209,7 @@ function isOwner(value: unknown): value is Owner {
 async function writeOwner(disk: Disk, folder: string, owner: Owner): Promise<void> {
   const path = `${folder}/${OWNER_FILE_NAME}`
   const bytes = new TextEncoder().encode(`${JSON.stringify(owner).padEnd(OWNER_FILE_BYTES - 1)}\n`)
-  const file = (await openIfThere(disk, path, 'write')) ?? (await disk.open(path, 'create'))
+  const file = (await openIfExists(disk, path, 'write')) ?? (await disk.open(path, 'create'))
   try {
     await file.writev([bytes], 0)
   } finally {

@@ -108,7 +108,7 @@ export async function retryOutOfFiles<T>(call: () => T | Promise<T>, waitMs = 5_
 }
 
 /** Opens a file, or returns null if it does not exist. */
-export async function openIfThere(disk: Disk, path: string, mode: 'read' | 'write'): Promise<DiskFile | null> {
+export async function openIfExists(disk: Disk, path: string, mode: 'read' | 'write'): Promise<DiskFile | null> {
   try {
     return await disk.open(path, mode)
   } catch (error) {
@@ -118,7 +118,7 @@ export async function openIfThere(disk: Disk, path: string, mode: 'read' | 'writ
 }
 
 /** Names in a folder, or null if it does not exist. */
-export async function listIfThere(disk: Disk, path: string): Promise<readonly string[] | null> {
+export async function listIfExists(disk: Disk, path: string): Promise<readonly string[] | null> {
   try {
     return await disk.list(path)
   } catch (error) {
@@ -129,7 +129,7 @@ export async function listIfThere(disk: Disk, path: string): Promise<readonly st
 
 /** The content of a small file, or null if it does not exist. */
 export async function readWhole(disk: Disk, path: string): Promise<Uint8Array | null> {
-  const file = await openIfThere(disk, path, 'read')
+  const file = await openIfExists(disk, path, 'read')
   if (file === null) return null
   try {
     const bytes = new Uint8Array(await file.size())
@@ -145,7 +145,7 @@ export async function readWhole(disk: Disk, path: string): Promise<Uint8Array | 
  */
 export async function replaceWhole(disk: Disk, folder: string, name: string, bytes: Uint8Array): Promise<void> {
   const temporaryPath = `${folder}/${name}.new`
-  await removeIfThere(disk, temporaryPath)
+  await removeIfExists(disk, temporaryPath)
   const file = await disk.open(temporaryPath, 'create')
   try {
     await file.writev([bytes], 0)
@@ -158,7 +158,7 @@ export async function replaceWhole(disk: Disk, folder: string, name: string, byt
 }
 
 /** Removes a file. Does nothing if it does not exist. */
-export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+export async function removeIfExists(disk: Disk, path: string): Promise<void> {
   try {
     await disk.removeFile(path)
   } catch (error) {

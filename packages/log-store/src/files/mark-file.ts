@@ -6,7 +6,7 @@
  */
 import { crc32 } from '@millrace/record'
 import type { Clock, Timer } from '../disk/clock.ts'
-import { type Disk, type DiskFile, openIfThere, readWhole } from '../disk/disk.ts'
+import { type Disk, type DiskFile, openIfExists, readWhole } from '../disk/disk.ts'
 import type { FlushScheduler, FlushTask } from '../resources/flush-scheduler.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
 import { getU64, Magic, openStructure, sealStructure, setU64, startStructure, viewOf } from './format.ts'
@@ -83,7 +83,7 @@ export class MarkFile implements FlushTask {
     try {
       for (const name of MARK_FILE_NAMES) {
         const path = `${folder}/${name}`
-        files.push((await openIfThere(disk, path, 'write')) ?? (await disk.open(path, 'create')))
+        files.push((await openIfExists(disk, path, 'write')) ?? (await disk.open(path, 'create')))
       }
       await disk.syncFolder(folder)
     } catch (error) {

@@ -6,7 +6,7 @@
  * that arrive during a write are combined in the next one. Layout: docs/internals/log-format.md, "Vote file".
  */
 import { LogError } from '../contract/log-error.ts'
-import { type Disk, type DiskFile, openIfThere } from '../disk/disk.ts'
+import { type Disk, type DiskFile, openIfExists } from '../disk/disk.ts'
 import type { FlushScheduler, FlushTask } from '../resources/flush-scheduler.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
 import {
@@ -53,7 +53,7 @@ export class VoteFile implements FlushTask {
   /** Opens or creates the file and reads the newer copy of each slot. Writes no slots yet. */
   static async open(disk: Disk, folder: string, faults: StorageFaults, scheduler: FlushScheduler): Promise<VoteFile> {
     const path = `${folder}/${VOTE_FILE_NAME}`
-    const there = await openIfThere(disk, path, 'write')
+    const there = await openIfExists(disk, path, 'write')
     const file = there ?? (await disk.open(path, 'create'))
     try {
       if (there === null) await disk.syncFolder(folder)

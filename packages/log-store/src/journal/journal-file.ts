@@ -1,6 +1,6 @@
 /** One file of the journal. It is only appended to, and never reused. */
 import type { RandomFill } from '../disk/clock.ts'
-import { type Disk, type DiskFile, removeIfThere } from '../disk/disk.ts'
+import { type Disk, type DiskFile, removeIfExists } from '../disk/disk.ts'
 import { encodeJournalRecord, type JournalClaim, type JournalWrite, journalFileName } from '../files/journal-record.ts'
 import { zeroesAfter } from '../files/prepared-space.ts'
 import { SALT_BYTES } from '../files/round-record.ts'
@@ -28,7 +28,7 @@ export class JournalFile {
       await disk.syncFolder(folder)
       return new JournalFile(path, salt, await disk.open(path, 'writeThrough'))
     } catch (error) {
-      await removeIfThere(disk, path)
+      await removeIfExists(disk, path)
       throw error
     }
   }

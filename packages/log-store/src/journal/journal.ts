@@ -7,7 +7,7 @@
  */
 
 import type { RandomFill } from '../disk/clock.ts'
-import { type Disk, lacksSpace, removeIfThere } from '../disk/disk.ts'
+import { type Disk, lacksSpace, removeIfExists } from '../disk/disk.ts'
 import { JOURNAL_BLOCK_BYTES, JOURNAL_FOLDER } from '../files/journal-record.ts'
 import type { Ballast } from '../resources/ballast.ts'
 import type { FlushScheduler } from '../resources/flush-scheduler.ts'
@@ -285,7 +285,7 @@ export class Journal {
   async #remove(paths: readonly string[]): Promise<void> {
     const { disk, mark, space } = this.#parts
     await mark.writeBothCopies()
-    for (const path of paths) await removeIfThere(disk, path)
+    for (const path of paths) await removeIfExists(disk, path)
     space.freed()
   }
 }

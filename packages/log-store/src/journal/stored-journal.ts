@@ -2,7 +2,7 @@
 import { decodeFrame, FRAME_HEADER_BYTES, type Frame } from '@millrace/record'
 import { frameMisfit, positionAfter } from '../contract/frame-sequence.ts'
 import type { LogPosition } from '../contract/log-store.ts'
-import { type Disk, listIfThere, readWhole } from '../disk/disk.ts'
+import { type Disk, listIfExists, readWhole } from '../disk/disk.ts'
 import {
   decodeJournalRecord,
   JOURNAL_BLOCK_BYTES,
@@ -70,7 +70,7 @@ export class StoredJournal {
   static async read(disk: Disk, storeFolder: string, mark: Mark | null): Promise<StoredJournal> {
     const journal = new StoredJournal(mark)
     const folder = `${storeFolder}/${JOURNAL_FOLDER}`
-    const names = await listIfThere(disk, folder)
+    const names = await listIfExists(disk, folder)
     journal.hasFolder = names !== null
     for (const name of names?.toSorted() ?? []) {
       const file = parseJournalFileName(name)

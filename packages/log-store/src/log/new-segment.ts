@@ -2,7 +2,7 @@
  * Creates segment files: header and first round are written under a temporary name, made durable, and then renamed.
  * After a crash, either all of it exists or nothing.
  */
-import { type DiskFile, removeIfThere } from '../disk/disk.ts'
+import { type DiskFile, removeIfExists } from '../disk/disk.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import type { StoreContext } from './store-context.ts'
 
@@ -28,7 +28,7 @@ async function writeTemporary({ faults, disk }: StoreContext, task: FlushTask, s
   const write = async (): Promise<void> => {
     await file?.close()
     file = null
-    await removeIfThere(disk, path)
+    await removeIfExists(disk, path)
     file = await disk.open(path, 'create')
     await file.writev(segment.buffers, 0)
   }

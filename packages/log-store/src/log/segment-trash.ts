@@ -1,5 +1,5 @@
 import { asError } from '../contract/log-error.ts'
-import { removeIfThere } from '../disk/disk.ts'
+import { removeIfExists } from '../disk/disk.ts'
 import type { StoreContext } from './store-context.ts'
 
 /** Moves an obsolete segment or patch file to the trash, and deletes its index. */
@@ -10,7 +10,7 @@ export async function discardSegment(
 ): Promise<void> {
   try {
     await context.trash.take(path, `${group}-${path.slice(path.lastIndexOf('/') + 1)}`)
-    await removeIfThere(context.disk, path.replace(/\.(log|patch)$/, '.index'))
+    await removeIfExists(context.disk, path.replace(/\.(log|patch)$/, '.index'))
   } catch (error) {
     context.onProblem(asError(error))
   }

@@ -3,7 +3,7 @@
 import type { LogError } from '../contract/log-error.ts'
 import type { Clock, RandomFill } from '../disk/clock.ts'
 import type { Disk } from '../disk/disk.ts'
-import { listIfThere } from '../disk/disk.ts'
+import { listIfExists } from '../disk/disk.ts'
 import type { MarkFile } from '../files/mark-file.ts'
 import type { VoteFile } from '../files/vote-file.ts'
 import type { Journal } from '../journal/journal.ts'
@@ -54,7 +54,7 @@ export function groupFolder(storeFolder: string, group: number): string {
 
 /** Ids of the Raft groups that have a folder, in ascending order. Empty if the store does not exist. */
 export async function listGroups(disk: Disk, storeFolder: string): Promise<readonly number[]> {
-  const names = (await listIfThere(disk, `${storeFolder}/groups`)) ?? []
+  const names = (await listIfExists(disk, `${storeFolder}/groups`)) ?? []
   return names
     .filter(name => /^\d+$/.test(name))
     .map(Number)

@@ -7,7 +7,7 @@ import { type Frame, type FrameHeader, FrameKind } from '@millrace/record'
 import { positionAfter } from '../contract/frame-sequence.ts'
 import { LogError } from '../contract/log-error.ts'
 import type { LogPosition } from '../contract/log-store.ts'
-import { type DiskFile, openIfThere } from '../disk/disk.ts'
+import { type DiskFile, openIfExists } from '../disk/disk.ts'
 import { readMark } from '../files/mark-file.ts'
 import { ROUND_RECORD_BYTES, type RoundRecord } from '../files/round-record.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
@@ -133,7 +133,7 @@ async function* dumpSegment(
   const path = segmentPath(groupDir, name.base, name.generation)
   const shown = shownPath(folder, path)
   const type = isPatched(patches, Math.max(first, name.base + 1), name.limit) ? 'repaired' : 'damage'
-  const file = await openIfThere(folder.disk, path, 'read')
+  const file = await openIfExists(folder.disk, path, 'read')
   if (file === null) {
     yield { type, file: shown, position: 0, what: FILE_MISSING }
     return undefined

@@ -6,7 +6,7 @@ import { asError, LogError } from '../contract/log-error.ts'
 import { LOG_FOLDER } from '../data-folder/folder-layout.ts'
 import { lockForReading } from '../data-folder/folder-lock.ts'
 import { IDENTITY_FILE_NAME } from '../data-folder/identity-file.ts'
-import { type Disk, errnoOf, listIfThere } from '../disk/disk.ts'
+import { type Disk, errnoOf, listIfExists } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 import { readOnlyDisk } from './read-only-disk.ts'
 
@@ -54,5 +54,5 @@ export async function openOffline(path: string, onRead?: (bytes: number) => void
 
 /** Sorted names in a folder; empty if it does not exist. */
 export async function listSorted(disk: Disk, path: string): Promise<readonly string[]> {
-  return ((await listIfThere(disk, path)) ?? []).toSorted()
+  return ((await listIfExists(disk, path)) ?? []).toSorted()
 }

@@ -3,7 +3,7 @@
  * are damage, unless they were superseded, trimmed or patched.
  */
 import type { LogPosition } from '../contract/log-store.ts'
-import { openIfThere } from '../disk/disk.ts'
+import { openIfExists } from '../disk/disk.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
 import type { Patch } from '../segments/log-ranges.ts'
@@ -68,7 +68,7 @@ export async function verifySegment(
 /** The position of the log at the start of the next segment; null if there is none, or its header cannot be read. */
 async function baseOfNext({ disk }: VerifyContext, { folder, group, next }: SegmentTask): Promise<LogPosition | null> {
   if (next === undefined) return null
-  const file = await openIfThere(disk, segmentPath(folder, next.base, next.generation), 'read')
+  const file = await openIfExists(disk, segmentPath(folder, next.base, next.generation), 'read')
   try {
     const header = file === null ? null : await readSegmentHeader(file, group, next)
     return header === null || 'what' in header ? null : header.base

@@ -8,7 +8,7 @@ import { isClaimName } from '../data-folder/folder-claim.ts'
 import { LOG_FOLDER, SNAPSHOTS_FOLDER } from '../data-folder/folder-layout.ts'
 import { LOCK_FILE_NAME, OWNER_FILE_NAME } from '../data-folder/folder-lock.ts'
 import { type FolderIdentity, IDENTITY_FILE_NAME, readIdentity } from '../data-folder/identity-file.ts'
-import { errnoOf, openIfThere } from '../disk/disk.ts'
+import { errnoOf, openIfExists } from '../disk/disk.ts'
 import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import { MARK_FILE_NAMES } from '../files/mark-file.ts'
 import { VOTE_FILE_NAME } from '../files/vote-file.ts'
@@ -171,7 +171,7 @@ async function segmentBytes({ disk, logDir }: OfflineFolder): Promise<number> {
   for (const group of await listGroups(disk, logDir)) {
     const folder = `${logDir}/groups/${group}`
     for (const name of await listSorted(disk, folder)) {
-      const file = name.endsWith('.log') ? await openIfThere(disk, `${folder}/${name}`, 'read') : null
+      const file = name.endsWith('.log') ? await openIfExists(disk, `${folder}/${name}`, 'read') : null
       total += (await file?.size()) ?? 0
       await file?.close()
     }

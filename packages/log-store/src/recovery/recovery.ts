@@ -6,7 +6,7 @@
 
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
 import type { BaseRecord, LogPosition, RecoveredLog } from '../contract/log-store.ts'
-import { type Disk, listIfThere } from '../disk/disk.ts'
+import { type Disk, listIfExists } from '../disk/disk.ts'
 import { readBaseFile } from '../files/base-file.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import { segmentFileName } from '../files/segment-header.ts'
@@ -219,7 +219,7 @@ function uncertainEndOf({ uncertainIndex, uncertainTerm }: VoteSlot): { index: n
  * @returns the other names in the Raft group's folder
  */
 async function removeLeftovers(disk: Disk, folder: string): Promise<readonly string[]> {
-  const names = (await listIfThere(disk, folder)) ?? []
+  const names = (await listIfExists(disk, folder)) ?? []
   for (const name of names) if (name.endsWith('.new')) await disk.removeFile(`${folder}/${name}`)
   return names.filter(name => !name.endsWith('.new'))
 }

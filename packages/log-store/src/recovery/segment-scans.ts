@@ -1,6 +1,6 @@
 /** Scans segment files for recovery. */
 import type { LogPosition } from '../contract/log-store.ts'
-import { type Disk, openIfThere } from '../disk/disk.ts'
+import { type Disk, openIfExists } from '../disk/disk.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged } from '../segments/live-segments.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -60,9 +60,9 @@ export function assertOneHistory(segment: Segment, { stop, atLimit, last }: Segm
 async function withFile<T>(
   disk: Disk,
   { path }: Segment,
-  use: (file: NonNullable<Awaited<ReturnType<typeof openIfThere>>>) => Promise<T>,
+  use: (file: NonNullable<Awaited<ReturnType<typeof openIfExists>>>) => Promise<T>,
 ): Promise<T> {
-  const file = await openIfThere(disk, path, 'read')
+  const file = await openIfExists(disk, path, 'read')
   if (file === null) throw damaged(path, 'the file is missing')
   try {
     return await use(file)

@@ -10,7 +10,7 @@
  * A second file reserves the space for journal checkpoints, which trims and the next start must wait for.
  */
 import type { RandomFill } from '../disk/clock.ts'
-import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
+import { type Disk, lacksSpace, openIfExists, removeIfExists } from '../disk/disk.ts'
 
 export const BALLAST_FILE_NAME = 'ballast'
 const UNFINISHED_FILE_NAME = 'ballast.new'
@@ -66,7 +66,7 @@ export class Ballast {
     return this.#serialized(async () => {
       if (this.checkpointBytes >= bytes) return
       const path = this.#checkpointPath
-      const file = (await openIfThere(this.#disk, path, 'write')) ?? (await this.#disk.open(path, 'create'))
+      const file = (await openIfExists(this.#disk, path, 'write')) ?? (await this.#disk.open(path, 'create'))
       try {
         for (const chunk = this.#newChunk(); this.#checkpointBytes < bytes; this.#checkpointBytes += CHUNK_BYTES)
           await file.writev([chunk], this.#checkpointBytes)
@@ -79,17 +79,17 @@ export class Ballast {
   releaseCheckpointSpace(): Promise<void> {
     return this.#serialized(async () => {
       this.#checkpointBytes = 0
-      if (this.isUsed) await removeIfThere(this.#disk, this.#checkpointPath)
+      if (this.isUsed) await removeIfExists(this.#disk, this.#checkpointPath)
     })
   }
 
   /** Deletes both ballast files to free their space. */
   async release(): Promise<void> {
-    await Promise.all([this.#serialized(() => removeIfThere(this.#disk, this.#path)), this.releaseCheckpointSpace()])
+    await Promise.all([this.#serialized(() => removeIfExists(this.#disk, this.#path)), this.releaseCheckpointSpace()])
   }
 
   async #exists(): Promise<boolean> {
-    const file = await openIfThere(this.#disk, this.#path, 'read')
+    const file = await openIfExists(this.#disk, this.#path, 'read')
     if (file === null) return false
     try {
       return (await file.size()) >= this.bytes
@@ -100,7 +100,7 @@ export class Ballast {
 
   async #create(): Promise<boolean> {
     const temporaryPath = this.#unfinishedPath
-    await removeIfThere(this.#disk, temporaryPath)
+    await removeIfExists(this.#disk, temporaryPath)
     const chunk = this.#newChunk()
     try {
       const file = await this.#disk.open(temporaryPath, 'create')
@@ -113,7 +113,7 @@ export class Ballast {
       await this.#disk.rename(temporaryPath, this.#path)
       return true
     } catch (error) {
-      await removeIfThere(this.#disk, temporaryPath)
+      await removeIfExists(this.#disk, temporaryPath)
       if (lacksSpace(error)) return false
       throw error
     }

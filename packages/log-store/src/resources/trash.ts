@@ -6,7 +6,7 @@
  * not fill the disk.
  */
 import type { Clock, Timer } from '../disk/clock.ts'
-import { type Disk, errnoOf, listIfThere } from '../disk/disk.ts'
+import { type Disk, errnoOf, listIfExists } from '../disk/disk.ts'
 
 export const TRASH_FOLDER = 'trash'
 /** Earlier versions kept trimmed segments in this folder, to write new ones over them. */
@@ -120,7 +120,7 @@ export class Trash {
 
   /** Lists the trash, oldest first. Empty if the folder does not exist yet. */
   async #list(): Promise<readonly Removed[]> {
-    const names = (await listIfThere(this.#options.disk, this.#folder)) ?? []
+    const names = (await listIfExists(this.#options.disk, this.#folder)) ?? []
     return names
       .map(name => {
         const [takenMs = Number.NaN, count = 0] = name.split('-', 2).map(Number)

@@ -5,7 +5,7 @@
  */
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
 import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
-import { type Disk, openIfThere } from '../disk/disk.ts'
+import { type Disk, openIfExists } from '../disk/disk.ts'
 import type { FormatFault } from '../files/format.ts'
 import {
   decodeSegmentHeader,
@@ -200,7 +200,7 @@ async function readHeaders(
 }
 
 async function readHeader(disk: Disk, path: string): Promise<FoundHeader> {
-  const file = await openIfThere(disk, path, 'read')
+  const file = await openIfExists(disk, path, 'read')
   if (file === null) return { header: FILE_MISSING, size: 0 }
   try {
     const size = await file.size()

@@ -6,7 +6,7 @@
  */
 import { positionAfter } from '../contract/frame-sequence.ts'
 import type { LogPosition } from '../contract/log-store.ts'
-import { type Disk, type DiskFile, openIfThere, removeIfThere, SECTOR_BYTES } from '../disk/disk.ts'
+import { type Disk, type DiskFile, openIfExists, removeIfExists, SECTOR_BYTES } from '../disk/disk.ts'
 import {
   allZero,
   type FormatFault,
@@ -109,7 +109,7 @@ function decodeHeader(bytes: Uint8Array): PatchHeader | FormatFault {
  * Reads and verifies a whole patch. Returns a description if it is damaged. The limit of the patch is its last entry.
  */
 export async function openPatch(disk: Disk, path: string, group: number, name: PatchName): Promise<Patch | string> {
-  const file = await openIfThere(disk, path, 'read')
+  const file = await openIfExists(disk, path, 'read')
   if (file === null) return 'the file is missing'
   try {
     return await readPatch(file, path, group, name)
@@ -147,7 +147,7 @@ async function readPatch(file: DiskFile, path: string, group: number, name: Patc
 
 /** Writes a patch under a temporary name. The caller makes it durable and renames it. */
 export async function writeTemporaryPatch(disk: Disk, path: string, buffers: readonly Uint8Array[]): Promise<DiskFile> {
-  await removeIfThere(disk, path)
+  await removeIfExists(disk, path)
   const file = await disk.open(path, 'create')
   try {
     await file.writev(buffers, 0)

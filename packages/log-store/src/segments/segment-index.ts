@@ -5,7 +5,7 @@
  * The file is never synced, and never trusted: every frame that it leads to is verified.
  */
 import { type Frame, FrameKind, firstWhere } from '@millrace/record'
-import { type Disk, readWhole, removeIfThere } from '../disk/disk.ts'
+import { type Disk, readWhole, removeIfExists } from '../disk/disk.ts'
 import { getU64, isSealed, Magic, openStructure, sealStructure, setU64, startStructure } from '../files/format.ts'
 import { indexFileName, type SegmentName } from '../files/segment-header.ts'
 
@@ -97,7 +97,7 @@ export class SegmentIndex {
     const fresh = this.#entries.slice(from)
     this.#saved = this.#entries.length
     const path = `${folder}/${indexFileName(owner)}`
-    if (from === 0) await removeIfThere(disk, path)
+    if (from === 0) await removeIfExists(disk, path)
     const file = await disk.open(path, from === 0 ? 'create' : 'write')
     try {
       const bytes = fresh.map(encodeEntry)

@@ -15,7 +15,7 @@ import {
   type SnapshotSink,
   type SnapshotStore,
 } from '../contract/snapshot-store.ts'
-import { type Disk, type DiskFile, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
+import { type Disk, type DiskFile, lacksSpace, openIfExists, removeIfExists } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 import {
   contentStart,
@@ -94,7 +94,7 @@ class FileSnapshotStore implements SnapshotStore {
     this.#writing.add(name)
     const temporaryPath = `${this.dir}/${name}.new`
     try {
-      await removeIfThere(this.disk, temporaryPath)
+      await removeIfExists(this.disk, temporaryPath)
       return new FileSnapshotSink(this, head, await this.disk.open(temporaryPath, 'create'))
     } catch (error) {
       this.#writing.delete(name)
@@ -104,7 +104,7 @@ class FileSnapshotStore implements SnapshotStore {
 
   async openNewest(): Promise<SnapshotReader | null> {
     for (const info of this.list()) {
-      const file = await openIfThere(this.disk, this.#pathOf(info), 'read')
+      const file = await openIfExists(this.disk, this.#pathOf(info), 'read')
       if (file !== null && (await this.#isVerified(info, file))) return new FileSnapshotReader(info, file)
       await file?.close()
     }
@@ -115,7 +115,7 @@ class FileSnapshotStore implements SnapshotStore {
     this.#snapshots = this.#snapshots.filter(info => info.index >= index)
     for (const name of await this.disk.list(this.dir))
       if (isSnapshotFileName(name.replace(/\.new$/, '')) && Number.parseInt(name, 16) < index)
-        await removeIfThere(this.disk, `${this.dir}/${name}`)
+        await removeIfExists(this.disk, `${this.dir}/${name}`)
     await this.disk.syncFolder(this.dir)
   }
 
@@ -171,10 +171,10 @@ class FileSnapshotStore implements SnapshotStore {
       const path = this.#pathOf(info)
       if (retained >= this.#retain) {
         this.#snapshots = this.#snapshots.filter(other => other !== info)
-        await removeIfThere(this.disk, path)
+        await removeIfExists(this.disk, path)
         continue
       }
-      const file = await openIfThere(this.disk, path, 'read')
+      const file = await openIfExists(this.disk, path, 'read')
       if (file === null) continue
       try {
         if (await this.#isVerified(info, file)) retained++
@@ -236,7 +236,7 @@ class FileSnapshotSink implements SnapshotSink {
     if (this.#state === 'ended') return
     const { disk, dir } = this.#store
     await this.#end()
-    await removeIfThere(disk, `${dir}/${snapshotFileName(this.#head)}.new`)
+    await removeIfExists(disk, `${dir}/${snapshotFileName(this.#head)}.new`)
   }
 
   async #end(): Promise<void> {

@@ -15,7 +15,7 @@ import type {
 } from '../contract/snapshot-store.ts'
 import type { SnapshotStores } from '../contract/snapshot-stores.ts'
 import { type Clock, systemClock } from '../disk/clock.ts'
-import { type Disk, listIfThere } from '../disk/disk.ts'
+import { type Disk, listIfExists } from '../disk/disk.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
 import { RetryingDisk } from '../disk/retrying-disk.ts'
 import { Trash } from '../resources/trash.ts'
@@ -107,7 +107,7 @@ class SnapshotFolder implements SnapshotStores {
 
   async #exists(group: number): Promise<boolean> {
     try {
-      return (await listIfThere(this.#disk, this.#pathOf(group))) !== null
+      return (await listIfExists(this.#disk, this.#pathOf(group))) !== null
     } catch (error) {
       throw ioError(`opening the snapshots in ${this.#pathOf(group)}`, error)
     }

@@ -3,7 +3,7 @@ import { crc32 } from '#crc32'
 import {
   decodeFrameHeader,
   FRAME_HEADER_BYTES,
-  FRAME_ROOM,
+  FRAME_PADDING,
   FrameCodec,
   FrameKind,
   frameBytes,
@@ -30,7 +30,7 @@ function payloadIn(before: number, length: number, behind: number): Uint8Array {
 test('a frame built around its payload equals one with a copied payload', () => {
   for (let length = 0; length < 40; length++) {
     const copied = sealFrame(body(payloadIn(0, length, 0)), AT)
-    const payload = payloadIn(FRAME_ROOM.before + 3, length, FRAME_ROOM.behind)
+    const payload = payloadIn(FRAME_PADDING.before + 3, length, FRAME_PADDING.behind)
     const inPlace = sealFrame(body(payload, true), AT)
     expect([...inPlace.bytes]).toEqual([...copied.bytes])
     expect(inPlace.header).toEqual(copied.header)
@@ -42,7 +42,7 @@ test('a frame built around its payload equals one with a copied payload', () => 
 })
 
 test('does not write outside the payload without enough room or without permission', () => {
-  const { before, behind } = FRAME_ROOM
+  const { before, behind } = FRAME_PADDING
   const cases = [
     body(payloadIn(before, 33, behind)),
     body(payloadIn(before, 33, behind), false),

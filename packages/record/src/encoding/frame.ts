@@ -128,7 +128,7 @@ const LEVEL_IN_FRAMES = 8
 export const NO_PRODUCER: Uint8Array = new Uint8Array(16)
 
 /** The space needed before and after a payload to build its frame in place. */
-export const FRAME_ROOM: { readonly before: number; readonly behind: number } = {
+export const FRAME_PADDING: { readonly before: number; readonly behind: number } = {
   before: FRAME_HEADER_BYTES,
   behind: 7,
 }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { newestData, type OffsetQuestions } from './newest-data.ts'
+import { newestData, type OffsetQueries } from './newest-data.ts'
 
 interface Stored {
   readonly timeMs: number
@@ -14,7 +14,7 @@ function rangesOf(log: Log, mayHaveControl = true) {
   return log.map(({ length }, i) => ({ partition: i, first: 10 * i, end: 10 * i + length, mayHaveControl }))
 }
 
-function questionsTo(log: Log, pageRecords: number): OffsetQuestions {
+function questionsTo(log: Log, pageRecords: number): OffsetQueries {
   return {
     offsetsAt: async at => log.map((records, i) => 10 * i + records.filter(({ timeMs }) => timeMs < at).length),
     controlIn: async (partition, from, end) => {
@@ -45,7 +45,7 @@ test('needs few questions behind a long run of control records, and none without
   const log = [Array.from({ length: 10_000 }, (_, i) => ({ timeMs: 1, isControl: i > 2 }))]
   const { offsetsAt, controlIn } = questionsTo(log, 10_000)
   let asked = 0
-  const questions: OffsetQuestions = {
+  const questions: OffsetQueries = {
     offsetsAt,
     controlIn: (...range) => {
       asked++

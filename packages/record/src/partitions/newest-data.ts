@@ -18,7 +18,7 @@ export interface ControlPage {
 }
 
 /** The queries that the search sends to partition leaders. */
-export interface OffsetQuestions {
+export interface OffsetQueries {
   readonly offsetsAt: OffsetsAt
   /** Lists the control records in [from, end). The page may stop early, but must advance past `from`. */
   readonly controlIn: (partition: number, from: number, end: number) => Promise<ControlPage>
@@ -31,7 +31,7 @@ const SEARCHES_MAX = 16
 export async function newestData(
   ranges: readonly DataRange[],
   count: number,
-  { offsetsAt, controlIn }: OffsetQuestions,
+  { offsetsAt, controlIn }: OffsetQueries,
   nowMs: number,
 ): Promise<readonly number[]> {
   const total = ranges.reduce((sum, { first, end }) => sum + end - first, 0)
@@ -73,7 +73,7 @@ class DataWindow {
     return this.rankOf(this.#range.end)
   }
 
-  async widenTo(start: number, controlIn: OffsetQuestions['controlIn']): Promise<void> {
+  async widenTo(start: number, controlIn: OffsetQueries['controlIn']): Promise<void> {
     const { partition, mayHaveControl } = this.#range
     for (let from = start; mayHaveControl && from < this.#start; ) {
       const { offsets, gapBounds = [], nextOffset } = await controlIn(partition, from, this.#start)

@@ -438,13 +438,13 @@ function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZE
     usageMarkBytesMin: 200,
     plannedRecords: random.pick([2, 6]),
     entryRecords: 4,
-    largeRoom: 4,
+    largeCredit: 4,
     scannedRecords: 3,
     copiedRecords: 3,
     leavingRecords: 3,
     releasedRecords: 3,
     repeatedRecords: 1,
     comparedRecords: 3,
-    pagesAtOnce: 2,
+    pagesPerEntry: 2,
   }
 }

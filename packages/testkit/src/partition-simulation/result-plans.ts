@@ -170,7 +170,7 @@ function smallLimits(random: RandomStream): Partial<Record<keyof typeof RESULT_L
     entryBytes: 1,
     transferBytes: 80,
     countedJobs: 2,
-    flowsAtOnce: 1,
+    flowsPerBatch: 1,
     restatedBytes: 30,
     unconfirmedCancels: 1,
   }

@@ -14,7 +14,7 @@ export const WORK_SIZES = {
   /** A consumer entry is full once it covers this many records. */
   entryRecords: 4_096,
   /** Members with this much credit get more records before the previous hand-out is durable. */
-  largeRoom: 1_024,
+  largeCredit: 1_024,
   /**
    * Records whose keys are scanned at a time, so that a backlogged consumer group reads only slightly ahead of its
    * hand-outs.
@@ -31,7 +31,7 @@ export const WORK_SIZES = {
   /** Scheduled records whose ids one call compares with a prefix. */
   comparedRecords: 2_048,
   /** Pages of scheduled records per entry. */
-  pagesAtOnce: 256,
+  pagesPerEntry: 256,
   /**
    * The in-memory key index is flushed to a table at this many entries. The last batch usually still fits into 65,536.
    */

@@ -11,7 +11,7 @@ export * from './group-replay.ts'
 export { LogContinuation } from './log-continuation.ts'
 export { type LostFork, lostForksIn, type TopicEnds } from './lost-forks.ts'
 export { markText } from './mark-text.ts'
-export { cataloguePlacesOn, placesOn } from './placement.ts'
+export { cataloguePlacesOn, placementOn } from './placement.ts'
 export {
   type CopiedState,
   type CrossReferences,

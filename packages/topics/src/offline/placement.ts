@@ -9,7 +9,7 @@ import { placeReplicas, replicaIds } from '../catalogue/replica-placement.ts'
  *
  * @param nodes node ids; the order affects the result
  */
-export function placesOn(
+export function placementOn(
   nodes: readonly number[],
   { id, config, partitions }: TopicInfo,
 ): Map<number, readonly ReplicaPlace[]> {

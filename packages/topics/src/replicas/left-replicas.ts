@@ -18,7 +18,7 @@ export interface FinalMembers {
 }
 
 /** Fetches the members of the Raft groups whose leaders respond and report their membership as final. */
-export type GroupMembers = () => Promise<ReadonlyMap<number, FinalMembers>>
+export type FinalMembersLookup = () => Promise<ReadonlyMap<number, FinalMembers>>
 
 /** @returns undefined unless the replica leads and its group's members are final */
 export function finalMembers({
@@ -35,7 +35,7 @@ export function finalMembers({
 export class LeftReplicas {
   readonly #clock: Pick<Clock, 'setTimer'>
   readonly #replicas: ReplicaSet
-  readonly #groupMembers: GroupMembers
+  readonly #groupMembers: FinalMembersLookup
   readonly #report: (event: NodeEvent) => void
   #timer: { cancel(): void } | undefined
   #isStopped = false
@@ -43,7 +43,7 @@ export class LeftReplicas {
   constructor(
     clock: Pick<Clock, 'setTimer'>,
     replicas: ReplicaSet,
-    groupMembers: GroupMembers,
+    groupMembers: FinalMembersLookup,
     report: (event: NodeEvent) => void,
   ) {
     this.#clock = clock

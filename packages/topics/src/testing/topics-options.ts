@@ -49,7 +49,7 @@ export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOpti
     timing: {},
     peers: noPeers(),
     peerSkewsMs: async () => [],
-    peerHasRoom: async () => true,
+    peerHasDiskSpace: async () => true,
     peerMemoryLevel: async () => 'free',
     groupMembers: async () => new Map(),
     ...own,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { findJsonFault } from './json-fault.ts'
 import { runSliced } from './run-sliced.ts'

@@ -1,6 +1,6 @@
 /** Runs long computations in time slices. A computation is a generator that yields wherever other calls may run. */
 import { MillraceError } from '@millrace/record'
-import { resultInPieces } from '@millrace/topics'
+import { resultInSlices } from '@millrace/topics'
 import { yieldIfDue } from '../support/yield-if-due.ts'
 
 export type Steps<T> = Generator<undefined, T, undefined>
@@ -12,11 +12,11 @@ export type Steps<T> = Generator<undefined, T, undefined>
  * @throws MillraceError CANCELLED
  */
 export function runSliced<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
-  if (signal === undefined) return resultInPieces(steps, yieldIfDue)
+  if (signal === undefined) return resultInSlices(steps, yieldIfDue)
   const checkSignal = (): undefined => {
     if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
   }
-  return resultInPieces(steps, () => yieldIfDue()?.then(checkSignal) ?? checkSignal())
+  return resultInSlices(steps, () => yieldIfDue()?.then(checkSignal) ?? checkSignal())
 }
 
 /** List items processed between two yields, assuming that each takes microseconds. */

@@ -1,7 +1,7 @@
 /** Asks a partition's leader which of some record ids it has stored recently, for deduplication. */
 import { LogService } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
-import type { IdAnswer, IdQuestion } from '@millrace/topics'
+import type { IdAnswer, IdQuery } from '@millrace/topics'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -11,7 +11,7 @@ import { knownMessage, knownOf } from './appended-message.ts'
 const ANSWER_TIMEOUT_MS = 2_000
 const IDS_PER_STEP = 4_096
 
-export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
+export async function askIds(context: BrokerContext, topic: string, question: IdQuery): Promise<IdAnswer> {
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
   const request = { topic, ...question, hashes: [...question.hashes] }
   const { known, flows } = await context.call(LogService.method.findIds, request, { deadline })

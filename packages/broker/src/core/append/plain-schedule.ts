@@ -20,7 +20,7 @@ export interface PlainSchedule {
 }
 
 /** Maximum records per schedule request, because a leader processes a batch synchronously. Larger calls are split. */
-const RECORDS_AT_ONCE = 2_048
+const RECORDS_PER_STEP = 2_048
 
 interface Round {
   readonly byPartition: ReadonlyMap<number, readonly PlainSchedule[]>
@@ -51,8 +51,8 @@ export async function schedulePlain(
   )
   // Encode everything before sending, so that one oversized record rejects the whole call.
   const rounds: Round[] = []
-  for (let start = 0; start < scheduled.length; start += RECORDS_AT_ONCE) {
-    const some = scheduled.slice(start, start + RECORDS_AT_ONCE)
+  for (let start = 0; start < scheduled.length; start += RECORDS_PER_STEP) {
+    const some = scheduled.slice(start, start + RECORDS_PER_STEP)
     const byPartition = Map.groupBy(some, (_, at) => places[start + at]!)
     const batches = new Map<number, AppendBatch>()
     for (const [partition, own] of byPartition) batches.set(partition, checkBatch({ payload: await commandOf(own) }))

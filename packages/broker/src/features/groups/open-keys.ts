@@ -5,7 +5,7 @@
 import { GroupService, type OpenKeysResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import type { ConsumerGroupInfo, KeyAnswer, KeyQuestion } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, KeyAnswer, KeyQuery } from '@millrace/topics/consumers'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -17,7 +17,7 @@ const ANSWER_TIMEOUT_MS = 2_000
 export async function askOpenKeys(
   context: BrokerContext,
   group: ConsumerGroupInfo,
-  question: KeyQuestion,
+  question: KeyQuery,
 ): Promise<KeyAnswer> {
   const topic = context.topics.list().find(({ id }) => id === group.topicId)
   if (topic === undefined)
@@ -56,10 +56,7 @@ function orderedAnswer({ keys, later, over }: OpenKeysResponse): KeyAnswer {
 /**
  * Interprets an older node's response, under which only higher partitions wait, and for all unsettled records of a key.
  */
-function olderAnswer(
-  { keys, pending, over }: OpenKeysResponse,
-  { partition, from, keys: all }: KeyQuestion,
-): KeyAnswer {
+function olderAnswer({ keys, pending, over }: OpenKeysResponse, { partition, from, keys: all }: KeyQuery): KeyAnswer {
   if (partition > from) return { first: [], later: all, isOver: false }
   return { first: pending ? all : keys, later: [], isOver: over }
 }

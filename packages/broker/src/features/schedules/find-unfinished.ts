@@ -3,7 +3,7 @@
  */
 import { LogService } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
-import type { UnfinishedQuestion } from '@millrace/topics'
+import type { UnfinishedQuery } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { inPartition } from './scheduled-records.ts'
@@ -13,7 +13,7 @@ const ANSWER_TIMEOUT_MS = 2_000
 export async function askUnfinished(
   context: BrokerContext,
   topic: string,
-  question: UnfinishedQuestion,
+  question: UnfinishedQuery,
 ): Promise<readonly number[]> {
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
   const request = { topic, ...question, offsets: question.offsets.map(BigInt) }

@@ -2,7 +2,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
 import { checkIdPrefix, checkRecordId, schedulePartitionOf } from '@millrace/record'
-import { recordHash, type TopicInfo, type WaitingContent, type WaitingList } from '@millrace/topics'
+import { recordHash, type ScheduledContent, type ScheduledList, type TopicInfo } from '@millrace/topics'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -82,7 +82,7 @@ function pageSize(size: number): number {
   return Math.min(size || LIST_SIZE, LIST_SIZE_MAX)
 }
 
-function listMessage({ records, more }: WaitingList): {
+function listMessage({ records, more }: ScheduledList): {
   records: MessageInitShape<typeof ScheduledRecordSchema>[]
   more: boolean
 } {
@@ -105,8 +105,8 @@ function listMessage({ records, more }: WaitingList): {
 }
 
 function rulesMessage(
-  { rules }: WaitingContent['schedule'],
-  { times, came, skipped, latestMs }: NonNullable<WaitingContent['ruleState']>,
+  { rules }: ScheduledContent['schedule'],
+  { times, came, skipped, latestMs }: NonNullable<ScheduledContent['ruleState']>,
 ) {
   return {
     times,

@@ -17,7 +17,7 @@ import {
   LogContinuation,
   type OtherCopies,
   otherCopies,
-  placesOn,
+  placementOn,
   type StateEntry,
 } from '@millrace/topics/offline'
 import { restoreRules } from '../../features/all-features.ts'
@@ -32,7 +32,7 @@ export class RestorePlan {
   readonly #clusterId: string
   readonly #othersOf: (group: number) => OtherCopies
   /** New replica placement by Raft group; undefined if all replicas stay where they were. */
-  readonly #newPlaces: ReadonlyMap<number, readonly ReplicaPlace[]> | undefined
+  readonly #newPlacement: ReadonlyMap<number, readonly ReplicaPlace[]> | undefined
 
   /** @param cluster the new cluster, with the ids of its nodes in any order */
   constructor(
@@ -46,12 +46,12 @@ export class RestorePlan {
     this.#nodes = nodes.toSorted((a, b) => a - b)
     this.#clusterId = clusterId
     this.#othersOf = otherCopies(catalogue, references)
-    this.#newPlaces = this.#mayStay() ? undefined : this.#placeAgain()
+    this.#newPlacement = this.#mayStay() ? undefined : this.#placeAgain()
   }
 
   /** Id of the Raft group's replica on a node, or undefined if it has none there. */
   replicaOn(node: number, group: BackupGroup): number | undefined {
-    const places = this.#newPlaces?.get(group.group) ?? configurationOf(group).places
+    const places = this.#newPlacement?.get(group.group) ?? configurationOf(group).places
     return places.find(place => place.node === node)?.replica
   }
 
@@ -63,7 +63,7 @@ export class RestorePlan {
   continuationOf(group: BackupGroup, stored: readonly StateEntry[]): LogContinuation {
     const { point } = group
     const entries = new LogContinuation(group.group, point, point.term + 1, point.timestamp)
-    const places = this.#newPlaces?.get(group.group)
+    const places = this.#newPlacement?.get(group.group)
     if (places !== undefined) entries.configuration(onPlaces(configurationOf(group), places))
     if (group.group !== 0) {
       const state = copiedState(stored)
@@ -73,7 +73,7 @@ export class RestorePlan {
     }
     // Delete the topics that the backup omits, which would otherwise exist without records.
     for (const name of this.#manifest.leftOut) entries.command({ type: 'deleteTopic', name })
-    if (this.#newPlaces !== undefined) this.#updateCatalogue(entries, this.#newPlaces)
+    if (this.#newPlacement !== undefined) this.#updateCatalogue(entries, this.#newPlacement)
     else if (this.#hasMembers()) entries.command({ type: 'placeReplicas', groups: this.#asConfigured() })
     const { clusterId, startedAt, groups } = this.#manifest
     const ends = new Map(groups.slice(1).map(({ group, point }) => [group, point.nextOffset]))
@@ -95,11 +95,11 @@ export class RestorePlan {
   /** The actual voters of each partition in the backup, in the catalogue's order of preference. */
   #asConfigured(): PlacedGroups {
     const topics = this.#catalogue.topics.filter(({ info }) => !this.#manifest.leftOut.includes(info.name))
-    const desiredPlaces = new Map(
+    const desiredPlacement = new Map(
       topics.flatMap(({ info }) => info.partitions.map(({ group, replicas }) => [group, replicas])),
     )
     return this.#manifest.groups.flatMap(group => {
-      const desired = desiredPlaces.get(group.group)
+      const desired = desiredPlacement.get(group.group)
       if (desired === undefined) return []
       const { voters, places } = configurationOf(group)
       const rank = ({ node }: ReplicaPlace): number =>
@@ -119,7 +119,7 @@ export class RestorePlan {
   #placeAgain(): ReadonlyMap<number, readonly ReplicaPlace[]> {
     const places = new Map<number, readonly ReplicaPlace[]>([[0, cataloguePlacesOn(this.#nodes)]])
     const topics = this.#catalogue.topics.filter(({ info }) => !this.#manifest.leftOut.includes(info.name))
-    for (const { info } of topics) for (const [group, own] of placesOn(this.#nodes, info)) places.set(group, own)
+    for (const { info } of topics) for (const [group, own] of placementOn(this.#nodes, info)) places.set(group, own)
     return places
   }
 }

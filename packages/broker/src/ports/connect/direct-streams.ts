@@ -27,7 +27,7 @@ import {
   StreamService,
 } from '@millrace/proto'
 import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
-import { FRAME_ROOM, MillraceError } from '@millrace/record'
+import { FRAME_PADDING, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../../access/call-access.ts'
 import { needToBegin } from '../../access/needs.ts'
 import { handlerError } from '../../base/support/connect-error.ts'
@@ -130,7 +130,7 @@ async function answer(
   let error: ConnectError | undefined
   try {
     access.require(needToBegin(method))
-    const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM, onHeld })
+    const requests = new MessageReader(stream, { ...limits, room: FRAME_PADDING, onHeld })
     for await (const parts of handle({ requests, signal: AbortSignal.any([closed.signal, context.stopping]) })) {
       await writer.send(0, parts)
     }

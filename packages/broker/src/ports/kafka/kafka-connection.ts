@@ -8,7 +8,7 @@
  * re-authenticate.
  */
 import type { Socket } from 'node:net'
-import { APIS, type Api, LimitError, ProtocolError, type RequestHead, readBody, readHead } from '@millrace/kafka'
+import { APIS, type Api, LimitError, ProtocolError, type RequestHeader, readBody, readHead } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -236,7 +236,7 @@ export class KafkaConnection {
 
   async #answer(
     api: Api,
-    head: RequestHead,
+    head: RequestHeader,
     request: object,
     access: CallAccess,
     budget: RequestBudget,

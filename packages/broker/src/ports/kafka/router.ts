@@ -2,12 +2,12 @@
 import {
   APIS,
   type Api,
-  answerInSteps,
   answerTo,
   apiOf,
+  encodeResponseInSteps,
   inSteps,
   KafkaError,
-  type RequestHead,
+  type RequestHeader,
   Writer,
 } from '@millrace/kafka'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
@@ -68,7 +68,7 @@ const BY_KEY: ReadonlyMap<number, AnyHandler> = new Map(
 )
 
 /** @throws ConnectionEnd for a request that this node does not serve */
-export function servedApi({ apiKey, version }: RequestHead): Api {
+export function servedApi({ apiKey, version }: RequestHeader): Api {
   const api = apiOf(apiKey)
   if (api !== undefined && version >= api.versions[0] && version <= api.versions[1]) return api
   throw new ConnectionEnd(`request ${api?.name ?? apiKey} of version ${version} is not supported`)
@@ -80,14 +80,14 @@ export function servedApi({ apiKey, version }: RequestHead): Api {
  */
 export async function answerOf(
   api: Api,
-  head: RequestHead,
+  head: RequestHeader,
   call: KafkaCall,
   request: object,
 ): Promise<readonly Uint8Array[]> {
   const answer = await BY_KEY.get(api.key)!(call, request)
   if (answer === undefined) return []
   const writer = new Writer()
-  return await inSteps(answerInSteps(api, head, answer, writer), () => {
+  return await inSteps(encodeResponseInSteps(api, head, answer, writer), () => {
     call.budget?.checkAnswer(writer.length)
     return yieldIfDue()
   })
@@ -96,7 +96,7 @@ export async function answerOf(
 /**
  * Builds the error response for a request that exceeds the limits. Undefined if the API has no top-level error code.
  */
-export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] | undefined {
+export function limitAnswer(api: Api, head: RequestHeader): readonly Uint8Array[] | undefined {
   const { errorCode } = api.answer
   if (errorCode === undefined || head.version < errorCode.since || head.version > errorCode.until) return undefined
   const answer: object = { errorCode: KafkaError.INVALID_REQUEST }
@@ -107,7 +107,7 @@ export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] 
  * Answers an ApiVersions request of too high a version, so that the client retries with a lower one. Undefined for
  * other requests.
  */
-export function newerVersionsAnswer(head: RequestHead): readonly Uint8Array[] | undefined {
+export function newerVersionsAnswer(head: RequestHeader): readonly Uint8Array[] | undefined {
   const { apiVersions: api } = APIS
   if (head.apiKey !== api.key || head.version <= api.versions[1]) return undefined
   return answerTo(api, { ...head, version: 0 }, { errorCode: KafkaError.UNSUPPORTED_VERSION, apiKeys: SERVED })

@@ -1,5 +1,5 @@
 /** POST /v1/topics/{topic}/records: one request is one batch in one partition, stored as a whole or not at all. */
-import { LIMITS, MillraceError, storedPlaces } from '@millrace/record'
+import { LIMITS, MillraceError, storedPositions } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { FEW_VALUES, reserveForValues, VALUE_BYTES } from '../../../access/reserve-for-values.ts'
 import { mapped, runSliced } from '../../../base/slicing/run-sliced.ts'
@@ -60,7 +60,10 @@ export async function appendRoute(route: RouteCall): Promise<void> {
   const [appended] = await appendPlain(context, roundRobin, topic, plain, call)
   if (appended === undefined) throw new MillraceError('INTERNAL', 'an append gave no result')
   const { partition: chosen } = appended
-  await sendAnswer(response, storedPlaces(appended, records.length), many, place => ({ partition: chosen, ...place }))
+  await sendAnswer(response, storedPositions(appended, records.length), many, place => ({
+    partition: chosen,
+    ...place,
+  }))
 }
 
 /** @param many whether to respond with a list instead of a single object */

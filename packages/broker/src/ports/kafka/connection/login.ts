@@ -5,7 +5,7 @@
  * A client may re-authenticate at any time, even after its token has expired; the earlier token applies until then. An
  * OpenID account must stay the same (KIP-368).
  */
-import { APIS, answerTo, KafkaError, type RequestHead } from '@millrace/kafka'
+import { APIS, answerTo, KafkaError, type RequestHeader } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
@@ -89,7 +89,7 @@ export class Login {
     return new CallAccess(this.#control, this.#session.caller, this.#sender.address, this.#sender.connection)
   }
 
-  handshake(head: RequestHead, mechanism: string): readonly Uint8Array[] {
+  handshake(head: RequestHeader, mechanism: string): readonly Uint8Array[] {
     const isKnown = MECHANISMS.includes(mechanism)
     if (isKnown) this.#mechanism = mechanism
     this.isPlain = isKnown && head.version < AUTHENTICATE_VERSION
@@ -102,7 +102,7 @@ export class Login {
    * mistakes for success. Clients give up after a rejection, so on a transient failure the connection is just closed
    * and they retry.
    */
-  async authenticate(head: RequestHead, bytes: Uint8Array): Promise<LoginOutcome> {
+  async authenticate(head: RequestHeader, bytes: Uint8Array): Promise<LoginOutcome> {
     const refused = (errorCode: KafkaError, failure: MillraceError): LoginOutcome => {
       return { answer: answerTo(APIS.saslAuthenticate, head, { errorCode, errorMessage: failure.message }), failure }
     }

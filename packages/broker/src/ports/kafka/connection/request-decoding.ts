@@ -5,7 +5,7 @@ import {
   inSteps,
   REQUEST_LIMITS,
   type Reader,
-  type RequestHead,
+  type RequestHeader,
   readBodyInSteps,
   readHead,
 } from '@millrace/kafka'
@@ -27,7 +27,7 @@ const MOVED_BYTES_MAX = 4 * 1_048_576
 
 export interface Received {
   readonly message: Uint8Array
-  readonly head: RequestHead
+  readonly head: RequestHeader
   /** Positioned after the request header. */
   readonly reader: Reader
   readonly budget: RequestBudget

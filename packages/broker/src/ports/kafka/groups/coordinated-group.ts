@@ -8,11 +8,11 @@ import {
   assignedPartitions,
   ClassicGroup,
   type ClassicGroupOptions,
-  type JoinAnswer,
   type JoinRequest,
+  type JoinResponse,
   KafkaError,
-  type SyncAnswer,
   type SyncRequest,
+  type SyncResponse,
 } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import type { KafkaMember } from '@millrace/topics'
@@ -90,7 +90,7 @@ export class CoordinatedGroup {
    *
    * @throws MillraceError PERMISSION_DENIED, THROTTLED; KafkaRefusal above the limits
    */
-  join(request: JoinRequest, claim: Claim, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+  join(request: JoinRequest, claim: Claim, nowMs: number, answer: (answer: JoinResponse) => void): void {
     const before = this.#joins.get(request.memberId) ?? this.#ofInstance(request.instanceId)
     if (before === undefined && this.#joins.size >= GROUP_LIMITS.membersMax)
       throw new KafkaRefusal(KafkaError.GROUP_MAX_SIZE_REACHED, `a group has ${GROUP_LIMITS.membersMax} members`)
@@ -103,7 +103,7 @@ export class CoordinatedGroup {
   }
 
   /** Handles SyncGroup, with the same precondition and errors as {@link join}. */
-  sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncAnswer) => void): void {
+  sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncResponse) => void): void {
     if (this.classic.takesAssignments(request)) {
       const kept = this.#keep(claim, this.#assignments, nowMs)
       // Check again: if unauthorised members were just expelled, a new rebalance has begun.

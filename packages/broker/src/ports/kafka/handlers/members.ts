@@ -1,5 +1,5 @@
 /** Kafka consumer group membership: JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
-import { type APIS, type JoinAnswer, type JoinRequest, KafkaError, type SyncAnswer } from '@millrace/kafka'
+import { type APIS, type JoinRequest, type JoinResponse, KafkaError, type SyncResponse } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -59,10 +59,10 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   }
 }
 
-async function join(call: KafkaCall, name: string, request: JoinRequest): Promise<JoinAnswer | KafkaError> {
+async function join(call: KafkaCall, name: string, request: JoinRequest): Promise<JoinResponse | KafkaError> {
   const { access, node } = call
   const claim = await claimOfJoin(access, request)
-  return await askGroup<JoinAnswer>(call, name, respond => {
+  return await askGroup<JoinResponse>(call, name, respond => {
     const group = node.coordinator.open(name)
     requireGroup(call, Permission.CONSUME, group)
     group.join(request, claim, performance.now(), respond)
@@ -79,7 +79,7 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
     // Reading the protocol type early is safe: it is fixed per generation, and the request is valid only in its own.
     const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
     const claim = await claimOfSync(call.access, classic.protocolType, syncing)
-    const answer = await askGroup<SyncAnswer>(call, groupId, respond =>
+    const answer = await askGroup<SyncResponse>(call, groupId, respond =>
       groupOfMember(call, groupId, memberId).sync(syncing, claim, performance.now(), respond),
     )
     if (typeof answer === 'number') return { errorCode: answer }

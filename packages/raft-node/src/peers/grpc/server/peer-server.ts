@@ -21,7 +21,7 @@ import { decodeRequest, encodePresence } from '../calls/presence-call.ts'
 import { decodeStateRequest, encodeStateAnswer } from '../calls/state-call.ts'
 import { VoteAnswers } from '../calls/vote-calls.ts'
 import { widenServerWindow } from '../flow-control.ts'
-import { SendQueue } from '../send-queue.ts'
+import { StreamQueue } from '../stream-queue.ts'
 import { PeerListener } from './peer-listener.ts'
 import { type CheckedSecurity, refuseCaller } from './peer-security.ts'
 import { keepalive, PEER_METHODS, SERVER_OPTIONS } from './peer-service.ts'
@@ -68,8 +68,8 @@ export class PeerServer {
   readonly #snapshots: SnapshotServer
   /** Response queues by node, each on the newest stream that the node opened. */
   readonly #answers = {
-    appends: new Map<number, SendQueue<GroupMessage>>(),
-    control: new Map<number, SendQueue<ControlItem>>(),
+    appends: new Map<number, StreamQueue<GroupMessage>>(),
+    control: new Map<number, StreamQueue<ControlItem>>(),
   }
   readonly #calls = new Set<Call>()
   #port = 0
@@ -211,10 +211,10 @@ export class PeerServer {
     const { queueBytesMax } = this.#options
     const write = (bytes: Buffer, flushed: () => void): void => void call.write(bytes, () => flushed())
     if (kind === 'appends') {
-      const queue = new SendQueue<GroupMessage>({ queueBytesMax, encode: encodeAppendResponses, write })
+      const queue = new StreamQueue<GroupMessage>({ queueBytesMax, encode: encodeAppendResponses, write })
       return replaceQueue(this.#answers.appends, fromNode, queue)
     }
-    const queue = new SendQueue<ControlItem>({ queueBytesMax, encode: encodeHeartbeatResponses, write })
+    const queue = new StreamQueue<ControlItem>({ queueBytesMax, encode: encodeHeartbeatResponses, write })
     return replaceQueue(this.#answers.control, fromNode, queue)
   }
 
@@ -294,9 +294,9 @@ export class PeerServer {
 }
 
 function replaceQueue<T extends ControlItem>(
-  queues: Map<number, SendQueue<T>>,
+  queues: Map<number, StreamQueue<T>>,
   node: number,
-  queue: SendQueue<T>,
+  queue: StreamQueue<T>,
 ): () => void {
   queues.get(node)?.close()
   queues.set(node, queue)

@@ -8,9 +8,9 @@ import {
   type Disk,
   errnoOf,
   lacksSpace,
-  listIfThere,
+  listIfExists,
   readWhole,
-  removeIfThere,
+  removeIfExists,
   replaceWhole,
 } from '@millrace/log-store'
 import type { KeptStore } from './kept-store.ts'
@@ -49,7 +49,7 @@ export class DiskKeptStore implements KeptStore {
   }
 
   async groups(): Promise<readonly number[]> {
-    const names = (await listIfThere(this.#disk, `${this.#dataFolder}/${KEPT_FOLDER}`)) ?? []
+    const names = (await listIfExists(this.#disk, `${this.#dataFolder}/${KEPT_FOLDER}`)) ?? []
     return names.filter(name => /^[1-9]\d*$/.test(name)).map(Number)
   }
 
@@ -85,11 +85,11 @@ export class DiskKeptStore implements KeptStore {
     const disk = this.#disk
     const folder = await this.#makeFolder(group)
     const unfinished = `${folder}/${name}.new`
-    await removeIfThere(disk, unfinished)
+    await removeIfExists(disk, unfinished)
     try {
       await this.#writeSynced(unfinished, chunks)
     } catch (error) {
-      await removeIfThere(disk, unfinished)
+      await removeIfExists(disk, unfinished)
       throw error
     }
     await disk.rename(unfinished, `${folder}/${name}`)
@@ -111,8 +111,8 @@ export class DiskKeptStore implements KeptStore {
     const folder = this.#folder(group)
     this.#manifests.delete(group)
     this.#unsettled.delete(group)
-    if ((await listIfThere(this.#disk, folder)) === null) return
-    for (const name of MANIFEST_NAMES.toReversed()) await removeIfThere(this.#disk, `${folder}/${name}`)
+    if ((await listIfExists(this.#disk, folder)) === null) return
+    for (const name of MANIFEST_NAMES.toReversed()) await removeIfExists(this.#disk, `${folder}/${name}`)
     await this.#disk.syncFolder(folder)
     await this.#removeAllBut(group, new Set())
     await this.#disk.removeFolder(folder)
@@ -154,8 +154,8 @@ export class DiskKeptStore implements KeptStore {
   }
 
   async #removeAllBut(group: number, kept: ReadonlySet<string>): Promise<void> {
-    for (const name of (await listIfThere(this.#disk, this.#folder(group))) ?? [])
-      if (!kept.has(name)) await removeIfThere(this.#disk, `${this.#folder(group)}/${name}`)
+    for (const name of (await listIfExists(this.#disk, this.#folder(group))) ?? [])
+      if (!kept.has(name)) await removeIfExists(this.#disk, `${this.#folder(group)}/${name}`)
   }
 
   async #makeFolder(group: number): Promise<string> {

@@ -5,7 +5,7 @@ import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.t
 import { PartitionHistory } from '../../../catalogue/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
 import type { MemberMessage } from '../dispatch/member-table.ts'
-import type { KeyAnswer, KeyQuestion } from '../dispatch/moved-keys.ts'
+import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
 import type { MemberChannel } from './active-group.ts'
@@ -30,7 +30,7 @@ let nowMs: number
 let info: ConsumerGroupInfo | 'deleted'
 let logged: string[]
 let places: PartitionHistory | undefined
-let questions: KeyQuestion[]
+let questions: KeyQuery[]
 let answer: KeyAnswer | undefined
 let timers: Set<{ readonly dueMs: number; readonly run: () => void }>
 

@@ -31,7 +31,7 @@ export function reportsOfAddedPartitions(
       const { growths } = catalogue.topic(fromTopic)!
       if (!growths.some(({ partitions, timestamp }) => fromPartition >= partitions && timestamp >= sinceMs)) continue
       let request = unfilled.get(targetKey(source))
-      if (request === undefined || request.flows.length >= RESULT_LIMITS.flowsAtOnce) {
+      if (request === undefined || request.flows.length >= RESULT_LIMITS.flowsPerBatch) {
         request = create(ReportJobsRequestSchema, { fromTopic, fromTopicId, fromPartition, fromIndex: FIRST_INDEX })
         unfilled.set(targetKey(source), request)
         requests.push(request)

@@ -137,7 +137,7 @@ export class FlowCloser {
     const taken: ClosedFlow[] = []
     let names = 0
     for (const id of due) {
-      if (taken.length >= RESULT_LIMITS.flowsAtOnce || names >= NAMES_PER_REQUEST) break
+      if (taken.length >= RESULT_LIMITS.flowsPerBatch || names >= NAMES_PER_REQUEST) break
       due.delete(id)
       const source = this.#sourceOf(id, key)
       if (source === undefined) continue

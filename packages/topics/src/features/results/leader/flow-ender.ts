@@ -82,7 +82,7 @@ export class FlowEnder {
       for (const end of this.#dueEnds()) {
         ends.push(end)
         items += end.counts.length + end.rights.length + end.notified.length
-        if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_PER_ENTRY) break
+        if (ends.length >= RESULT_LIMITS.flowsPerBatch || items >= ITEMS_PER_ENTRY) break
       }
       if (ends.length > 0 || hasExpired) await this.#propose(ends)
       // Yield to the event loop before checking the next batch of flows.
@@ -160,7 +160,7 @@ export class FlowEnder {
 
 /** Yields as many ids as one turn should check. Each is removed when the caller asks for the next, so an error loses none. */
 function* takeFrom(ids: Set<string>): Generator<string> {
-  let left = RESULT_LIMITS.flowsAtOnce
+  let left = RESULT_LIMITS.flowsPerBatch
   for (const id of ids) {
     if (left-- === 0) return
     yield id

@@ -89,7 +89,7 @@ export class ReportReceiver {
         .map(({ topicId, partition, index }) => ({ source: { topicId, partition, index }, ids: [id] })),
     )
     while (old.length > 0 && this.#term.isCurrent) {
-      const sources = old.splice(0, RESULT_LIMITS.flowsAtOnce).filter(one => one.ids.every(isUnscheduled))
+      const sources = old.splice(0, RESULT_LIMITS.flowsPerBatch).filter(one => one.ids.every(isUnscheduled))
       await this.#term.propose({ case: 'forgetCounts', value: { sources } })
     }
   }

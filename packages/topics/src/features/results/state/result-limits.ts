@@ -49,7 +49,7 @@ export const RESULT_LIMITS = {
   /** Above this many consumer groups, a flow drops the counts of deleted ones. Replicated. */
   groupsOfFlow: 64,
   /** Flows in one report or entry. */
-  flowsAtOnce: 1_000,
+  flowsPerBatch: 1_000,
   /** Bytes of rows per entry in a resync after lost entries. */
   restatedBytes: 1_048_576,
 } as const

@@ -6,13 +6,13 @@
 
 import type { NewPartitionCommand } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
-import { crc32, LIMITS, MillraceError, RecordSetBuilder, recordSetNotes, storedPlaces } from '@millrace/record'
+import { crc32, LIMITS, MillraceError, RecordSetBuilder, recordSetNotes, storedPositions } from '@millrace/record'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { AppendBatch, Appended } from '../../../partition/partition.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 import { movedRecordId } from './moved-record-id.ts'
-import { readContents, type WaitingContent } from './schedule-reader.ts'
+import { readContents, type ScheduledContent } from './schedule-reader.ts'
 
 interface ForwarderOptions {
   readonly clock: Pick<Clock, 'setTimer'>
@@ -89,10 +89,10 @@ export class RecordForwarder {
 }
 
 /** Includes the target positions only if a record has `ScheduleRules`, because older versions cannot read them. */
-function leftList(sent: readonly WaitingContent[], partition: number, appended: Appended) {
+function leftList(sent: readonly ScheduledContent[], partition: number, appended: Appended) {
   const numbers = sent.map(({ number }) => BigInt(number))
   if (sent.every(({ ruleState }) => ruleState === undefined)) return { numbers }
-  const places = storedPlaces(appended, sent.length)
+  const places = storedPositions(appended, sent.length)
   return {
     numbers,
     partitions: places.map(place => place.partition ?? partition),

@@ -16,7 +16,7 @@ export async function resyncSchedules(
   propose: (command: NewPartitionCommand) => Promise<unknown>,
 ): Promise<void> {
   // `RuleState` rows nearly double the size of a page.
-  const pagesMax = Math.ceil(WORK_SIZES.pagesAtOnce / (waiting.ruleRows.size === 0 ? 1 : 2))
+  const pagesMax = Math.ceil(WORK_SIZES.pagesPerEntry / (waiting.ruleRows.size === 0 ? 1 : 2))
   for (let first = 0, isLast = false; !isLast; ) {
     const pages = waiting.pagesFrom(first, pagesMax)
     isLast = pages.length < pagesMax

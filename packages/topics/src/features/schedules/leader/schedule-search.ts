@@ -6,7 +6,7 @@ import { isSameKey } from '../../keys/partition-keys.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import { RowState } from '../state/numbered-rows.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
-import { readContents, type WaitingContent } from './schedule-reader.ts'
+import { readContents, type ScheduledContent } from './schedule-reader.ts'
 
 export type ScheduleFilter = { readonly prefix: string } | { readonly key: Uint8Array }
 
@@ -29,7 +29,7 @@ export async function findScheduled(
   clock: Pick<Clock, 'setTimer'>,
   wanted: ScheduleFilter,
   after: number,
-): Promise<{ readonly found: readonly WaitingContent[]; readonly next: number | undefined }> {
+): Promise<{ readonly found: readonly ScheduledContent[]; readonly next: number | undefined }> {
   const { waiting } = replica.machine.schedules
   const following = waiting.rows.after(after, WORK_SIZES.comparedRecords + 1)
   const numbers = inFewEntries(waiting, following.slice(0, WORK_SIZES.comparedRecords))

@@ -11,7 +11,10 @@ import type { GroupMessage, QuietBeat } from '../transport.ts'
 import { appendBytes } from '../wire/append-codec.ts'
 
 /** `M` is the encoded message type that the stream accepts. */
-export interface SendQueueOptions<T extends GroupMessage | QuietBeat, M extends { readonly length: number } = Buffer> {
+export interface StreamQueueOptions<
+  T extends GroupMessage | QuietBeat,
+  M extends { readonly length: number } = Buffer,
+> {
   readonly queueBytesMax: number
   readonly encode: (items: readonly T[]) => M
   /** Writes one message to the stream, and calls `flushed` when the socket has accepted it. */
@@ -25,14 +28,14 @@ const UNFLUSHED_BYTES_MAX = 4 * 1024 * 1024
 const SMALL_MESSAGE_BYTES = 48
 const LEFT_GROUP_BYTES = 4
 
-export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly length: number } = Buffer> {
-  readonly #options: SendQueueOptions<T, M>
+export class StreamQueue<T extends GroupMessage | QuietBeat, M extends { readonly length: number } = Buffer> {
+  readonly #options: StreamQueueOptions<T, M>
   readonly #waiting = new Fifo<T>()
   #waitingBytes = 0
   #unflushedBytes = 0
   #closed = false
 
-  constructor(options: SendQueueOptions<T, M>) {
+  constructor(options: StreamQueueOptions<T, M>) {
     this.#options = options
   }
 

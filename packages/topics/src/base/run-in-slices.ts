@@ -12,7 +12,7 @@ type Work<T> = Generator<Promise<void> | undefined, T>
  * Calls `ended` or `failed` in the same tick as the last step. Work that never pauses completes synchronously, so
  * appends keep their order.
  */
-export async function runInPieces<T>(
+export async function runInSlices<T>(
   steps: Work<T>,
   giveWay: GiveWay,
   ended: (result: T) => void,
@@ -30,7 +30,7 @@ export async function runInPieces<T>(
   ended(step.value)
 }
 
-/** The promise form of {@link runInPieces}. */
-export function resultInPieces<T>(steps: Work<T>, giveWay: GiveWay): Promise<T> {
-  return new Promise((resolve, reject) => void runInPieces(steps, giveWay, resolve, reject))
+/** The promise form of {@link runInSlices}. */
+export function resultInSlices<T>(steps: Work<T>, giveWay: GiveWay): Promise<T> {
+  return new Promise((resolve, reject) => void runInSlices(steps, giveWay, resolve, reject))
 }

@@ -1,6 +1,6 @@
 /** The stored position of each record of an append. */
 
-export interface StoredPlace {
+export interface StoredPosition {
   readonly offset: number
   /** The append time, in milliseconds since 1970. */
   readonly timestamp: number
@@ -26,10 +26,10 @@ export interface StoredBatch {
 }
 
 /** @param count the number of records in the append, including duplicates */
-export function storedPlaces(
+export function storedPositions(
   { baseOffset, timestamp, known = [] }: StoredBatch,
   count: number,
-): readonly StoredPlace[] {
+): readonly StoredPosition[] {
   const earlier = new Map(known.map(({ record, ...place }) => [record, place]))
   let next = baseOffset
   return Array.from({ length: count }, (_, record) => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { entryOfFrame } from '../../group/entry-frame.ts'
 import { joinedFrames } from '../../testing/joined-frames.ts'
 import type { GroupMessage } from '../transport.ts'
-import { SendQueue } from './send-queue.ts'
+import { StreamQueue } from './stream-queue.ts'
 
 const MIB = 1024 * 1024
 
@@ -16,11 +16,11 @@ function append(index: number, bytes: number): GroupMessage {
 /** A stream whose messages are flushed by the test. */
 class Stream {
   readonly batches: (readonly GroupMessage[])[] = []
-  readonly queue: SendQueue<GroupMessage>
+  readonly queue: StreamQueue<GroupMessage>
   readonly #flushes: (() => void)[] = []
 
   constructor(queueBytesMax: number) {
-    this.queue = new SendQueue<GroupMessage>({
+    this.queue = new StreamQueue<GroupMessage>({
       queueBytesMax,
       encode: messages => {
         this.batches.push(messages)

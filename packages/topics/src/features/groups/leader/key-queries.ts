@@ -2,7 +2,7 @@
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
-import type { KeyAnswer, KeyQuestion, MovedKeys } from '../dispatch/moved-keys.ts'
+import type { KeyAnswer, KeyQuery, MovedKeys } from '../dispatch/moved-keys.ts'
 import type { ActiveGroup } from './active-group.ts'
 import { recordTimes } from './record-times.ts'
 
@@ -11,21 +11,21 @@ export const ASK_MS = 20
 /** A warning is logged when a partition has not responded for this long. */
 const UNANSWERED_MS = 10_000
 
-export interface KeyQuestionsOptions {
+export interface KeyQueriesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly timeMs: () => number
   /** Asks the leader of another partition. */
-  readonly openKeys: (group: ConsumerGroupInfo, question: KeyQuestion) => Promise<KeyAnswer>
+  readonly openKeys: (group: ConsumerGroupInfo, question: KeyQuery) => Promise<KeyAnswer>
   readonly log: (event: NodeEvent) => void
 }
 
-export class KeyQuestions {
+export class KeyQueries {
   readonly #replica: PartitionReplica
-  readonly #options: KeyQuestionsOptions
+  readonly #options: KeyQueriesOptions
   readonly #wake: (group: ActiveGroup) => void
 
   /** @param wake called when blocked records of the group may have become available */
-  constructor(replica: PartitionReplica, options: KeyQuestionsOptions, wake: (group: ActiveGroup) => void) {
+  constructor(replica: PartitionReplica, options: KeyQueriesOptions, wake: (group: ActiveGroup) => void) {
     this.#replica = replica
     this.#options = options
     this.#wake = wake
@@ -42,7 +42,7 @@ export class KeyQuestions {
     for (const question of questions ?? []) void this.#ask(group, moved, question)
   }
 
-  async #next(group: ActiveGroup, moved: MovedKeys): Promise<readonly KeyQuestion[]> {
+  async #next(group: ActiveGroup, moved: MovedKeys): Promise<readonly KeyQuery[]> {
     const times = await recordTimes(this.#replica, moved.next, group.times)
     group.times = times
     const { clock, timeMs } = this.#options
@@ -50,7 +50,7 @@ export class KeyQuestions {
     return moved.questions(clock.monotonicMs(), end, { timeOf: offset => times.get(offset), timeMs: timeMs() })
   }
 
-  async #ask(group: ActiveGroup, moved: MovedKeys, question: KeyQuestion): Promise<void> {
+  async #ask(group: ActiveGroup, moved: MovedKeys, question: KeyQuery): Promise<void> {
     const ask = (): Promise<KeyAnswer> => this.#options.openKeys(group.info, question)
     const answer = await this.#answerOf(group, question.partition, ask)
     if (answer === undefined) moved.failed(question)
