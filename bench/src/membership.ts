@@ -13,7 +13,7 @@ const PARTITIONS = 3
 const REPLICATION = 3
 const NODES = 5
 const REPETITIONS = 3
-/** Of the default settings, the shortest. */
+/** The minimum election timeout with default settings. */
 const ELECTION_TIMEOUT_MS = 1_500
 const GAP_MAX_MS = 2 * ELECTION_TIMEOUT_MS
 const EVERY_MS = 10

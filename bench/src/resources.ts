@@ -28,7 +28,7 @@ const QUICK: Sizes = { starts: 2, partitions: [0, 100], settleMs: 2_000, idleMs:
 const REPLICATION = 3
 const TOPIC = 'idle'
 const PATIENCE_MS = 120_000
-/** Of the table. */
+/** Column widths of the result table. */
 const WIDTHS = [12, 24, 15, 15, 15, 16, 17]
 
 /** `pnpm bench soak --resources [--quick]` */
@@ -88,7 +88,7 @@ function printTimes(what: string, samples: number[]): void {
   process.stdout.write(`  ${what.padEnd(30)}median ${middle.toFixed(0)} ms, ${range} in ${samples.length} starts\n`)
 }
 
-/** Of nodes that have never had anything else. */
+/** Measures the resource use of a new cluster that holds only idle partitions. */
 async function measureIdle(partitions: number, sizes: Sizes, signal: AbortSignal): Promise<string[]> {
   await using cluster = await foundBuiltCluster()
   const { local } = cluster

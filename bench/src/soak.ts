@@ -36,7 +36,7 @@ const RETENTION_LOOK_MS = 35_000
 /** Leaderships go where they belong before anything is measured. */
 const SETTLE_MS = 5_000
 const SAMPLE_EVERY_MS = 1_000
-/** Of the run, in which memory is expected to be flat. */
+/** Fraction of the run during which memory use is expected to stay flat. */
 const FLAT_SHARE = 3 / 5
 const EXIT_FAILED = 1
 const EXIT_USAGE = 2

@@ -37,7 +37,7 @@ describe.runIf(hasChromium)('a large cluster (needs Chromium)', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  /** Of the page: scripts, elements and what they hold. */
+  /** Returns the page's heap use after a garbage collection. */
   const usedBytes = async (): Promise<number> => {
     await devtools.send('HeapProfiler.collectGarbage')
     const { usedSize } = await devtools.send('Runtime.getHeapUsage')

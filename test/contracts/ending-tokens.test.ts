@@ -247,7 +247,7 @@ describe('three nodes', () => {
     await cluster[Symbol.asyncDispose]()
   })
 
-  /** Of a topic with one partition: a node that has to pass calls on. */
+  /** Creates a topic with one partition, and targets a follower, which must forward calls. */
   async function followerOf(topic: string) {
     await admin.topics.create(topic, { partitions: 1 })
     const [leader] = await cluster.leaders(topic)

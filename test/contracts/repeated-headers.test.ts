@@ -9,7 +9,7 @@ const SENT = [
   ['trace', '7'],
   ['hop', 'mails'],
 ] as const
-/** Of many such records a node sends a single one without its neighbours. */
+/** A value so large that a node sends a single record instead of its whole batch. */
 const LARGE = 'x'.repeat(3_000)
 const COUNT = 50
 

@@ -47,7 +47,7 @@ const outcomes = (calls: readonly Promise<sdk.Appended | sdk.Appended[]>[]) =>
     ),
   )
 
-/** Of three. */
+/** Returns a key's default partition in a topic with three partitions. */
 const ownPartition = (key: string): number => sdk.defaultPartitioner(new TextEncoder().encode(key), 3)
 const otherPartition = (key: string): number => (ownPartition(key) + 1) % 3
 

@@ -23,7 +23,7 @@ export interface CountersVerdict {
   readonly raises: number
   /** Raises of unknown outcome that the log has. */
   readonly unknownStored: number
-  /** Of all counters at the end. */
+  /** Sum of the final values of all counters. */
   readonly sum: number
   readonly refusals: number
   readonly kills: number

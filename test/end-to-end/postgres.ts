@@ -13,7 +13,7 @@ const PROGRAMS = FOLDERS.find(folder => existsSync(join(folder, 'initdb')))
 export const hasPostgres: boolean = PROGRAMS !== undefined
 
 export interface Postgres extends AsyncDisposable {
-  /** Of a database, for its superuser. */
+  /** Returns the superuser's connection URL for a database. */
   url(database: string): string
 }
 

@@ -8,7 +8,7 @@ import { isMainThread } from 'node:worker_threads'
 /** Processor time of the main thread. */
 export interface Turns {
   readonly longestTurnMs: number
-  /** Of all turns together. */
+  /** Total CPU time of all measured turns. */
   readonly busyMs: number
 }
 

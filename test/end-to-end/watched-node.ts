@@ -29,7 +29,7 @@ export interface WatchedCall extends Turns {
 }
 
 export class WatchedNode implements AsyncDisposable {
-  /** Of one node. `cluster.kafka[0]` is its address for Kafka clients. */
+  /** A single-node cluster. `cluster.kafka[0]` is its address for Kafka clients. */
   readonly cluster: TestCluster
   readonly calls: WatchedCall[] = []
   readonly #meter: string

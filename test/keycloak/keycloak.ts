@@ -22,7 +22,7 @@ export class Keycloak {
   readonly url: string
   /** The file with the certificate of its CA. */
   readonly ca: string
-  /** Of the user `admin` in the realm `master`. */
+  /** Password of the user `admin` in the realm `master`. */
   readonly password: string
   readonly #process: Pick<ServerProcess, 'kill'>
   readonly #caller: ClusterUser

@@ -185,7 +185,7 @@ export function forkOf(source: string, offset?: string): Headers {
   return { 'stream-forked-from': `/v1/streams/${TOPIC}/${source}`, ...(offset && { 'stream-fork-offset': offset }) }
 }
 
-/** Of this process, which the nodes run in: what is still referred to, in the heap and in buffers. */
+/** Returns the live heap and buffer memory of this process, which also hosts the nodes. */
 export async function usedBytes(): Promise<number> {
   await collectGarbage()
   const { heapUsed, external } = process.memoryUsage()

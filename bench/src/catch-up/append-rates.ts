@@ -1,7 +1,7 @@
 /** How fast appends were acknowledged, from samples of a counter, and whether that was fast enough. */
 import { figure, mebibytes, type Promises } from './promises.ts'
 
-/** Of the throughput before, while a replica catches up. */
+/** Minimum append throughput while a replica catches up, as a fraction of the earlier throughput. */
 const RATIO_MIN = 0.5
 
 interface Sample {

@@ -2,7 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 
 export interface Answer {
-  /** Of the request. */
+  /** Id of the request that this message responds to. */
   readonly id: number
   readonly result?: unknown
   readonly error?: string

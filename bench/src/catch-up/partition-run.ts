@@ -342,7 +342,7 @@ async function metricOf(adminUrl: string, name: string): Promise<number> {
 interface ReadLog {
   readonly first: number
   readonly last: number
-  /** Of the last entries, by index: the checksum that joins all entries to that one. */
+  /** Chain checksums of the last entries, by index. Each covers the log up to its entry. */
   readonly chains: ReadonlyMap<number, number>
   readonly damage?: string
 }

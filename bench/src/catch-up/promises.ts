@@ -19,8 +19,8 @@ export class Promises {
 export const MEMORY_BYTES_MAX: number = 768 * 1024 * 1024
 
 /**
- * Of the nodes in place of their default: a disk that stands still for seconds, as on a machine that others use too, is not
- * to move the leadership, whose snapshots and appends are looked at. It delays no election here: those are on evidence.
+ * Overrides the nodes' default, so that a disk stall on a shared machine does not depose the leader being measured.
+ * Elections in these runs are not delayed, because evidence of a failure triggers them, not the timeout.
  */
 export const ELECTION_TIMEOUT_MIN_MS = 10_000
 

@@ -16,7 +16,7 @@ const KEYS = 1_000_000
 const KIB_VALUE = randomBytes(1_024)
 const PROMISES_AT_ONCE = 2_000
 const SIZES = { full: { turns: 3, share: 1 }, quick: { turns: 1, share: 0.02 } }
-/** Of the records of a turn. */
+/** Size of the warm-up, as a fraction of the records of a measured run. */
 const WARM_UP_SHARE = 0.25
 
 const WORKLOADS: readonly Workload[] = [

@@ -41,7 +41,7 @@ export interface Load {
   readonly recordsMax: number
 }
 
-/** Of the measured part, as the program says. */
+/** Figures that an external benchmark program reports for its measured phase. */
 export interface ProgramFigures {
   readonly records: number
   readonly ms: number

@@ -3,12 +3,12 @@ import type { ClientConfig, Durability } from './orders.ts'
 import type { ServerProcess } from './server-process.ts'
 
 export interface Cluster extends AsyncDisposable {
-  /** Of the servers, and of the clients where they are separate. */
+  /** Version of the servers, and of the clients if they are released separately. */
   readonly version: string
   readonly client: ClientConfig
   /** Why single ways of the client are not measured here, by their names. */
   readonly waysNotRun?: Readonly<Record<string, string>>
-  /** Of peers: to see whether they still run, and what they said. */
+  /** Server processes of a compared system, for checking that they still run and reading their output. */
   readonly servers?: readonly ServerProcess[]
   /** By node; 0 where a node does not run. */
   pids(): readonly number[]

@@ -11,7 +11,7 @@ export interface Contest {
 
 export interface Entry {
   readonly system: SystemName
-  /** Of the client, as the table shows it. */
+  /** The client's mode, named as in the result table. */
   readonly way: string
   readonly order: Order
   /** The write operations per second that the disk allows each server. */
@@ -40,7 +40,6 @@ interface Ways {
   readonly chains?: readonly string[]
 }
 
-/** Of Millrace. */
 const RUN = 'consume().run()'
 const OBSERVE = 'observe()'
 
@@ -137,12 +136,15 @@ const PARTITIONS = 100
 const WORKERS = 16
 const HANDLERS = 16
 const KEYS = 1_000
-/** Of the group that another worker joins. Members of Kafka share partitions, so there has to be one for the last of them. */
+/**
+ * Size of the consumer group that another worker joins. Kafka assigns whole partitions, so the new member needs one
+ * too.
+ */
 const JOIN_MEMBERS = 3
 const JOIN_PARTITIONS: Readonly<Partial<Record<SystemName, number>>> = { millrace: 4, kafka: 4, 'kafka-port': 4 }
 const JOIN_HANDLER_MS = 20
 const LATER_PARTITIONS = 3
-/** Of Millrace alone: what it does with more partitions than anyone compares. */
+/** Partition count of the scaling workload, which runs only against Millrace. */
 const MANY_PARTITIONS = 1_000
 const DISK_WRITES_MAX = 1_000
 

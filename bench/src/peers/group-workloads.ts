@@ -14,7 +14,7 @@ import { Meter, ReadTurn } from './meter.ts'
 import type { JoinOrder, LaterOrder, Measured, Metered, WorkOrder } from './orders.ts'
 import { appendFor, SILENCE_MS, unlessSilent, type Window, wayOf } from './workloads.ts'
 
-/** Of the first turn of a way, of which the rate is not known yet. */
+/** Number of records in the first run of a client mode, when the rate is still unknown. */
 const FIRST_RECORDS = 5_000
 /** Fetched besides those that are handled, by clients that have to be told: enough for handlers that take no time. */
 export const AHEAD = 500

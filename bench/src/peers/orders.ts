@@ -91,7 +91,7 @@ export interface WorkOrder {
   readonly recordBytes: number
   readonly keys: number
   readonly members: number
-  /** Of each member. */
+  /** Concurrent handlers per member. */
   readonly concurrency: number
   /** Once for each way, before its first turn. It also shows how many records a turn needs. */
   readonly warmUpMs: number
@@ -145,7 +145,7 @@ export interface LaterOrder {
 export interface FailoverOrder {
   readonly type: 'failover'
   readonly recordBytes: number
-  /** Of appending, with as many calls in flight as it has; absent: one record at a time. */
+  /** The append mode, which determines the number of calls in flight. Default: one record at a time. */
   readonly way?: string
 }
 

@@ -9,7 +9,7 @@ import { summaryOf } from './summary.ts'
 /** One turn of one system in one contest. */
 export interface Turn {
   readonly measured: Measured
-  /** Of the node that had most, in this turn. */
+  /** The highest resident memory of any node during this run. */
   readonly peakRssBytes: number | undefined
 }
 

@@ -21,7 +21,7 @@ const WARM_UP_SHARE = 2
 export const SILENCE_MS = 30_000
 /** How long records sent at a fixed rate may take to arrive after the last one was sent. */
 const ARRIVAL_MS = 15_000
-/** Of a group of one that reads at a fixed rate. */
+/** Settings for a single-member consumer group that reads at a fixed rate. */
 const ONE_MEMBER = { concurrency: 16, ahead: 500 }
 /** Appends go on for so long after the first acknowledgement that follows the kill. */
 const AFTER_FAILOVER_MS = { idle: 1_000, loaded: 10_000 }
@@ -61,7 +61,7 @@ class Pauses {
 interface Filled {
   readonly topic: string
   readonly records: StampedRecords
-  /** Of the records. */
+  /** Template from which record values are generated. */
   readonly template: Buffer
 }
 
@@ -364,7 +364,7 @@ export class Workloads {
     return check.faults()
   }
 
-  /** Of records that cannot be told from others. */
+  /** Verifies only the number of stored records, for records that cannot be told apart. */
   async #verifyCount(topic: string, sent: number): Promise<Faults> {
     const stored = await this.#client.stored?.(topic)
     if (stored === undefined) throw new Error(`nothing counts the records of ${topic}`)

@@ -15,7 +15,7 @@ export interface ProcessCounts {
 export interface CountedRecords {
   readonly records: number
   readonly recordBytes: number
-  /** Of the client's way to append. */
+  /** Records per append call. */
   readonly callRecords: number
 }
 

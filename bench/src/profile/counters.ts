@@ -12,7 +12,9 @@ import { EnvelopeCount } from './envelope-count.ts'
 const COPY_BYTES_MIN = 64
 /** Copies from here on are all looked up in the stack: there are few, and each weighs much. */
 const LARGE_BYTES_MIN = 4_096
-/** Of all else, one of so many is looked up in the stack. Odd, so that it does not follow a rhythm of the code. */
+/**
+ * Sampling interval for the stack traces of small operations. It is odd to avoid aliasing with patterns in the code.
+ */
 const SAMPLE_EVERY = 31
 /** Frames of the stack that are looked at for one that is no counter. */
 const STACK_FRAMES = 12
@@ -31,7 +33,7 @@ export interface Counts {
   readonly received: StreamCounts
 }
 
-/** Of all HTTP/2 streams of the process, in one direction. */
+/** Totals over all HTTP/2 streams of the process, in one direction. */
 export interface StreamCounts {
   /** Envelopes of gRPC or Connect. */
   readonly messages: number
@@ -147,7 +149,7 @@ function replaceCopies(count: (bytes: number) => void): Undo[] {
   const copied = (bytes: number): void => {
     if (bytes >= COPY_BYTES_MIN) count(bytes)
   }
-  /** Of a result that holds nothing but what was copied. */
+  /** Wraps a function so that its whole result counts as copied bytes. */
   const ofResult = (original: AnyFunction): AnyFunction =>
     function (this: unknown, ...args) {
       const result = original.apply(this, args)

@@ -16,7 +16,7 @@ import { asCluster } from '../peers/servers/millrace.ts'
 import type { HotPathOptions } from './options.ts'
 import { Probes } from './probes.ts'
 
-/** Of values: an append ends earlier when it has written so much, so that disks are not filled up. */
+/** An append workload stops early after this many value bytes, to avoid filling the disk. */
 const BYTES_MAX = 2e9
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const EXIT_FAILED = 1
@@ -131,7 +131,7 @@ export class HotPath implements AsyncDisposable {
     return new HotPath(probes, { cluster, client, folder }, stack.move(), durationMs, signal)
   }
 
-  /** Of the nodes. */
+  /** The version that the nodes run. */
   get version(): string {
     return this.#cluster.version
   }

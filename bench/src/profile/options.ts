@@ -11,7 +11,7 @@ export interface HotPathOptions {
   readonly durationMs: number
   /** For the data of the nodes, on the disk that is to be measured; a folder in it is made and removed. */
   readonly dir: string
-  /** Of each table. */
+  /** Number of rows in each table. */
   readonly rows: number
 }
 

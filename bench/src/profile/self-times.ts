@@ -34,14 +34,14 @@ export interface Spent {
   readonly name: string
   /** From 1; 0 for what is native. */
   readonly line: number
-  /** Of a native function: what called it, which says more than its name. */
+  /** The caller of a native function, which is more informative than the function's own name. */
   readonly caller?: Omit<Spent, 'selfUs' | 'totalUs' | 'caller'>
   readonly selfUs: number
   readonly totalUs: number
 }
 
 export interface SelfTimes {
-  /** Of the whole profile. */
+  /** Duration of the whole profile, in microseconds. */
   readonly us: number
   /** In which the main thread waited for nothing, except perhaps for a processor. */
   readonly busyUs: number

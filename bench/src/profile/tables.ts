@@ -6,7 +6,7 @@ const PACKAGES = 12
 /** Shares of less are not worth a line. */
 const SHARE_MIN = 0.001
 const NO_TIME = { selfUs: 0, totalUs: 0 }
-/** Of the busy time: below this the machine was too busy for its µs. */
+/** Minimum ratio of CPU time to busy time. Below it, CPU contention has inflated the timings. */
 const HAD_PROCESSOR_MIN = 0.8
 
 /** Processor time by thread: a profile sees the main one alone. `MainThread 4.1 s (user 3.2, system 0.9) · …` */

@@ -28,7 +28,7 @@ export class MachineUse {
   }
 }
 
-/** Of all processors together, since the machine was started. */
+/** Returns the busy time of all CPUs since boot. */
 function busyMs(): number {
   return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0)
 }

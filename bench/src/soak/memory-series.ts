@@ -15,14 +15,14 @@ export class MemorySeries {
     this.#samples.push({ atMs, bytes })
   }
 
-  /** Of the samples since then; NaN where there is none. */
+  /** Returns the mean and peak of the samples since `fromMs`, or NaN if there are none. */
   since(fromMs: number): { readonly meanBytes: number; readonly peakBytes: number } {
     const bytes = this.#since(fromMs).map(sample => sample.bytes)
     if (bytes.length === 0) return { meanBytes: Number.NaN, peakBytes: Number.NaN }
     return { meanBytes: mean(bytes), peakBytes: Math.max(...bytes) }
   }
 
-  /** Of the straight line that lies closest to the samples since then (least squares); NaN below two of them. */
+  /** Returns the least-squares slope of the samples since `fromMs`, or NaN if there are fewer than two. */
   bytesPerMinuteSince(fromMs: number): number {
     const samples = this.#since(fromMs)
     const meanMs = mean(samples.map(({ atMs }) => atMs))

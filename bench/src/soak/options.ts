@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util'
 
 export interface SoakOptions {
   readonly durationMs: number
-  /** Of which the table has a row each. */
+  /** Length of the period that one table row covers. */
   readonly periodMs: number
   /** For the data of the nodes; a folder in it is made and removed. */
   readonly dir: string

@@ -3,7 +3,7 @@ import { mebibytes } from '../catch-up/promises.ts'
 import { grouped } from '../statistics.ts'
 import type { StatusTally } from './status-calls.ts'
 
-/** Of one minute. */
+/** Measurements of one reporting period. */
 export interface Period {
   readonly endMs: number
   readonly ms: number

@@ -19,7 +19,7 @@ export interface StreamOptions {
   readonly seconds: number
   /** Chunks a second, of all sessions together. */
   readonly rate: number
-  /** Of the topic whose latency is measured. */
+  /** Partition count of the topic whose latency is measured. */
   readonly partitions: number
   /** The folder for CPU profiles of the servers; undefined: none are taken. */
   readonly profile: string | undefined

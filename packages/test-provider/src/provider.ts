@@ -20,7 +20,7 @@ export interface ProviderOptions extends Partial<ProviderSettings> {
   readonly path?: string
   /** Default: a free one. */
   readonly port?: number
-  /** Of the first key. Default: ES256. */
+  /** Algorithm of the first signing key. Default: ES256. */
   readonly alg?: Algorithm
   /** Serves HTTPS with these, as PEM. The certificate must name 127.0.0.1. */
   readonly tls?: { readonly cert: string; readonly key: string }

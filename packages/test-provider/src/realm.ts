@@ -26,7 +26,7 @@ export interface ProviderSettings {
   clients: Record<string, Client>
   /** What a browser meets: a user is signed in at once, a form, or a refusal. Default: the first of `users` at once. */
   signIn: { readonly user: string } | 'form' | 'deny'
-  /** Of access tokens and ID tokens. Default: 300. */
+  /** Lifetime of access tokens and ID tokens. Default: 300. */
   lifetimeSeconds: number
   /** Whether users get refresh tokens. Default: true. */
   refreshTokens: boolean

@@ -21,7 +21,7 @@ const MANUAL = join(import.meta.dirname, '../../../docs/concepts/from-kafka.md')
 export interface Shared {
   /** For the times of records. */
   readonly nowMs: number
-  /** Of topics. Kafka is asked first, and fills it. */
+  /** Kafka's default topic settings, filled in by the run against Kafka, which comes first. */
   readonly kafkaDefaults: Map<string, string>
 }
 

@@ -16,7 +16,7 @@ export interface WorkerOptions {
   /** For its settings and its log. */
   readonly folder: string
   readonly brokers: readonly string[]
-  /** Of its REST API. */
+  /** Port of the worker's REST API. */
   readonly port: number
 }
 

@@ -7,7 +7,7 @@ import { Session } from './session.ts'
 export interface SessionsLoad {
   /** At a time. */
   readonly sessions: number
-  /** Of each session, on average, while nodes answer. */
+  /** Average chunk rate of each session while the nodes respond. */
   readonly chunksPerSecond: number
   /** Decides what sessions send and what tabs do. Timing is left to the machine. */
   readonly seed: number

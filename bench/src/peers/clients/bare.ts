@@ -8,7 +8,7 @@ const CALLS = [64, 256, 500]
 const CALLS_IN_FLIGHT = 32
 
 export interface BareConfig {
-  /** Of the leader. */
+  /** The leader's port. */
   readonly port: number
 }
 

@@ -17,7 +17,7 @@ import type { BenchClient, LoadProgram, ProgramFigures } from '../client.ts'
 const BATCH_BYTES: Readonly<Record<string, number>> = { 'java, 256 KiB': 262_144, 'java, 16 KiB': 16_384 }
 const READ_WAY = 'java'
 
-/** Of the client, by the names that the table shows. */
+/** The Java client's modes, named as in the result table. */
 export const JAVA_WAYS: readonly string[] = [...Object.keys(BATCH_BYTES), READ_WAY]
 
 /** By default, and where there are many partitions: each may fill a batch while others are under way. */

@@ -23,7 +23,7 @@ const RECORDS_IN_FLIGHT = 1_000
 const SCHEDULED = 5_000
 /** Chains are added as BullMQ's are. */
 const CHAINS = { callRecords: 500, callsInFlight: 4 }
-/** Of a worker that reads a topic alone. */
+/** Handler concurrency of a worker that is a topic's only consumer. */
 const HANDLERS = 16
 /** Deliveries under way, as many as NATS is given. */
 const WINDOW = { count: 5_000 }
@@ -32,7 +32,7 @@ type BytesTopic = Topic<Uint8Array>
 
 export interface MillraceConfig {
   readonly urls: readonly string[]
-  /** Of clusters that ask who calls. */
+  /** Credentials for a cluster that requires authentication. */
   readonly access?: ClusterAccess
 }
 

@@ -10,10 +10,10 @@ import { cpuMsOfEndedChildren } from '../process-figures.ts'
 import { endingWithThisProcess } from '../server-process.ts'
 
 const BATCH_MESSAGES = 500
-/** Of the first run with values of some length, of which the rate is not known yet. */
+/** Number of messages in the first run for a value size, when the rate is still unknown. */
 const FIRST_MESSAGES = 5_000
 
-/** Of the client, by the name that the table shows. */
+/** The NATS CLI's mode, named as in the result table. */
 export const NATS_CLI_WAY: string = `nats CLI, ${BATCH_MESSAGES}`
 
 export interface NatsCliConfig {

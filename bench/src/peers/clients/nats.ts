@@ -18,11 +18,11 @@ import { NATS_CLI_WAY, NatsCli, type NatsCliConfig } from './nats-cli.ts'
 const PUBLISHES_IN_FLIGHT = 1_000
 /** A request that got lost is made again after this time; by default that takes half a minute. */
 const CONSUME = { max_messages: 5_000, expires: 5_000 }
-/** Of all members of a group together; their own limits are to be what counts. */
+/** Limit on unacknowledged messages for a whole consumer group, high enough that only the members' limits apply. */
 const UNACKNOWLEDGED_MAX = 20_000
 const REPLICAS = 3
 const FAST_INGEST = { allowGaps: false, ackInterval: 500, maxOutstandingAcks: 3 }
-/** Of a publish while a leader may be gone; the client's own 5 s would be most of what is measured. */
+/** Publish timeout during a failover. The client's default of 5 s would dominate the measurement. */
 const RETRY_TIMEOUT_MS = 500
 const CALL_TIMEOUT_MS = 20_000
 const START_TIMEOUT_MS = 300

@@ -6,7 +6,7 @@ import { builtCli } from '../../built-program.ts'
 import type { Cluster, NotRun, PeerSettings } from '../cluster.ts'
 import { kafkaClients } from './kafka-clients.ts'
 
-/** Of the built program. */
+/** Starts a cluster from the built CLI instead of the sources. */
 export async function startMillraceCluster(folder: string): Promise<Cluster> {
   return await asCluster(folder, (await builtCli()).LocalCluster)
 }
@@ -50,7 +50,7 @@ function handlesOf(cluster: TestCluster): Omit<Cluster, 'version' | 'client'> {
   }
 }
 
-/** Of this checkout. */
+/** Identifies the Git commit of this checkout. */
 export function commit(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, {

@@ -13,7 +13,7 @@ const WAIT_MAX_MS = 2_500
 
 export interface Situation {
   readonly nowMs: number
-  /** Of the leader. */
+  /** The leader's term. */
   readonly term: number
   readonly members: ReadonlyMap<number, Member>
   readonly state: ConsumerGroupState

@@ -14,7 +14,7 @@ export interface Part {
   /** Undefined: the node chooses. */
   readonly partition: number | undefined
   readonly values: readonly string[]
-  /** Of its first record, once that can be read. */
+  /** Position of the result's first record, set once that record is readable. */
   place?: { readonly offset: number; readonly timestamp: number }
 }
 

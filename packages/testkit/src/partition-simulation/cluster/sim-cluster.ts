@@ -17,14 +17,14 @@ const REPLACEMENT_MS = 400
 
 export interface ClusterSettings extends RaftTiming {
   readonly partitions: number
-  /** Of the second topic. 0: there is none. */
+  /** Partition count of the second topic, or 0 for no second topic. */
   readonly otherPartitions: number
   readonly level: number
   /** 0: all records are kept. */
   readonly retentionBytes: number
   /** Clocks differ by up to so much from the start. */
   readonly skewMs: number
-  /** Of the calls while there are faults. */
+  /** Fraction of calls whose response is lost while faults are injected. */
   readonly lostAnswersShare: number
   /** How long a read of a disk takes, at most; 0: no time. */
   readonly diskMs: number

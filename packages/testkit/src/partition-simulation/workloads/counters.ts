@@ -25,7 +25,7 @@ export interface CountersPlan {
   /** One is drawn at a time, so a key that is there twice is raised twice as often. */
   readonly counters: readonly string[]
   readonly otherKeys: readonly string[]
-  /** Of the writes. */
+  /** Fraction of writes that carry record ids. */
   readonly idsShare: number
 }
 

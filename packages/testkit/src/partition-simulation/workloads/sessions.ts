@@ -12,7 +12,7 @@ export interface SessionsPlan {
   readonly writers: number
   /** Between two calls of a program, at most. */
   readonly pauseMs: number
-  /** Of the appends. */
+  /** Fraction of appends that close their stream. */
   readonly closingShare: number
 }
 
