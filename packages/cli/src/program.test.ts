@@ -34,6 +34,10 @@ describe('the command line', () => {
     expect((await run('help', 'tail')).stdout).toContain('Usage: millrace tail [options] <TOPIC>')
   })
 
+  it('lists the erase permission in the help for --allow', async () => {
+    expect((await run('tokens', 'create', '--help')).stdout).toContain('erase')
+  })
+
   it.each([
     [['tial'], /unknown command 'tial'.*Did you mean tail\?.*/],
     [[], /say what to do: millrace --help lists the commands/],

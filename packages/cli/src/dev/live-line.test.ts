@@ -54,6 +54,13 @@ describe('summarize', () => {
     expect(trafficText(summary, 12.4)).toBe('15 records · 12/s · disk 2.0 KiB, 1.0 KiB free')
   })
 
+  it('does not count a leaderless catalogue as a partition', () => {
+    const replicas = ['', 'demo'].map(topic => ({ topic, partition: 0, role: 'follower' }))
+    expect(stateText(summarize([report(1, replicas), DOWN]))).toBe(
+      'nodes 1/2 · leaders 1:0 3:0 · catalogue and 1 partition without a leader',
+    )
+  })
+
   it('believes the leader of the higher term', () => {
     const summary = summarize([
       report(1, [{ topic: 'demo', partition: 0, role: 'leader', term: 3n }]),

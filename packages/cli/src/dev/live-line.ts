@@ -36,8 +36,13 @@ export async function followCluster(
 export function stateText(summary: ClusterSummary): string {
   const up = summary.nodes.filter(node => node.status !== undefined).length
   const leaders = [...leadersPerNode(summary)].map(([node, count]) => `${node}:${count}`).join(' ')
-  const without = summary.partitions.filter(partition => partition.leader === 0).length
-  const missing = without === 0 ? '' : ` · ${formatCounted(without, 'partition')} without a leader`
+  const leaderless = summary.partitions.filter(({ leader }) => leader === 0)
+  const partitions = leaderless.filter(({ topic }) => topic !== '').length
+  const without = [
+    ...(leaderless.length > partitions ? ['catalogue'] : []),
+    ...(partitions > 0 ? [formatCounted(partitions, 'partition')] : []),
+  ]
+  const missing = without.length === 0 ? '' : ` · ${without.join(' and ')} without a leader`
   return `nodes ${up}/${summary.nodes.length} · leaders ${leaders}${missing}`
 }
 

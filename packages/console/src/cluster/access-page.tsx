@@ -5,11 +5,11 @@ import { base64Of } from '../base/bytes.ts'
 import { call } from '../base/call.ts'
 import { clock } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import type { Answer } from '../base/wire.ts'
 import { Button, CopyButton } from '../parts/button.tsx'
 import { Dialog, FormDialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
+import { grantText, isLastAdministrator, parseGrants, words } from './grants.ts'
 import { RevokedAccounts } from './revoked-accounts.tsx'
 
 const COLUMNS = [
@@ -19,9 +19,6 @@ const COLUMNS = [
   { title: 'Ends', isMinor: true },
   ACTIONS,
 ]
-
-type Identity = Answer<'AccessService', 'listIdentities'>['identities'][number]
-type Grant = Identity['grants'][number]
 
 export function AccessPage(): VNode {
   const polled = usePoll(signal => call('AccessService', 'listIdentities', {}, signal), 'identities', 10_000)
@@ -94,34 +91,6 @@ export function AccessPage(): VNode {
   )
 }
 
-function isLastAdministrator(name: string, identities: readonly Identity[]): boolean {
-  const administrators = identities.filter(({ grants }) =>
-    grants.some(({ permission }) => permission === 'PERMISSION_ADMINISTER'),
-  )
-  return administrators.length === 1 && administrators[0]!.name === name
-}
-
-/** Formats a grant in the syntax of `--allow`, such as `read:orders`. */
-function grantText({ permission, topics }: Grant): string {
-  const name = permission.replace('PERMISSION_', '').toLowerCase()
-  return topics === '' ? name : `${name}:${topics}`
-}
-
-function words(text: string): string[] {
-  return text.split(/[\s,]+/).filter(Boolean)
-}
-
-/** @returns undefined if there is no grant, or one is invalid */
-function parseGrants(text: string): Grant[] | undefined {
-  const grants = words(text)
-  const parsed = grants.flatMap(grant => {
-    const [, name, topics = ''] =
-      /^(append|read|consume|manage|stream|monitor|administer)(?::(\S+))?$/.exec(grant) ?? []
-    return name === undefined ? [] : [{ permission: `PERMISSION_${name.toUpperCase()}`, topics }]
-  })
-  return parsed.length === grants.length && grants.length > 0 ? parsed : undefined
-}
-
 /** Generates the token in the browser, and sends only its hash to the cluster. */
 function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const [name, setName] = useState('')
@@ -175,7 +144,7 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
         value={allowed}
         onInput={setAllowed}
         placeholder="append:orders consume:orders/billing"
-        hint="append, read, consume or manage with topics, as in read:orders.*; monitor; administer"
+        hint="append, read, consume, manage or erase with topics, as in read:orders.*; monitor; administer"
       />
     </FormDialog>
   )
