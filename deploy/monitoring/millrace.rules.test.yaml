@@ -15,14 +15,14 @@ tests:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
               summary: 'a does not answer'
-              description: 'Its partitions go on as long as a majority of their replicas is there: docs/operate/failures.md.'
+              description: 'Its partitions stay available while a majority of their replicas is up: docs/operate/failures.md.'
       - eval_time: 9m
         alertname: MillracePartitionWithoutLeader
         exp_alerts:
           - exp_labels: { severity: page, job: millrace }
             exp_annotations:
               summary: '2 partitions have no leader'
-              description: 'Nothing is appended to them or read from them. `millrace cluster status` names them.'
+              description: 'These partitions accept no appends or reads. `millrace cluster status` names them.'
   - interval: 1m
     name: a full disk
     input_series:
@@ -35,7 +35,7 @@ tests:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
               summary: 'The disk of a is full: appends are refused'
-              description: 'Shorten the retention of a large topic, or make room. With cleanupPolicy compact, retention does not count.'
+              description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
   - interval: 1m
     name: state that fills the memory
     input_series:
@@ -50,7 +50,7 @@ tests:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
               summary: 'a has used 95% of limits.stateBytesMax'
-              description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what takes the memory.'
+              description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what uses the memory.'
   - interval: 1m
     name: a disk that fills up
     input_series:
@@ -79,8 +79,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
             exp_annotations:
-              summary: 'Group billing of jobs has done nothing for a while, and 7 records wait'
-              description: '`millrace groups describe` says which worker has them, and since when.'
+              summary: 'Group billing of jobs is making no progress, and 7 records wait'
+              description: '`millrace groups describe` shows which worker holds them, and since when.'
   - interval: 1m
     name: a Kafka consumer that began at the end of a quiet topic, and later hangs
     input_series:
@@ -95,8 +95,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
             exp_annotations:
-              summary: 'Group billing of jobs has done nothing for a while, and 21 records wait'
-              description: '`millrace groups describe` says which worker has them, and since when.'
+              summary: 'Group billing of jobs is making no progress, and 21 records wait'
+              description: '`millrace groups describe` shows which worker holds them, and since when.'
   - interval: 1m
     name: a worker that is busy
     input_series:
@@ -136,7 +136,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace, topic: jobs, group: billing }
             exp_annotations:
-              summary: 'Group billing of jobs is 2500 records behind, and falls back further'
+              summary: 'Group billing of jobs is 2500 records behind, and the lag is growing'
   - interval: 1m
     name: parked records, for which nobody has to start a worker
     input_series:
@@ -151,8 +151,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace, topic: jobs, group: billing }
             exp_annotations:
-              summary: '7 records of jobs have failed for good in group billing'
-              description: '`millrace groups retry` hands them out again, `millrace groups drop` ends them.'
+              summary: '7 records of jobs are parked in group billing'
+              description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
   - interval: 1m
     name: a wrong clock
     input_series:
@@ -165,7 +165,7 @@ tests:
           - exp_labels: { severity: ticket, job: millrace, instance: a }
             exp_annotations:
               summary: 'The clock of a differs from the others'
-              description: 'Retention by age and delays wait until it is right.'
+              description: 'Time-based retention and delays are suspended until the clock is corrected.'
   - interval: 1m
     name: forgotten ids
     input_series:
@@ -179,7 +179,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace }
             exp_annotations:
-              summary: 'A partition has forgotten the ids of its records: repeats of the last day may be stored twice'
+              summary: 'A partition has lost its record ids: retries of appends from the last day may be stored twice'
               description: 'docs/operate/troubleshooting.md says more. The log of each node with a replica names the partition.'
   - interval: 1m
     name: a certificate that ends
@@ -192,7 +192,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace, instance: a }
             exp_annotations:
-              summary: 'The certificate of a ends in 19d 23h 45m 0s'
+              summary: 'The certificate of a expires in 19d 23h 45m 0s'
   # The following tests name all alerts that fire.
   - interval: 1m
     name: a paused group

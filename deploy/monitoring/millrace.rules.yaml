@@ -11,7 +11,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} does not answer'
-          description: 'Its partitions go on as long as a majority of their replicas is there: docs/operate/failures.md.'
+          description: 'Its partitions stay available while a majority of their replicas is up: docs/operate/failures.md.'
       # A pod that is gone is no target any more, so it is not down either.
       - alert: MillraceNodeUnreachable
         expr: >-
@@ -41,7 +41,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} partitions have no leader'
-          description: 'Nothing is appended to them or read from them. `millrace cluster status` names them.'
+          description: 'These partitions accept no appends or reads. `millrace cluster status` names them.'
       - alert: MillraceElectionsGoOn
         expr: sum without (instance, pod, node, zone) (increase(millrace_elections_started_total[5m])) > 10
         for: 1h
@@ -55,21 +55,21 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $value }} partitions have fewer replicas than they should'
-          description: 'The next lost node may stop them. `millrace cluster status` names them.'
+          description: 'Another node failure may make them unavailable. `millrace cluster status` names them.'
       - alert: MillraceReplicaHalted
         expr: millrace_halted_replicas + millrace_state_missing_replicas > 0
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: '{{ $value }} replicas on {{ $labels.instance }} do not take part'
-          description: 'docs/operate/troubleshooting.md says what to do about a replica that is halted.'
+          summary: '{{ $value }} replicas on {{ $labels.instance }} are halted or have lost their state'
+          description: 'docs/operate/troubleshooting.md explains how to repair a halted replica.'
       - alert: MillraceDiskFull
         expr: millrace_accepts_appends == 0
         for: 1m
         labels: { severity: page }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is full: appends are refused'
-          description: 'Shorten the retention of a large topic, or make room. With cleanupPolicy compact, retention does not count.'
+          description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
       - alert: MillraceDiskFullSoon
         expr: millrace_disk_free_bytes / millrace_disk_size_bytes < 0.3 and predict_linear(millrace_disk_free_bytes[6h], 86400) < 0
         for: 1h
@@ -82,7 +82,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} has used {{ $value | humanizePercentage }} of limits.stateBytesMax'
-          description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what takes the memory.'
+          description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what uses the memory.'
       - alert: MillraceLogDamaged
         expr: millrace_log_holes > 0
         for: 15m
@@ -94,7 +94,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $value }} replicas on {{ $labels.instance }} cannot fold: millrace topics describe says why'
+          summary: '{{ $value }} replicas on {{ $labels.instance }} fail to compact: millrace topics describe shows why'
       - alert: MillraceErasureOverdue
         expr: millrace_purges_overdue > 0
         for: 15m
@@ -120,14 +120,14 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: 'The disk of {{ $labels.instance }} hardly writes: a write takes {{ $value | humanizeDuration }}'
+          summary: 'The disk of {{ $labels.instance }} is stalling: a write takes {{ $value | humanizeDuration }}'
           description: 'Its partitions depend on the disks of the other nodes. docs/operate/nodes.md says how to replace it.'
       - alert: MillraceSlowAppends
         expr: histogram_quantile(0.99, rate(millrace_append_seconds_bucket[5m])) > 1
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: 'One append in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}'
+          summary: 'The p99 append latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}'
       - alert: MillraceNodeBusy
         expr: avg_over_time(millrace_loop_busy_ratio[10m]) > 0.9
         for: 10m
@@ -140,25 +140,25 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'The clock of {{ $labels.instance }} differs from the others'
-          description: 'Retention by age and delays wait until it is right.'
+          description: 'Time-based retention and delays are suspended until the clock is corrected.'
       - alert: MillraceCertificateEnds
         expr: millrace_certificate_expiry_seconds - time() < 20 * 86400
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
       - alert: MillraceCertificateEndsToday
         expr: millrace_certificate_expiry_seconds - time() < 86400 unless changes(millrace_certificate_expiry_seconds[1d]) > 0
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} ends within a day, and then nobody can connect to it'
+          summary: 'The certificate of {{ $labels.instance }} expires within a day; connections will then fail'
       - alert: MillraceProviderAway
         expr: time() - (millrace_openid_away_since_seconds > 0) > 300
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.instance }} has got no keys from {{ $labels.issuer }} for {{ $value | humanizeDuration }}'
-          description: 'Tokens with known keys still count. The log of the node says why.'
+          summary: '{{ $labels.instance }} has failed to fetch keys from {{ $labels.issuer }} for {{ $value | humanizeDuration }}'
+          description: 'Tokens signed with known keys are still accepted. The node logs the cause.'
       - alert: MillraceProviderSettingsDiffer
         expr: count without (instance, pod, node, zone, digest) (max without (instance, pod, node, zone) (millrace_openid_settings_info)) > 1
         for: 30m
@@ -178,7 +178,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'Results of jobs of {{ $labels.topic }} have not reached their topics for {{ $value | humanizeDuration }}'
-          description: 'millrace topics describe {{ $labels.topic }} says where they go, and why they wait.'
+          description: 'millrace topics describe {{ $labels.topic }} shows their destinations and the cause of the delay.'
       - alert: MillraceFlowStalled
         expr: max without (instance, pod, node, zone) (millrace_flow_stalled_seconds) > 3600
         for: 5m
@@ -190,12 +190,12 @@ groups:
         expr: sum without (instance, pod, node, zone) (increase(millrace_outbox_dropped_records_total[1h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: 'Results of jobs were dropped, since the topic that they were meant for was deleted'
+          summary: 'Results of jobs were dropped because their destination topic was deleted'
       - alert: MillraceIdsForgotten
         expr: max without (instance, pod, node, zone, part) (increase(millrace_contradictions_total{part="schedules"}[1h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: 'A partition has forgotten the ids of its records: repeats of the last day may be stored twice'
+          summary: 'A partition has lost its record ids: retries of appends from the last day may be stored twice'
           description: 'docs/operate/troubleshooting.md says more. The log of each node with a replica names the partition.'
   - name: millrace-groups
     rules:
@@ -234,8 +234,8 @@ groups:
         for: 15m
         labels: { severity: page }
         annotations:
-          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has done nothing for a while, and {{ $value }} records wait'
-          description: '`millrace groups describe` says which worker has them, and since when.'
+          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} is making no progress, and {{ $value }} records wait'
+          description: '`millrace groups describe` shows which worker holds them, and since when.'
       # A long job and a handler that hangs look the same. If your jobs take more than an hour, wait longer here and below.
       - alert: MillraceHandlersDoNotEnd
         expr: >-
@@ -245,13 +245,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has finished nothing for an hour, and {{ $value }} records wait'
-          description: '`millrace groups describe` says which worker has which record, and since when.'
+          description: '`millrace groups describe` shows which worker holds which record, and since when.'
       - alert: MillraceRecordHeldLong
         expr: max without (instance, pod, node, zone) (millrace_group_held_seconds) > 6 * 3600
         labels: { severity: ticket }
         annotations:
-          summary: 'A worker of group {{ $labels.group }} has had a record of {{ $labels.topic }} for {{ $value | humanizeDuration }}'
-          description: '`millrace groups take-back` gives it to another one.'
+          summary: 'A worker of group {{ $labels.group }} has held a record of {{ $labels.topic }} for {{ $value | humanizeDuration }}'
+          description: '`millrace groups take-back` redelivers the record to another worker.'
       # One record that fails again and again stays below this number.
       - alert: MillraceHandlersFail
         expr: >-
@@ -267,7 +267,7 @@ groups:
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} is {{ $value }} records behind, and falls back further'
+          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} is {{ $value }} records behind, and the lag is growing'
       - alert: MillraceGroupLeftPaused
         expr: millrace:group_open_records > 0 and max without (instance, pod, node, zone) (millrace_group_paused) == 1
         for: 1d
@@ -280,8 +280,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $value }} records of {{ $labels.topic }} have failed for good in group {{ $labels.group }}'
-          description: '`millrace groups retry` hands them out again, `millrace groups drop` ends them.'
+          summary: '{{ $value }} records of {{ $labels.topic }} are parked in group {{ $labels.group }}'
+          description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
       - alert: MillraceGroupHeldBack
         expr: >-
           sum without (instance, pod, node, zone) (millrace_group_held_back_partitions) > 0
@@ -291,7 +291,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} gets no new records in {{ $value }} partitions'
-          description: 'Too many have failed or are being handled.'
+          description: 'Too many records have failed or are in progress.'
       # The count of a partition moves with its leader. Meanwhile the sum lacks it, or has it twice for a moment.
       - record: millrace:group_removed_records
         expr: sum without (instance, pod, node, zone) (millrace_group_removed_records)
@@ -301,4 +301,4 @@ groups:
         expr: millrace:group_removed_records:min3m - max_over_time(millrace:group_removed_records:min3m[2h] offset 15m) > 0
         labels: { severity: page }
         annotations:
-          summary: 'Retention has removed {{ $value }} records of {{ $labels.topic }} that group {{ $labels.group }} had not done'
+          summary: 'Retention has removed {{ $value }} records of {{ $labels.topic }} that group {{ $labels.group }} had not processed'

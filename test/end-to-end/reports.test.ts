@@ -46,7 +46,7 @@ test('every node shows a note only to those who may see records, and a new leade
 
   const command = ['groups', 'find', 'jobs', 'g', '--partition', '0', '--offset', '0']
   const { stdout } = await runMillrace(command, { env: cluster.env })
-  expect(stdout).toMatch(/w-1 has it for \w+: 40%, for ann.* \(\w+ ago\)\n$/)
+  expect(stdout).toMatch(/w-1 has held it for \w+: 40%, for ann.* \(\w+ ago\)\n$/)
   expect(stdout).not.toContain('\u001b[2J')
   const followed = runMillrace([...command, '--follow'], { env: cluster.env })
   end.resolve()

@@ -40,9 +40,9 @@ describe('the command line', () => {
 
   it.each([
     [['tial'], /unknown command 'tial'.*Did you mean tail\?.*/],
-    [[], /say what to do: millrace --help lists the commands/],
+    [[], /missing command: millrace --help lists the commands/],
     [['topics', 'lst'], /millrace topics: there is no command lst, only create, alter, list, describe, delete, trim/],
-    [['topics'], /millrace topics: say which of create, alter, list, describe, delete, trim/],
+    [['topics'], /millrace topics: missing subcommand; choose one of create, alter, list, describe, delete, trim/],
     [['dev', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],
     [['dev', '--', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],
     [['--', 'dev', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],
@@ -67,7 +67,7 @@ describe('the command line', () => {
     [['topics', 'create', 'a', '--retention', '7 weeks'], /--retention: "7 weeks" is not a duration.*/],
     [['serve', '--set', 'port'], /--set: "port" is not NAME=VALUE.*/],
     [['tour', '--input', '/no/such/file'], /cannot read --input: ENOENT.*/],
-    [['bench'], /millrace bench: say which of append, latency, read/],
+    [['bench'], /millrace bench: missing subcommand; choose one of append, latency, read/],
     [['bench', 'append', '--record-bytes', '11'], /--record-bytes: "11" is not at least 12B/],
     [['bench', 'append', '--batch', '0'], /--batch: "0" is not a whole number from 1 to 100000/],
     [

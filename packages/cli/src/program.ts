@@ -82,7 +82,7 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
   const args = given[0] === '--' ? given.slice(1) : given
   let exitCode: ExitCode = EXIT.done
   try {
-    if (args.length === 0) throw new CliError('say what to do: millrace --help lists the commands', EXIT.usage)
+    if (args.length === 0) throw new CliError('missing command: millrace --help lists the commands', EXIT.usage)
     const setExitCode = (code: ExitCode): void => {
       exitCode = code
     }
@@ -134,7 +134,10 @@ function configureCommand(command: Command, terminal: Terminal): void {
     command.allowExcessArguments().action(() => {
       const names = command.commands.map(sub => sub.name()).join(', ')
       const [unknown] = command.args
-      const what = unknown === undefined ? `say which of ${names}` : `there is no command ${unknown}, only ${names}`
+      const what =
+        unknown === undefined
+          ? `missing subcommand; choose one of ${names}`
+          : `there is no command ${unknown}, only ${names}`
       throw new CliError(`millrace ${command.name()}: ${what}`, EXIT.usage)
     })
 }

@@ -275,12 +275,12 @@ test('the last administrator is revoked only with --force', async () => {
 })
 
 test.each([
-  ['read', /say for which topics, such as read:orders/],
-  ['read:', /say for which topics/],
+  ['read', /specify the topics, such as read:orders/],
+  ['read:', /specify the topics/],
   ['read:*.orders', /a \* may only be the last character/],
   ['consume:orders/*.mail', /a \* may only be the last character/],
   ['read:orders/mail', /only consume can be for one consumer group, as in consume:orders\/mail/],
-  ['stream:chats', /say for which topic and streams/],
+  ['stream:chats', /specify the topic and streams/],
   ['monitor:orders', /monitor is for the whole cluster/],
 ])('refuses the grant %s without asking the cluster', async (grant, message) => {
   expect(await tokens('create', 'billing', '--allow', grant)).toMatchObject({

@@ -90,7 +90,7 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
   const grants = admin ? [{ permission: Permission.ADMINISTER, topics: '' }] : allowed
   const isSigner = signer !== undefined || newSigner !== undefined
   const example = isSigner ? "--allow 'stream:chats/*'" : '--allow read:orders, or --admin'
-  if (grants.length === 0) throw new CliError(`say what ${name} may do, as in ${example}`, EXIT.usage)
+  if (grants.length === 0) throw new CliError(`${name} needs a permission, such as ${example}`, EXIT.usage)
   const limits = { ...defaultsOf(IDENTITY_LIMITS), ...namedFields(IDENTITY_LIMITS, flags) }
   const token = certificate || isSigner ? undefined : newToken()
   const identity = {

@@ -33,9 +33,9 @@ export async function parseGrant(text: string): Promise<Pick<Grant, 'permission'
   if (permission === Permission.STREAM) {
     // The cluster validates the stream names.
     if (topics.includes('/')) return { permission, topics }
-    throw refused(text, 'say for which topic and streams, such as stream:chats/* or stream:chats/user-7/*')
+    throw refused(text, 'specify the topic and streams, such as stream:chats/* or stream:chats/user-7/*')
   }
-  if (topics === '') throw refused(text, `say for which topics, such as ${name}:orders, ${name}:orders.* or ${name}:*`)
+  if (topics === '') throw refused(text, `specify the topics, such as ${name}:orders, ${name}:orders.* or ${name}:*`)
   if (!topics.split('/').every(names => /^[^*]*\*?$/.test(names)))
     throw refused(text, 'a * may only be the last character of a name')
   if (topics.includes('/') && permission !== Permission.CONSUME)

@@ -7,17 +7,17 @@ import type { Damage } from '@millrace/log-store/offline'
 const MADE_DURABLE = 'is known to have been durable'
 
 const REPAIR =
-  'start the node: it fetches these entries from other replicas. Where there is no other, it serves all records but these'
+  'start the node: it fetches these entries from other replicas. Without another replica, it serves all records except these'
 
 /** Advice by kind of damage. The first matching rule applies. */
 const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: string])[] = [
   [
     ({ what }) => what.includes(MADE_DURABLE),
-    'entries at the end of this replica are lost: start the node, it neither votes nor leads there until other replicas have given them back',
+    'entries at the end of this replica are lost: start the node; the replica neither votes nor leads until it has fetched them from other replicas',
   ],
   [
     ({ file }) => file.startsWith('log/journal'),
-    'start the node: replicas that lack entries of the journal neither vote nor lead until others have given them back',
+    'start the node: replicas that lack entries of the journal neither vote nor lead until they have fetched them from other replicas',
   ],
   [
     ({ file }) => file === 'identity',
@@ -25,10 +25,10 @@ const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: 
   ],
   [
     ({ file, what }) => (file === 'log/votes' && what.includes('; the other is whole')) || file.startsWith('log/mark-'),
-    'nothing is lost yet: start the node, it writes this copy again from the other',
+    'nothing is lost yet: start the node, which rewrites this copy from the intact one',
   ],
   [({ what }) => /entries \d+ to \d+ are missing|what it repaired is damage again/.test(what), REPAIR],
-  [({ file }) => file.endsWith('.index'), 'nothing is lost: delete this file, it is made again from its segment'],
+  [({ file }) => file.endsWith('.index'), 'nothing is lost: delete this file; it is rebuilt from its segment'],
   [
     ({ file }) => file.endsWith('.snapshot'),
     'no record is lost: delete this file, the log and other snapshots are used instead, or another replica sends one',
@@ -41,5 +41,5 @@ export function adviceFor(damage: Damage, node: number | undefined): string {
 }
 
 function replaceAdvice(node: number | undefined): string {
-  return `this replica of the group stays closed, the others of the node run. Where other nodes have replicas of all groups, let an empty folder take the place of this one: millrace cluster replace-node ${node ?? 'NODE'} says how`
+  return `this replica stays closed; the node's other replicas run. If other nodes have replicas of all its Raft groups, replace this data folder with an empty one: millrace cluster replace-node ${node ?? 'NODE'} lists the steps`
 }

@@ -59,11 +59,11 @@ Parked, until you retry or drop them:
 partition 0 offset 3: 2 attempts, parked: no\\u{a}customer (2h ago)
 3 more: millrace groups records jobs g --state parked
 
-Failed, and come again:
+Failed, awaiting redelivery:
 partition 1 offset 4: 2 attempts, again at 1970-01-01T02:46:40.000Z: down (5s ago)
 
-With members for longest:
-partition 1 offset 5: web-1:42\\u{1b}[2J has it for 2h
+Held longest by members:
+partition 1 offset 5: web-1:42\\u{1b}[2J has held it for 2h
 `)
 })
 

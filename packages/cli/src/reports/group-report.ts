@@ -85,7 +85,7 @@ function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltRea
     )
   if (full)
     terminal.print(
-      `\n${terminal.paint('red', `partition ${partition} hands out no new records`)}: too many have failed or are being handled; as soon as some of them are done, or parked ones are dropped, it goes on`,
+      `\n${terminal.paint('red', `partition ${partition} hands out no new records`)}: too many have failed or are being handled; it resumes when some of them are done, or parked records are dropped`,
     )
 }
 
@@ -139,8 +139,8 @@ function nameOf({ name, address, member }: GroupMember): string {
 
 const TITLES: Readonly<Record<OpenRecord['state'], string>> = {
   parked: 'Parked, until you retry or drop them',
-  waiting: 'Failed, and come again',
-  handedOut: 'With members for longest',
+  waiting: 'Failed, awaiting redelivery',
+  handedOut: 'Held longest by members',
 }
 
 function printState(terminal: Terminal, group: GroupDescription, state: OpenRecord['state'], nowMs: number): void {
@@ -158,7 +158,7 @@ function recordLine({ partition, offset, state, since, member, report, ...failed
   const place = `partition ${partition} offset ${offset}`
   const ago = since === undefined ? '' : age(nowMs - since)
   if (state === 'handedOut')
-    return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has it for ${ago}${reportText(report, nowMs)}`
+    return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has held it for ${ago}${reportText(report, nowMs)}`
   const tries = formatCounted(attempts, 'attempt')
   const count = deaths === 0 ? tries : `${tries}, ${formatCounted(deaths, 'lost member')}`
   const next = dueTime === undefined ? 'parked' : `again at ${new Date(dueTime).toISOString()}`

@@ -24,14 +24,14 @@ function lostJobLines(mismatch: ResultMismatch): string[] {
   if (mismatch.kind !== 'lost') return []
   return (mismatch.flows ?? []).map(
     ({ topic, id }) =>
-      `flow ${JSON.stringify(id)} of ${topic} has lost jobs that were added in ${mismatch.to}: make them again, and finish it if it still waits then`,
+      `flow ${JSON.stringify(id)} of ${topic} has lost jobs that were added in ${mismatch.to}: add them again, then finish the flow if it still waits`,
   )
 }
 
 function lineOf(mismatch: ResultMismatch): string {
   switch (mismatch.kind) {
     case 'lost':
-      return `results lost: ${mismatch.to} ends before offset ${mismatch.offset}, and lacks results that ${mismatch.from} has delivered; move its consumer group back to make them again`
+      return `results lost: ${mismatch.to} ends before offset ${mismatch.offset}, and lacks results that ${mismatch.from} has delivered; rewind its consumer group to produce them again`
     case 'repeated':
       return `results repeated: ${mismatch.to} has results of jobs that ${mismatch.from} has not done, or lacks`
     case 'dropped':

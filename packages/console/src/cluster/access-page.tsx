@@ -127,7 +127,7 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const missing = [
     ...(hasCrypto ? [] : ['open this page by https, or use the command']),
     ...(name === '' ? ['it needs a name'] : []),
-    ...(grants === undefined ? ['say what it may do'] : []),
+    ...(grants === undefined ? ['enter valid permissions'] : []),
   ]
   return (
     <FormDialog

@@ -71,24 +71,24 @@ function printEntry(terminal: Terminal, name: string, given: GiveUpRangeResponse
   terminal.print(
     terminal.paint('red', `${name}: no replica can apply entry ${given.entries?.first}: ${given.haltReason}`),
   )
-  for (const line of isGivenUp ? ['It is skipped: the partition goes on behind it.'] : WHAT_A_SKIP_COSTS)
+  for (const line of isGivenUp ? ['The entry is skipped: the partition continues after it.'] : WHAT_A_SKIP_COSTS)
     terminal.print(line)
 }
 
 const WHAT_A_SKIP_COSTS = [
-  'If it is skipped, all records stay, and what else the entry says is lost, such as a record for later. The partition forgets',
-  'its producers and the ids of records, so what is repeated may be stored twice. Consumer groups may handle records again.',
+  'Skipping keeps all records, but loses any other effect of the entry, such as a scheduled record. The partition forgets',
+  'its producers and record ids, so retried appends may be stored twice. Consumer groups may handle records again.',
 ]
 
 const WHAT_IS_LOST = [
-  'No replica that was asked can read them. They were acknowledged; they are lost.',
-  'The partition goes on behind them, with the same offsets. It forgets its producers: one that goes on begins a new epoch,',
-  'and a retry from before ends as unknown. Reads of these offsets get RANGE_DAMAGED, with the offset where to go on.',
+  'No queried replica can read these records. They were acknowledged; they are lost.',
+  'The partition continues after them, with the same offsets. It forgets its producers: each starts a new epoch, and the',
+  'outcome of an earlier append that is retried is unknown. Reads of the range get RANGE_DAMAGED, with the offset to resume at.',
 ]
 
 const GIVEN_UP = [
-  'They are given up: the partition goes on behind them. Keep the folders: what is damaged is still in them.',
-  'Run the command again: it takes one range at a time, and keys and streams need every damaged range decided.',
+  'The records are abandoned: the partition continues after them. Keep the data folders: they still hold the damaged data.',
+  'Run the command again: it handles one range at a time, and keys and streams need every damaged range resolved.',
 ]
 
 function refusal(topic: string, partition: number, without: readonly number[], given: GiveUpRangeResponse): CliError {

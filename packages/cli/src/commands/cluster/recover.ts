@@ -61,8 +61,8 @@ function printRecovery(terminal: Terminal, dataDir: string, recovery: Recovery):
 const WHAT_MAY_BE_LOST = [
   'known: committed, as far as this folder knows; these records are kept.',
   'unknown: written here, and perhaps never acknowledged; they are kept too, and count as committed from now on.',
-  'Not shown, because nobody can: records that were acknowledged and had not reached this disk. They are lost, and their',
-  'offsets are given again.',
+  'Acknowledged records that never reached this disk cannot be listed. They are lost, and their',
+  'offsets will be reused.',
 ]
 
 function groupTable(terminal: Terminal, { groups }: Recovery): string[] {
@@ -98,7 +98,7 @@ function lossOf(group: Exclude<Group, { readonly state: 'log' }>): string {
     case 'refused':
       return `lost: ${group.reason}`
     case 'empty':
-      return 'nothing of it ever reached this disk: begins empty'
+      return 'no entry ever reached this disk: starts empty'
     case 'elsewhere':
       return 'lost: its replicas were on other nodes only'
   }
@@ -106,7 +106,7 @@ function lossOf(group: Exclude<Group, { readonly state: 'log' }>): string {
 
 function damageOf({ goneUpTo, damaged, kept }: Extract<Group, { readonly state: 'log' }>): string {
   const gone = goneUpTo === undefined ? [] : [`entries up to ${goneUpTo} were on this disk once and are gone`]
-  const ranges = damaged.map(([first, last]) => `entries ${first} to ${last} cannot be read, and stay so`)
+  const ranges = damaged.map(([first, last]) => `entries ${first} to ${last} are permanently unreadable`)
   const files = kept?.damaged.map(
     ([first, last]) => `the kept files of offsets ${first} to ${last} are damaged or missing`,
   )
@@ -124,7 +124,7 @@ function nextSteps({ nodeId, clusterId, record, otherNodes }: Recovery): string[
     '',
     `Done: node ${nodeId} is alone in the new cluster ${clusterId ?? ''}; ${record ?? ''} in the folder says what was done.`,
     `1. In its config file leave only node ${nodeId} in cluster.nodes. If it has tls.cert, ${newCertificates(clusterId ?? '')}. Then millrace serve.`,
-    `2. Never start ${otherNodes.length === 0 ? 'a copy of this folder' : `nodes ${otherNodes.join(', ')}`} with an old folder for clients: they are another cluster now.`,
-    '3. Make a backup at once: this node has no second copy. Restored onto more nodes, it is a cluster of more again.',
+    `2. Never start ${otherNodes.length === 0 ? 'a copy of this folder' : `nodes ${otherNodes.join(', ')}`} with old data where clients can connect: that is a separate cluster now.`,
+    '3. Make a backup now: this node holds the only copy. Restore it onto several nodes to regain replication.',
   ]
 }
