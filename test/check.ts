@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { packageProblems } from '../release/check.ts'
 import { brokenArrows } from './arrows.ts'
 import { defectMisfits } from './chaos/planted-defects.ts'
-import { exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
+import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
 import { GUARDS } from './guards/guards.ts'
 import { MEETING_DEFECTS } from './meetings/defects.ts'
 import { misfitsOf } from './simulation/mutant-copy.ts'
@@ -126,6 +126,7 @@ const STEPS: readonly Step[] = [
   mutantsFit,
   problems('the manual stays within its word limits', () => exceededWordLimits('.')),
   problems('every guarantee names its tests', () => untestedGuarantees('.')),
+  problems('no docstring begins with "Of "', () => docstringsWithoutSubject('.')),
 ]
 
 async function main(): Promise<void> {

@@ -459,7 +459,7 @@ function tableOf(rows: readonly Row[]): string {
   return `# Who may call what
 
 Measured with \`tls.cert\` and \`auth.enabled\`: the answer of every call and route to callers of each kind. 401 is
-\`UNAUTHENTICATED\`, 403 is \`PERMISSION_DENIED\`; \`refused\` is how nodes answer strangers. Most needs are
+\`UNAUTHENTICATED\`, 403 is \`PERMISSION_DENIED\`; \`refused\` is the answer to callers that are not nodes. Most needs are
 [permissions](../operate/permissions.md). \`known\` is any identity, \`know topic\` any permission for the topic, and
 \`node\` and \`join\` are certificates of nodes. \`only stream\` and \`signed token\` are for the stream that is asked for.
 An [account](../operate/sign-in.md) gets the same answers as a token with its permissions, unless it matches no line.
