@@ -97,7 +97,7 @@ test('without a CA, or with one that is damaged, nothing is written', async () =
   })
   await create('ca')
   writeFileSync(join(dir, 'ca.key'), 'nonsense')
-  expect(await create('client', 'billing')).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('no PEM') })
+  expect(await create('client', 'billing')).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('not PEM') })
   expect(readdirSync(dir)).toHaveLength(2)
 })
 
