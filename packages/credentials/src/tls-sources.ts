@@ -1,4 +1,4 @@
-/** Kept in a separate module so that browser type declarations do not depend on Node's. */
+/** The TLS option types have their own module, so that browser type declarations do not depend on Node's. */
 
 /** TLS settings. Each value is PEM text or a file path. */
 export interface TlsSources {

@@ -47,7 +47,10 @@ export interface FlowProgress extends JobCounts {
   /** The topic whose jobs count. Undefined if jobs of any topic count. */
   readonly topic: string | undefined
   readonly group: string
-  /** The number that `ended` must reach. With `jobs` it rises as jobs are added. 0 while the flow is `unscheduled`. */
+  /**
+   * How many jobs must end. For a condition given with `jobs`, it rises as jobs are added. 0 while the flow is
+   * `unscheduled`.
+   */
   readonly needed: number
   /** Whether the condition was given with `jobs` or with `done`. */
   readonly kind: 'jobs' | 'done'

@@ -48,7 +48,7 @@ export class Tally {
   calls = 0
   /** Sequence numbers of the calls with unacknowledged records. */
   readonly failedCalls: Set<number> = new Set()
-  /** This counter and the next three count records, not calls. */
+  /** Number of acknowledged records. */
   acknowledged = 0
   notStored = 0
   unknown = 0

@@ -9,8 +9,7 @@ export interface NodeReport {
   /** The address through which the status was fetched, if not `url`. */
   readonly through?: string
   /**
-   * Set only if the status is missing. True if the node that described the cluster is connected to this node, which is
-   * therefore running.
+   * For a node whose status could not be fetched: whether another node is connected to it, which proves that it runs.
    */
   readonly isConnected?: boolean
 }
@@ -79,7 +78,7 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   }
 }
 
-/** @param unasked running nodes without a status; their followers reveal whether they lead */
+/** @param unasked running nodes whose status is missing. Their leadership is inferred from their followers' reports */
 function summarizePartition(
   found: readonly { node: number; replica: ReplicaStatus }[],
   unasked: ReadonlySet<number>,

@@ -68,8 +68,8 @@ function mayReturn(leader: Leader | undefined): boolean {
 }
 
 /**
- * Whether a replica satisfies the placement. An older replica does if it leads, or if the desired replica id can no
- * longer be added.
+ * Whether a node's replica counts as the one that the catalogue wants. A replica with another id counts if it leads, or
+ * if the Raft group has permanently retired the desired id.
  */
 function isAccepted({ replica }: PlacedReplica, desired: number | undefined, { status }: Leader): boolean {
   if (replica === desired || desired === undefined) return replica === desired

@@ -180,7 +180,7 @@ function revokeCommand(terminal: Terminal): Command {
     if (!namesAccount(name)) return
     await ask(target, listIdentities, {}).then(
       ({ revokedAccounts }) => checkRevoked(terminal, name, revokedAccounts),
-      // The check fails, for example, if callers revoke their own account.
+      // Checking the revoked name is optional. It fails, for example, if callers have revoked their own account.
       (error: unknown) => terminal.note(`the name cannot be checked: ${describeError(error)}`),
     )
   })

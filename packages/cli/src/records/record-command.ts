@@ -78,7 +78,8 @@ export async function runForRecord(
     endGroup(child)
     overdue.add(child)
     child.once('close', () => overdue.delete(child))
-    // The timer only fires while the output is open, so the process group still exists and its id is not reused.
+    // SIGKILL is safe here: the timer fires only while the command's output is open, so its process group id is not
+    // reused.
     if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
   // An abort means that this worker has lost the record.

@@ -44,7 +44,7 @@ export function extentOf({ groups }: BackupManifest): string {
   return `${of}, ${formatCounted(records, 'record')}, ${formatBytes(bytes)}`
 }
 
-/** Counts a partition's records, excluding those in the log that kept files have replaced. */
+/** Counts a partition's records in a backup. Compacted offsets count once, from the kept files instead of the log. */
 function recordsOf({
   point,
   frames,

@@ -48,7 +48,7 @@ async function* itemsOf(dir: string, options: DumpOptions): AsyncGenerator<DumpI
   if (options.from === undefined) yield* dumpKept(dir, options.group)
 }
 
-/** @param mark the transfer mark of a frame of results, shown instead of its producer */
+/** @param mark identifies the outbox transfer that wrote a frame of results; shown in the producer column */
 type Cell = (frame: DumpedFrame, mark: string | undefined) => string
 
 const COLUMNS: readonly (readonly [title: string, width: number, cell: Cell])[] = [

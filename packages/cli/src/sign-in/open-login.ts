@@ -111,7 +111,7 @@ export class OpenLogin {
     const check = (): void => {
       if (!this.#renewIfDue() && this.#renewal === undefined) this.#schedule()
     }
-    // The minimum delay leaves an already due refresh to the first call, which waits for it.
+    // Never fire immediately: the command's first request performs an overdue token refresh itself, and waits for it.
     const delayMs = Math.max(RETRY_MIN_MS, Math.min(CHECK_EVERY_MS, this.#dueTimeMs() - wallMs()))
     this.#timer = setTimeout(check, delayMs).unref()
   }

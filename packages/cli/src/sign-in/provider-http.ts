@@ -105,7 +105,7 @@ async function wholeResponse(response: IncomingMessage): Promise<Response> {
 
 function reasonOf(error: unknown): string {
   const problem = dialProblem(error)?.replace('tls.ca, --ca', 'millrace login --provider-ca FILE')
-  // Use only the advice about CAs; the other advice of dialProblem is about node addresses.
+  // Show the TLS advice only if it is about the CA. The other advice concerns Millrace nodes, not OpenID providers.
   if (problem?.includes('--provider-ca')) return problem
   // A host with several addresses fails with a code and no message.
   return error instanceof AggregateError ? String(errorCodeOf(error)) : describeError(error)

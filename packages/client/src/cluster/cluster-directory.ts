@@ -30,8 +30,8 @@ export interface TopicView {
   readonly id: number
   readonly partitions: number
   /**
-   * Scheduled records are stored in the first N partitions. 0 if the cluster does not yet support schedules or record
-   * ids.
+   * Number of leading partitions that store scheduled records. 0 if the cluster does not yet support schedules or
+   * record ids.
    */
   readonly schedulePartitions: number
   /** Whether the topic has a key index, which implies that all nodes support conditions on keys. */
@@ -241,7 +241,8 @@ export class ClusterDirectory {
   forgetLeader(topic: string, partition: number, url: string, why?: MillraceError): void {
     const view = this.#topics.get(topic)
     const isLeader = view?.leaderUrls[partition] === url
-    // NO_LEADER from the partition's leader means that it cannot check permissions: it is cut off from the cluster.
+    // A partition leader that responds with NO_LEADER cannot reach the catalogue to check permissions, so it is cut
+    // off.
     const isCutOff = isLeader && why?.code === 'NO_LEADER'
     if (why?.code === 'UNREACHABLE' || isCutOff) this.#addresses.noteFailure(url, why.message)
     if (isLeader) view.leaderUrls[partition] = undefined

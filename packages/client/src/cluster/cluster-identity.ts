@@ -47,8 +47,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Adopts a restored cluster's id. A trial restore has the same origin id, so the new cluster must respond at a
-   * configured URL and the old cluster at none.
+   * Adopts a restored cluster's id, but only if that cluster responds at a configured URL and the old one at none.
+   * Otherwise it may be a trial restore that runs beside the original.
    */
   async #followRestore(old: Ids, clusterId: string): Promise<void> {
     const { urls, callTimeoutMs: timeoutMs } = this.#options

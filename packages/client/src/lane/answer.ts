@@ -25,7 +25,10 @@ export interface Failure {
   readonly leaderUrl?: string | undefined
   /** Whether some or all records of the batch were rejected because of their key conditions or their flows. */
   readonly refuses?: 'some' | 'all'
-  /** Set for rejected jobs or unchecked conditions: each record's error, or undefined for a record that is resent. */
+  /**
+   * Set if the failure concerns only some records of the batch: each record's error, or undefined for a record that is
+   * resent.
+   */
   readonly errors?: readonly (MillraceError | undefined)[]
   /** Whether this is a transport failure and not a node's response. */
   readonly isConnectionFailure?: boolean

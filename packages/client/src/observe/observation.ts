@@ -49,7 +49,7 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
       }
       let ended = false
       const stopped = (): void => {
-        // Run this callback only once, however many deliveries remain.
+        // Report the stop once per subscription, however many deliveries remain unprocessed.
         workLeft.delete(abort.signal)
         reject(cancelled(closed.aborted ? closed : abort.signal))
       }

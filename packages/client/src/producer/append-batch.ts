@@ -118,7 +118,8 @@ export class BatchBuilder {
         this.#keys.size >= CONDITIONS_MAX || this.byteLength + bytes > Math.min(this.#batchBytesMax, KEYS_BATCH_BYTES)
       const isOtherKind = this.#builder !== this.#calls || (key === undefined) !== (this.#keys.size === 0)
       if (isOtherKind || isFull || (key !== undefined && this.#keys.has(key))) return -1
-      // Any call may be rejected, and the remaining records' timestamps must still fit in one record set.
+      // A failed condition may remove any call from the batch, so the timestamp delta between any two records must be
+      // encodable.
       const times = records.map(({ createTime }) => createTime)
       if (!this.#fitsTimeDelta(Math.min(...times), Math.max(...times))) return -1
     }

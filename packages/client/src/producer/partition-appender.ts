@@ -368,7 +368,7 @@ export class PartitionAppender {
     )
   }
 
-  /** Narrows a failure to the records that caused it. Requires that no attempt of the batch can have been stored. */
+  /** Narrows a batch's failure to the records that caused it. The batch must be known not to be stored. */
   #narrowed(failure: Failure, batch: AppendBatch): Failure {
     const { topic, partition } = this
     // Fail uncheckable conditions after half the timeout, so that appends queued behind them still have time.

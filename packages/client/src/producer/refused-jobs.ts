@@ -6,10 +6,10 @@ import { type AppendBatch, type AppendWaiter, keepRecords } from './append-batch
 import { numbers } from './key-conditions.ts'
 
 /**
- * Adds `refuses` and `errors` to a failure that rejects jobs of the batch. A rejected job fails with all jobs of the
- * same call and flow, or with the whole call if that is atomic.
+ * Works out which records of a batch fail when a node rejects jobs of a flow. A rejected job fails together with its
+ * call's other jobs of that flow, or with the whole call if that is atomic.
  *
- * @param batch must have no attempt that can have been stored
+ * @param batch must be known not to be stored
  */
 export function withRefusedJobs(failure: Failure, batch: AppendBatch, topic: string, partition: number): Failure {
   const { code, details: { records, ...details } = {} } = failure

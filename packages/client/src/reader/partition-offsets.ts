@@ -8,7 +8,7 @@ import { untilAnswered } from './until-answered.ts'
 export interface PartitionOffsets extends DataRange {
   /** Offset of the first record appended at or after the requested time, or `end` if there is none. */
   readonly atTime: number
-  /** The control records that were asked for. */
+  /** Offsets of the streams' control records in the requested range. */
   readonly control: ControlPage
 }
 

@@ -22,7 +22,8 @@ export async function startsOf(
   const known = context.directory.known(options.topic)
   const isWhole = partitions === undefined && start.others !== null
   const isEnough = known !== undefined && !isWhole && canUse(known, start, partitions)
-  // A live read finds added partitions later, and the number of partitions of a topic with keys is fixed.
+  // Only a finite read needs the current partition count: a live read discovers new partitions, and indexed topics gain
+  // none.
   const needsAll = isWhole && !options.live && options.key === undefined
   const view = isEnough ? known : await currentView(context, options, startedAt, needsAll)
   const starts = chosen(view, start, partitions)

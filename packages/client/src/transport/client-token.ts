@@ -23,7 +23,7 @@ export class ClientToken {
   readonly #waitMsMax: number
   /** Requests waiting for a token, keyed by the function that aborts each wait. */
   readonly #waits = new Map<(error: Error) => void, object>()
-  /** The first token rejected on opening a stream since a stream was last accepted. */
+  /** The first token that a node has rejected since the last successfully opened stream. */
   #refused: { readonly token: Token } | undefined
 
   constructor(source: TokenSource, waitMsMax: number) {

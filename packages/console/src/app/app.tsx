@@ -34,7 +34,7 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
     if (atMs > 0) setNotice(undefined)
   }, [atMs])
   useEffect(() => {
-    // Reload the caller only once, although every request of the open page is rejected.
+    // Refetch the signed-in identity only once, although every request of the open page is rejected.
     let isAsked = false
     return onConnectionEvent('signedout', () => {
       if (!isAsked && caller !== undefined) reload()

@@ -78,7 +78,7 @@ function RevokeDialog({ issuer, onClose }: { readonly issuer: string; readonly o
       action="Revoke"
       isDangerous
       wide
-      // Without #, this call would delete an identity and bypass its confirmation.
+      // A name without # denotes an identity, which this dialog would delete without the usual confirmation.
       missing={/#./.test(name) ? undefined : 'it needs ISSUER#SUB'}
       command={['tokens', 'revoke', name]}
       onSubmit={() => call('AccessService', 'revokeIdentity', { name })}

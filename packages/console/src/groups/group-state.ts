@@ -15,8 +15,8 @@ export interface GroupNumbers {
   /** Number of records that wait for a retry. */
   readonly waiting: number
   /**
-   * Records among `waiting` and `open` that cannot be handed out yet: in backoff, behind a record of their key that is
-   * in backoff, or held by a key limit.
+   * Number of records that cannot be handed out yet: in backoff, behind a record of their key that is in backoff, or
+   * held by a key limit.
    */
   readonly delayed: number
   /** Records done per second, from the nodes' history. */

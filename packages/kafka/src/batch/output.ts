@@ -78,5 +78,5 @@ export class Output {
   }
 }
 
-/** The cost of starting a compressed block, expressed as a number of literals. */
+/** The decompression work charged for starting a block, in units of one decoded literal. */
 export const BLOCK_PARTS = 16

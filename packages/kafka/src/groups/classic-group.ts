@@ -265,8 +265,8 @@ export class ClassicGroup {
       return
     }
     const generation = this.#generationFor(member)
-    // Only the group's leader watches for new partitions (KIP-814). An older client gets the previous leader id, or it
-    // would reassign them.
+    // A restarted group leader must not reassign partitions. A client without KIP-814 is therefore not told that it
+    // leads.
     if (request.maySkipAssignment) answer({ ...generation, skipAssignment: this.#leader === id })
     else answer({ ...generation, leader: leaderBefore, members: [] })
   }

@@ -37,7 +37,7 @@ export interface Field<T, D = T> {
   readonly draft?: D
 }
 
-/** A field that writers must set explicitly. An omitted error code would look like success to some readers only. */
+/** A message field without a default, such as an error code, which writers must set explicitly. */
 export interface RequiredField<T, D = T> extends Field<T, D> {
   readonly isRequired: true
 }

@@ -27,7 +27,7 @@ export async function withStream<T>(
   using stop = stopSignal()
   // Fail fast if the cluster is down; the SDK would wait for it.
   await describeCluster(cluster).catch((error: unknown) => {
-    // A signed token is valid only for its streams. The refusal still proves that a node is up.
+    // A token that is limited to streams may not make this probe, but the refusal still proves that a node is up.
     if (!(error instanceof MillraceError && error.code === 'PERMISSION_DENIED')) throw error
   })
   const { bytes, connect } = await import('@millrace/client')

@@ -27,7 +27,7 @@ interface PlannedCall {
   readonly views: TopicViews
   readonly shares: readonly PartitionShare[]
   readonly request: AppendAllInit
-  /** The call numbers in flight to the coordinating partition. */
+  /** Sequence numbers of the unanswered `AppendAll` calls to the coordinating partition. */
   readonly open: OpenCalls
   readonly number: number
 }

@@ -36,7 +36,7 @@ export function positionOf(offset: string): StreamPosition {
   return before === undefined ? { offset, subOffset: 0 } : { offset: before, subOffset: Number(count) }
 }
 
-/** Extracts the stream id from a stream's end offset, where it follows the four-digit generation. */
+/** Extracts the stream id from a stream's offset, where it stands between the first four digits and the underscore. */
 export function streamIdOf(end: { readonly offset: string }): bigint {
   return BigInt(end.offset.slice(4, end.offset.indexOf('_')))
 }

@@ -185,7 +185,8 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   }
 
   #opened(route: StreamRoute, { isLeader, streamId, start, skipped }: ReadStreamResponse): void {
-    // Compare stream ids, because a new fork with the same name and source would accept the inherited offset.
+    // Detect a replaced stream by its id. The offset alone is not enough: it stays valid in a new fork of the same
+    // source.
     if (this.#streamId && streamId && streamId !== this.#streamId) throw this.#replaced()
     if (this.#last > 0) {
       if (start === '')

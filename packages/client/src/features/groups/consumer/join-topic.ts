@@ -153,7 +153,7 @@ export function joinTopic<T, K>(
 /** State shared by the deliveries of one partition. */
 interface Source<T, K> extends RecordHolder {
   readonly origin: RecordOrigin<T, K>
-  /** The topic's timelines when `origin` was created. */
+  /** The topic's timelines with which this partition's position tokens are built. */
   readonly timelines: readonly TopicTimeline[]
 }
 

@@ -49,10 +49,7 @@ export class MemberCredit {
   readonly #work: () => void
   /** Average record size in the latest hand-out. */
   #recordBytes = 0
-  /**
-   * Whether credit was already granted in this event-loop iteration. `#hasMore` is set if more may have been freed
-   * since.
-   */
+  /** Whether credit was already granted in this event-loop iteration. */
   #hasGiven = false
   #hasMore = false
   /** Sequence number of each node's latest credit grant, for round-robin. */

@@ -221,7 +221,7 @@ export class MemberPartition {
    * @throws RECORD_TAKEN_BACK
    */
   async confirmed(record: HandedOutRecord): Promise<void> {
-    // A settlement with results is already sent as urgent.
+    // A settlement with results has already asked the leader to commit immediately.
     if (record.results === undefined) this.link?.commitNow()
     await record.confirmed()
   }
@@ -239,8 +239,7 @@ export class MemberPartition {
     const missing = this.#held.unconfirmed(fence).filter(({ offset }) => !kept.has(offset))
     for (const lost of this.#held.keepOnly(fence, kept)) lost.lose()
     if (!this.#mayHaveExpired) return
-    // The missing records were settled either by this member or by one that received them later, so the outcome is
-    // unknown.
+    // The leader no longer lists these records. This member or a later holder settled them, so the outcome is unknown.
     for (const record of missing) record.abandon()
   }
 

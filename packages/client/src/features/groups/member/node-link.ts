@@ -59,7 +59,7 @@ export class NodeLink {
   granted = 0
   /** Whether the node has reported a backlog and no credit. */
   isWaiting = false
-  /** Whether credit was withdrawn since the node reported its backlog. The report may predate the latest grant. */
+  /** Whether the member has reacted to the node's last backlog report by withdrawing unused credit. */
   isWaitingChecked = false
   /**
    * When the node last exhausted its credit or got credit for a backlog, which suggests that more records are coming.
@@ -140,7 +140,7 @@ export class NodeLink {
       return
     }
     const { delayMs, error = '', putOffKey } = details ?? {}
-    // Only records that no handler has started are returned without details.
+    // A returned record without a delay or reason was never started, so it is batched with the other unstarted ones.
     if (outcome === 'returned' && details === undefined) this.#returned.add(partition, fence, offset)
     else {
       const sent = {
@@ -318,7 +318,7 @@ export class NodeLink {
 
   /** Whether acknowledgements can wait for a later message while fast handlers keep starting records. */
   #mayGather({ settlements, joins, urgent, leave }: ConsumeRequest): boolean {
-    // Send acknowledgements along with any failure, which revokes later records not known to be done.
+    // Never delay acknowledgements past a failure: the leader would revoke later records that are in fact done.
     const isNeeded = settlements.length + joins.length > 0 || urgent || leave
     return !isNeeded && !this.#begun.isEmpty && runningMs() - this.#doneMs < GATHER_MS
   }
