@@ -9,7 +9,10 @@ import { electionTicksOf } from './timing.ts'
 
 /** Fraction of the voters' minimum wait that a lease lasts. The remainder allows for clock drift. */
 const SHARE = 0.8
-/** A voter may count a tick right after the heartbeat, and the next one early (ticker.ts). */
+/**
+ * Ticks by which a voter's election timeout may run short: it may count one right after a heartbeat, and the next one
+ * early (ticker.ts).
+ */
 const EARLY_TICKS = 2
 /** With an election timeout of fewer ticks, a lease would expire before the next heartbeat is acknowledged. */
 const ELECTION_TICKS_MIN = 4

@@ -116,7 +116,10 @@ function startBallot({ ballot, last }: RecoveredLog): { term: Term; vote: number
   return ballot.term >= last.term ? { term: ballot.term, vote: ballot.vote } : { term: last.term, vote: 0 }
 }
 
-/** The holes of the log. All configurations up to the commit index of the newest round were read, except those in holes. */
+/**
+ * Describes the log's holes to the Raft core, including whether each may hide a configuration entry that recovery has
+ * not read.
+ */
 function initialHoles({ holes, recovered }: GroupLog): readonly InitialHole[] {
   const unread = recovered.unreadConfiguration ?? 0
   return holes.map(({ before, last }) => ({

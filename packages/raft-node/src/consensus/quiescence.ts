@@ -132,7 +132,8 @@ export class Quiescence {
     const others = peers.filter(peer => peer.id !== id)
     const connected = others.filter(peer => this.#subject.isConnected(this.#subject.nodeOf(peer.id)))
     const upToDate = connected.every(peer => peer.match === lastIndex && peer.state === 'replicate')
-    // A quiescent Raft group runs no check-quorum, so a disconnected peer would count as reachable indefinitely.
+    // Do not quiesce until the core has marked disconnected peers as unreachable. Quiescence stops check-quorum, so
+    // they would count as reachable indefinitely.
     const ready = upToDate && others.every(peer => connected.includes(peer) || !(peer.reachable ?? peer.recentActive))
     if (!ready) return
     this.#state = 'offering'

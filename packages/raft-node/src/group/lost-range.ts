@@ -90,6 +90,7 @@ async function findRange(
 }
 
 function abandons({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
-  // An abandoned range with a different end refers to other records.
+  // The abandoned range must end at the same index and offset as the blocking entries, or the operator accepted the
+  // loss of different records.
   return first <= before.index + 1 && last === end.index && nextOffset === end.nextOffset
 }

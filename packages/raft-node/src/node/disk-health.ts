@@ -69,8 +69,8 @@ export class DiskHealth {
     const nodes = replica.configuration.voters
       .filter(voter => voter !== replica.replicaId)
       .map(voter => replica.places.nodeOf(voter))
-    // A probe of a peer's disk is valid until the local disk has been stuck twice as long. By then even a slow disk may
-    // be better.
+    // Probe a peer's disk again whenever the local disk has been stuck twice as long as at the last probe. By then even
+    // a slow disk may be better.
     const isKnown = (node: number): boolean => stuckMs < 2 * (this.#probedAfterMs.get(node) ?? 0)
     const unknown = nodes.filter(node => isConnected(node) && !disks.isMeasuring(node) && !isKnown(node))
     if (unknown.length === 0 || !replica.proposals.proposeNoop()) return

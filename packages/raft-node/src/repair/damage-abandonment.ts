@@ -117,7 +117,8 @@ export class DamageAbandonment {
     const proposed = propose(encodeLostRange(range))
     if (typeof proposed === 'string') throw new MillraceError('NOT_LEADER', proposed)
     const deadlineMs = clock.monotonicMs() + timeoutMs
-    // Further damage may block apply before the proposed entry. Then it suffices to pass the abandoned range.
+    // Wait until the entry that abandons the range is applied. If further damage blocks that, wait only until the range
+    // is skipped.
     while (applied() < (obstacle() === undefined ? proposed : range.last)) {
       await new Promise<void>(resolve => void clock.setTimer(POLL_MS, resolve))
       await this.skipIfAbandoned()

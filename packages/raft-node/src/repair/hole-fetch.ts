@@ -60,7 +60,7 @@ export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<
  */
 export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
   if (commit >= hole.last.index) return
-  // No entry has term 0, so the peer answers only if it has committed that index too.
+  // Ask with term 0, which matches no entry, so that the peer sends frames only if it has committed this index too.
   const last = { index: commit, term: 0, chain: 0 }
   for (let at = hole.before; at.index < commit; ) {
     const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_CHUNK_BYTES_MAX })

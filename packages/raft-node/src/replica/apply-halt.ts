@@ -13,8 +13,8 @@ import type { GroupReplica } from './group-replica.ts'
 export class ApplyHalt {
   readonly #replica: GroupReplica
   /**
-   * The commit index at which no other replica could apply the failed entry either. A later entry may have changed
-   * that.
+   * The commit index when all other replicas were found to fail on the same entry. That finding is void once more
+   * entries commit.
    */
   #everywhereAt: LogIndex | undefined
 

@@ -38,7 +38,7 @@ export class Failover {
   /** The last term with a known leader, or the term at startup. Later terms were spent on elections. */
   #ledTerm: Term
   #quorumTerm: Term = -1
-  /** The term of the initial leader, until its first message arrives. */
+  /** The first term of a new Raft group, while this replica waits to hear from its designated leader; otherwise −1. */
   #initialTerm: Term
 
   constructor(replica: GroupReplica) {
@@ -70,7 +70,8 @@ export class Failover {
     const term = this.#term
     this.#noticeVote()
     if (!leaderless || this.#timer !== undefined || this.#quorumTerm === term || !this.#quorumConnected()) return
-    // The initial leader leads as soon as its replica is created. More elections would only delay that.
+    // Do not campaign in a new Raft group while its designated leader's node is connected: it leads as soon as its
+    // replica is created.
     if (term === this.#initialTerm && services.isConnected(initialLeaderNode)) return
     this.#quorumTerm = term
     this.#start(() => true)
@@ -145,7 +146,10 @@ export class Failover {
     this.#votedMs = this.#replica.services.clock.monotonicMs()
   }
 
-  /** Messages that a dead leader had sent can be read after its death was noticed, and look like a sign of life. */
+  /**
+   * Whether the current leader is known to be dead. Its last messages may arrive after its death was noticed, and are
+   * no sign of life.
+   */
   #followsGoneLeader(): boolean {
     const { leaderNode } = this.#replica
     return leaderNode !== 0 && leaderNode === this.#goneNode && this.#term === this.#evidenceTerm

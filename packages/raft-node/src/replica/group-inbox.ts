@@ -119,7 +119,7 @@ export class GroupInbox {
   #answerBusy(append: AppendRequest<Frame>): void {
     const { group, replicaId, places, services } = this.#replica
     services.post(places.nodeOf(append.from), busyAnswer(group, replicaId, append))
-    // Queued messages are sent only at the end of a turn.
+    // Request a turn, because the queued response is sent only at the end of one.
     this.#replica.requestTurn()
   }
 

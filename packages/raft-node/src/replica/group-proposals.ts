@@ -90,7 +90,7 @@ export class GroupProposals {
     const failure = this.#replica.applyHalt.status
     if (failure !== undefined) return dropped(failure.isEverywhere ? 'halted' : 'transferring', failure.reason)
     if (this.draining) return dropped('transferring', 'the node is stopping')
-    // A leader would never learn the outcome of entries that follow its own removal.
+    // Refuse proposals after the leader has proposed its own removal, because it would never learn their outcome.
     if (this.#leavingTerm === leadership.term) return dropped('transferring', 'the leader is being removed')
     if (leadership.leading || leadership.role !== 'leader') return undefined
     return dropped('starting', 'the leader has not applied the first entry of its term yet')

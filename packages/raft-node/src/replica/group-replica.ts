@@ -240,7 +240,8 @@ export class GroupReplica {
 
   /** Messages to a node were lost, or its connection is gone. */
   unreachable(node: number): void {
-    // A frozen node, or one whose machine is down, is never reported as gone.
+    // Stop waiting for a new Raft group's designated leader if it is unreachable: a frozen process or a dead machine is
+    // never reported as gone.
     if (node === this.initialLeaderNode) this.failover.connectivity()
     if (this.leadership.role !== 'leader' || !this.stepper.quiescence.concerns(node)) return
     for (const peer of this.places.replicasOn(node)) this.inbox.input({ type: 'unreachable', peer })
@@ -307,7 +308,8 @@ export class GroupReplica {
       if (batch.frames.length > 0) this.#applied(batch.frames, batch.results)
       const { entries, responses } = batch.task
       for (const entry of entries) bytes += entry.size
-      // State restored from a peer may already cover the first entry of this leader's term.
+      // Check the term of skipped entries too: a state restored from a peer may cover this leader's first entry, which
+      // it must pass to accept proposals.
       if (this.leadership.appliedTerm(entries.at(-1)?.term ?? 0, this.stepper.nextOffset)) this.#announceLeader()
       this.stepper.deliver(responses)
       if (this.stepper.hasOutput || this.applier.hasWork) this.requestTurn()
@@ -411,7 +413,8 @@ export class GroupReplica {
       details: { leaderNode: this.leaderNode, leading },
     })
     this.observers.notify({ type: 'leader' })
-    // Messages that a dead leader had sent may be read after its death was noticed.
+    // The new leader may already be known to be dead, because its last messages can be read after its death was
+    // noticed.
     if (this.services.isGone(this.leaderNode)) this.nodeGone(this.leaderNode)
   }
 

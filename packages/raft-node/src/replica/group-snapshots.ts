@@ -243,7 +243,8 @@ export class GroupSnapshots {
     snapshot,
   }: InstallSnapshot<EntryPayload>): Promise<{ offer: SnapshotOffer; reader: SnapshotReader }> {
     const { group, replicaId, log, leadership } = this.#replica
-    // A trim that started before the log was pinned may remove entries that follow the requested snapshot.
+    // Wait for running trims: one that started before this transfer may remove entries that the follower needs after
+    // the snapshot.
     await this.#trimmer.settled()
     if (log.base.index > snapshot.index) throw new Error('the log was trimmed past the requested snapshot')
     if (!this.#leads || leadership.term !== term) throw new Error('the leadership ended')

@@ -38,7 +38,10 @@ const OWN_ENTRY_BYTES = frameBytes(0)
  */
 const CORE_CACHE_BYTES_MAX = 256 * 1024
 
-/** Ticking turns between checks for a log trim. Trims are rare, and the core need not learn of them promptly. */
+/**
+ * The log is checked for a trim once in this many turns with ticks. Trims are rare, and the Raft core need not learn of
+ * them promptly.
+ */
 const TRIM_CHECK_TURNS = 8
 
 export class GroupStepper {

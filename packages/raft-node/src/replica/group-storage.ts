@@ -111,8 +111,8 @@ export class GroupStorage {
   }
 
   /**
-   * Durably clears the lost-tail flag once the log has matched a leader's. Otherwise every restart would suspend voting
-   * again.
+   * Durably clears the log's uncertain end once the log has matched a leader's. Otherwise every restart would suspend
+   * voting again.
    */
   certain(): void {
     this.#write({ frames: [], commit: this.#commit, clearsUncertain: true }, [])

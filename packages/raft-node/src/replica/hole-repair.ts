@@ -200,7 +200,8 @@ export class HoleRepair {
     try {
       const end = await fetchHole(options, hole)
       const leaderLacksEnd = node === this.#replica.leaderNode && (end === 'differs' || end === 'absent')
-      // While a write or a snapshot is pending, the commit index may refer to other entries than the stored ones.
+      // Repair up to the commit index only while no write or snapshot is pending, because the stored entries up to it
+      // may be about to be replaced.
       if (leaderLacksEnd && stepper.idle) await fetchCommittedPart(options, hole, stepper.commit)
       return end
     } catch (error) {

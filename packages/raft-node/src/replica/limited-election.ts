@@ -10,7 +10,9 @@ import type { ReplicaId, VoteResponse } from '@millrace/raft-core'
 import type { ElectionSlot } from '../consensus/election-slots.ts'
 import type { GroupReplica } from './group-replica.ts'
 
-/** Election timeouts for which a granted pre-vote is kept. A waiting pre-candidate requests new ones within two. */
+/**
+ * A granted pre-vote is kept for this many election timeouts. A waiting pre-candidate repeats its requests within two.
+ */
 const GRANT_TIMEOUTS = 3
 /** Election timeouts after which an election releases its slot, if it waits only for other nodes' disks. */
 const SLOT_TIMEOUTS = 2

@@ -224,7 +224,8 @@ export class StateFetch {
   async #install(node: number, info: SnapshotInfo): Promise<void> {
     const contradiction = await contradictionTo(this.#replica.storedLog, info)
     if (contradiction !== undefined) throw new Error(contradiction)
-    // Meanwhile the log may have been repaired, or replaced by a snapshot.
+    // Check that the peer's state is still needed: the log may have been repaired, or replaced by a snapshot,
+    // meanwhile.
     const { least } = this.#state
     if (this.#closed || least === undefined || info.index < least) return
     if (!this.#isMissing && info.index <= this.#replica.applier.applied) return

@@ -100,8 +100,8 @@ export class StateRecovery {
 
   /** The store that receives a peer's state. */
   get receivingStore(): SnapshotStore {
-    // With snapshots of kind `base`, the disk store must hold only snapshots of the log's base, because followers are
-    // sent its newest.
+    // If snapshots are positioned at the log's base, as for partitions, hold the peer's state in memory. On disk it
+    // would become the newest snapshot, and be sent to followers.
     const { snapshots } = this.#machine
     return snapshots?.kind === 'applied' ? snapshots.store : this.#held
   }

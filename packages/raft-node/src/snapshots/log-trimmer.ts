@@ -44,7 +44,9 @@ interface TrimPoint {
 }
 
 const READ_BYTES = 1_048_576
-/** Bounds the search for a configuration, because a shutdown waits for running trims. */
+/**
+ * Maximum log reads per trim in search of the Raft configuration. Bounded because a shutdown waits for running trims.
+ */
 const READS_PER_TRIM = 512
 
 export class LogTrimmer {

@@ -28,7 +28,7 @@ export interface GroupBackup {
   readonly group: number
   /** The base of the log. The frames begin after it. */
   readonly base: BaseRecord
-  /** Position of the last frame; the base when there is none. */
+  /** The backup point: the position of the backup's last frame, or the log's base if it has no frames. */
   readonly point: LogPosition
   /** Checksum of the state at the backup point; equal on all replicas. */
   readonly stateHash: number

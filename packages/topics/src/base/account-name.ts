@@ -38,7 +38,7 @@ export function accountName(issuer: string, subject: string): string {
   return `${issuer}#${subject}`
 }
 
-/** Whether a name is meant for an account. It may still break the rules. */
+/** Whether an identity name has the `#` that marks an OpenID account. Does not validate the name. */
 export function isAccountName(name: string): boolean {
   return name.includes('#')
 }

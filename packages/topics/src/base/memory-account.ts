@@ -19,7 +19,7 @@ import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 /** Memory usage is measured on demand, at most once per this interval. */
 const MEASURE_MS = 250
 const RESERVE_PER_LIMIT = 1 / 4
-/** The overdraft as a fraction of the memory limit, including the reserve. */
+/** Requests that may overdraw the memory account can exceed its limit by this fraction in total. */
 const OVERDRAFT_PER_LIMIT = 1 / 2
 /**
  * The last request may exceed the limit by this fraction. Otherwise a node would refuse just below its limit and never
@@ -47,7 +47,10 @@ export interface MemoryRequest {
   readonly what: string
   readonly code: 'SCHEDULE_FULL' | 'THROTTLED'
   readonly mayUseReserve?: boolean
-  /** Called only if the request would be refused otherwise. */
+  /**
+   * Whether the request may exceed both the memory limit and the reserve above it. Called only if it would be refused
+   * otherwise.
+   */
   readonly mayOverdraw?: () => boolean
 }
 
@@ -158,7 +161,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Peers report only how full they are, so the local account bounds the overdraft. That works only if it is full too.
+   * Whether the request may exceed the memory reserve. Peers report no byte counts, so local usage has to bound the
+   * excess on their behalf. That works only while this node is at its memory limit too.
    */
   #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
     const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)

@@ -7,43 +7,43 @@ export const MEMORY_SIZES = {
   /** Extra bytes of a scheduled record with `until`, `times`, `overlap` or `atLatest`. */
   scheduleRules: 35,
   recordId: 160,
-  /** A flow that has jobs in a partition. */
+  /** Bytes per flow that has jobs in a partition. */
   flowWithJobs: 850,
   /** Extra bytes of a flow per range of consecutive jobs, and per consumer group of the topic. */
   jobRange: 100,
   jobsOfGroup: 350,
   /**
-   * Bytes in a flow's home partition: per reporting partition, per consumer group in its report, and per partition to
-   * which it added jobs.
+   * Bytes per flow in its home: for each partition that reports jobs, each consumer group in a report, and each target
+   * of child jobs in a report.
    */
   jobSource: 900,
   groupOfSource: 300,
   addedJobs: 200,
   waitingFlow: 750,
-  /** An ended flow, excluding its encoded row. */
+  /** Bytes per ended flow, excluding its encoded row. */
   endedFlow: 100,
-  /** A cancelled flow, in each partition that refuses its jobs. */
+  /** Bytes per cancelled flow, in each partition that refuses its jobs. */
   cancelledFlow: 600,
   flowCondition: 200,
-  /** The records of one job or call for one partition, in an outbox. */
+  /** Bytes per outbox item, which holds the records that one job or `appendAll` call sends to one partition. */
   outboxItem: 400,
-  /** A client of `appendAll`, and each of its calls that a partition remembers. */
+  /** Bytes per `appendAll` client, and per call of that client, that a partition remembers. */
   caller: 500,
   call: 250,
-  /** A consumer group, in each partition of its topic. */
+  /** Bytes per consumer group, in each partition of its topic. */
   group: 2_000,
   /** Extra bytes on the leader while the consumer group has members. */
   activeGroup: 10_500,
-  /** A consumer group member, in each partition that it has joined. */
+  /** Bytes per consumer group member, in each partition that it has joined. */
   member: 1_050,
   handOut: 500,
   heldRecord: 100,
-  /** A record that is parked or waits for another attempt. */
+  /** Bytes per record that is parked or awaits a retry. */
   listedRecord: 300,
-  /** A range of records that a consumer group has cancelled, dropped or lost to retention. */
+  /** Bytes per range of records that a consumer group has cancelled, dropped or lost to retention. */
   outcomeRange: 60,
   stream: 800,
   lease: 400,
-  /** An erased key, until its tombstone expires. */
+  /** Bytes per erased key, until its tombstone expires. */
   erasure: 450,
 } as const

@@ -2,7 +2,7 @@
 import type { GroupHandle } from '@millrace/raft-node'
 
 export interface StartedGroup {
-  /** '' for the catalogue. */
+  /** The topic name; '' for the catalogue. */
   readonly topic: string
   readonly partition: number
   readonly handle: GroupHandle

@@ -32,18 +32,19 @@ export interface TopicConfig {
    */
   readonly replicationBy?: 'default' | 'choice'
   /**
-   * Whether every replica keeps an index by key; absent if not. Partitions have never been added to an indexed topic.
+   * Whether every replica keeps an index by key; absent if not. Possible only for a topic whose partition count has
+   * never changed.
    */
   readonly keys?: boolean
   /** With `compact`, `retentionMs` and `retentionBytes` are ignored (see `retentionLimits`). Defaults to `delete`. */
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
   /** Compaction removes a record when its key has a newer one. Defaults to `all`. */
   readonly keep?: 'latest'
-  /** Defaults to one day. */
+  /** How long compaction keeps a tombstone. Defaults to one day. */
   readonly tombstoneRetentionMs?: number
-  /** Defaults to 0. */
+  /** Minimum age of a record before it is compacted. Defaults to 0. */
   readonly compactionLagMs?: number
-  /** Defaults to one day. */
+  /** Deadline for purging the bytes of an erased key. Defaults to one day. */
   readonly eraseWithinMs?: number
 }
 
@@ -86,7 +87,7 @@ export const TOPIC_DEFAULTS: TopicConfig = withoutDefaults(defaultsOf(numbersOf(
 export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number): TopicConfig {
   validateTopicName(name)
   const replication = Math.min(TOPIC_DEFAULTS.replication, nodes)
-  // With a compacting cleanup policy, the policy decides whether the default retention applies.
+  // `keep: 'latest'` turns the default retention off, unless a Kafka cleanup policy is set: that policy then decides.
   const keepsState = config.keep === 'latest' && (config.cleanupPolicy ?? 'delete') === 'delete'
   const limits = config.untilConsumed === true || keepsState ? { retentionMs: 0 } : {}
   const resolved = { ...TOPIC_DEFAULTS, replication, ...limits, ...definedOnly(config) }
@@ -152,7 +153,10 @@ function checkSettings(settings: TopicChanges, nodes: number): void {
   throw new MillraceError('INVALID_ARGUMENT', why)
 }
 
-/** Partitions are compacted separately, so keys must not move. Topics with Kafka's policies may grow, as they do in Kafka. */
+/**
+ * Returns why the compaction settings are invalid, or undefined. Partitions are compacted separately, so compaction
+ * requires `keys`, which fixes the partition count. Topics with a Kafka cleanup policy are exempt, as in Kafka.
+ */
 function compactionRefusal(
   name: string,
   { keep, keys, cleanupPolicy, untilConsumed }: TopicConfig,

@@ -20,7 +20,7 @@ export const TOPIC_LIMITS = {
   topicsMax: 10_000,
   /** Partitions of all topics of a cluster together. Replicated. */
   partitionsMax: 100_000,
-  /** Replicated: a change needs a new state format. */
+  /** Consumer groups per topic. Replicated. */
   consumerGroupsPerTopicMax: 1_000,
   /**
    * At `consumerGroupsPerTopicMax`, a Kafka-only consumer group that was unused for this long (7 days) is evicted for a

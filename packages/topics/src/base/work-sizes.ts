@@ -3,9 +3,15 @@
  * few records reach every limit. Nothing else may change them.
  */
 export const WORK_SIZES = {
-  /** Rows per checkpoint entry: a multiple of 4, at most 256. Part of the stored format. */
+  /**
+   * Scheduled records or record ids per page, which is one checkpoint entry: a multiple of 4, at most 256. Part of the
+   * stored format.
+   */
   pageRows: 256,
-  /** Rows whose states share one checkpoint entry: a multiple of `pageRows`. Part of the stored format. */
+  /**
+   * Scheduled records or record ids whose states share one checkpoint entry: a multiple of `pageRows`. Part of the
+   * stored format.
+   */
   blockRows: 8_192,
   /** Minimum bytes between two samples of a partition's log usage. Part of the stored format. */
   usageMarkBytesMin: 1_048_576,
@@ -33,7 +39,8 @@ export const WORK_SIZES = {
   /** Pages of scheduled records per entry. */
   pagesPerEntry: 256,
   /**
-   * The in-memory key index is flushed to a table at this many entries. The last batch usually still fits into 65,536.
+   * The in-memory key index is flushed to a table at this many entries. The margin below 65,536 usually keeps the last
+   * batch from doubling its arrays.
    */
   keyTableEntries: 57_344,
   /** Number of key index tables of one level that are merged into one table of the next. */

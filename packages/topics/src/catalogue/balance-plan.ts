@@ -17,7 +17,7 @@ interface Placed {
   readonly topic: string
   readonly partition: number
   readonly group: number
-  /** The preferred leader first. */
+  /** The nodes of the partition's replicas, the preferred leader first. */
   readonly nodes: number[]
 }
 
@@ -64,7 +64,7 @@ export function balancePlan(
   }
 }
 
-/** Whether one of `nodes` is in the same rack. */
+/** Whether one of `nodes` is in the same rack as `node`. */
 function isRackTaken(nodes: readonly number[], node: number, rackOf: RackOf): boolean {
   const rack = rackOf(node)
   return rack !== undefined && nodes.some(other => rackOf(other) === rack)

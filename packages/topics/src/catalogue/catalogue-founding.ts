@@ -17,7 +17,7 @@ export function foundCatalogue(
   return node.bootstrap({ clusterId, group: CATALOGUE_GROUP, nodes }, options)
 }
 
-/** A configuration in which all of `places` vote. */
+/** A Raft configuration in which all the given replicas are voters. */
 export function configurationOf(places: readonly ReplicaPlace[]): GroupConfiguration {
   const voters = places.map(place => place.replica).sort((a, b) => a - b)
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, places }

@@ -45,7 +45,7 @@ export class CatalogueMachine extends CheckpointedMachine {
     this.#state = this.#stateOf(options.stored)
   }
 
-  /** Installing a snapshot replaces the returned object. */
+  /** The catalogue's state. Installing a snapshot replaces this object. */
   get state(): CatalogueState {
     return this.#state
   }

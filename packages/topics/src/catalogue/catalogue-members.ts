@@ -20,7 +20,8 @@ export interface CatalogueMember {
   /** Whether the node is drained for maintenance: it gets no leaderships and no new replicas. */
   readonly drained: boolean
   /**
-   * The first Raft group created after the data folder joined. Absent for founding folders, and below feature level 3.
+   * The first Raft group created after the data folder joined. Absent if the folder has been in the cluster since its
+   * founding, and below feature level 3.
    */
   readonly firstGroup?: number
 }

@@ -33,7 +33,7 @@ export interface MemberNode {
 
 export interface MemberGroup {
   readonly group: number
-  /** '' for the catalogue. */
+  /** The topic name; '' for the catalogue. */
   readonly topic: string
   readonly partition: number
   /** The desired replicas, the preferred leader first. */

@@ -8,7 +8,7 @@
 import type { ReplicaPlace } from '@millrace/raft-node'
 
 export interface DesiredMembers {
-  /** The preferred leader first. */
+  /** The desired replicas, the preferred leader first. */
   readonly replicas: readonly ReplicaPlace[]
   /** Id for the next new replica. Ids are never used again. */
   readonly nextReplica: number

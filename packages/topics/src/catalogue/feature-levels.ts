@@ -29,11 +29,11 @@ export interface FeatureLevelsOptions {
 /** Software below this level does not know the commands that change topics and move replicas. */
 export const CHANGE_LEVEL = 3
 /**
- * This feature level adds the later consumer group fields, per-group permissions, identity expiry and the tracking of
- * identity use.
+ * This feature level adds further consumer group settings, permissions per consumer group, identity expiry and the
+ * tracking of identity use.
  */
 export const JOBS_LEVEL = 5
-/** Software below this level cannot tell another partition which records it has stored under an id. */
+/** From this feature level on, a partition can look up record ids in another partition for deduplication. */
 export const MOVED_IDS_LEVEL = 8
 const CHECK_INTERVAL_MS = 1_000
 

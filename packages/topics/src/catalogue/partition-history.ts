@@ -35,8 +35,8 @@ export class PartitionHistory {
   }
 
   /**
-   * Whether the key also maps to a partition that is not in `isOver`. Called per record, so unlike {@link others} it
-   * does not allocate.
+   * Whether the key has mapped both to `partition` and to another partition outside the set `isOver`. Called per
+   * record, so it does not allocate.
    */
   isShared(key: number, partition: number, isOver: ReadonlySet<number>): boolean {
     let isPlace = false

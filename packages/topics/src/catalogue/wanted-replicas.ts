@@ -28,8 +28,8 @@ export class WantedReplicas {
   /** The plans by Raft group, computed in the constructor. */
   readonly plans: ReadonlyMap<number, ReplicaPlan>
   /**
-   * The first Raft group id that does not exist yet. 0 until the data folder has joined: earlier groups belonged to
-   * another folder.
+   * The next Raft group id that the catalogue will assign. 0 until this data folder has joined the cluster, since the
+   * node's replicas belong to its previous folder until then.
    */
   readonly nextGroup: number
   readonly #state: CatalogueState
@@ -64,7 +64,7 @@ export class WantedReplicas {
   }
 
   /**
-   * Founding replicas that were placed on this node and have since been moved away.
+   * Replicas that were placed on this node when their Raft group was created, and have since been moved away.
    *
    * @param noticed the first Raft group that this data folder has not seen yet; Infinity if unknown
    */

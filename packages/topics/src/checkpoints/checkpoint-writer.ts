@@ -7,12 +7,12 @@
 import type { AppliedPosition } from '@millrace/raft-node'
 import type { StateEntry, StateStore } from './state-store.ts'
 
-/** The changes since the last collection, collected synchronously so that they belong to `applied`. */
+/** The state changes for one checkpoint, collected synchronously so that they match the applied position. */
 export interface StateChanges {
   readonly applied: AppliedPosition
   readonly puts: readonly StateEntry[]
   readonly deletes: readonly Uint8Array[]
-  /** Returns the changes to the machine, because they were not stored. */
+  /** Marks the state changes as pending again, because their checkpoint was not stored. */
   retain(): void
 }
 
@@ -81,7 +81,7 @@ export class CheckpointWriter {
       changes.retain()
       return this.#stored
     }
-    // Cleared before the commit: `writeAllNext` may be called while it runs.
+    // Clear the flag before the commit, so that a request for a full checkpoint during the commit is not lost.
     this.#full = false
     try {
       await this.#store.commit(this.#group, { applied, full, puts, deletes })

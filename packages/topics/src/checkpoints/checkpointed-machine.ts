@@ -33,7 +33,9 @@ export interface CheckpointedMachineOptions {
 export abstract class CheckpointedMachine implements StateMachine {
   readonly group: number
   readonly snapshots?: MachineSnapshots
-  /** Hook for `MachineSnapshots.prepare`. Called for a `base` snapshot that contains state. */
+  /**
+   * Hook that runs before a partition installs a received snapshot that contains state. See `MachineSnapshots.prepare`.
+   */
   beforeSnapshot: ((snapshot: SnapshotInfo, stored: StoredState) => Promise<void>) | undefined
   readonly #name: string
   readonly #stateStore: StateStore
@@ -56,7 +58,8 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#name = name
     this.#stateStore = stateStore
     this.#applied = stored?.applied ?? { index: 0, term: 0 }
-    // The log of a joining replica has no base yet. It may be sent the snapshot of a new group, whose state is empty.
+    // A joining replica's log has no base yet. Expect the first entry of a new Raft group, because the replica may get
+    // that group's initial snapshot, which has no state.
     this.#nextIndex = (stored?.applied.index ?? Math.max(base.index, BIRTH_INDEX)) + 1
     this.#checkpoints = new CheckpointWriter(stateStore, group, stored?.applied, full => this.#collect(full))
     if (snapshotStore !== undefined) {
@@ -83,7 +86,10 @@ export abstract class CheckpointedMachine implements StateMachine {
   /** Called after a batch of frames was applied. */
   protected abstract appliedBatch(): void
 
-  /** @param stored undefined in a new group: the state is that of an empty log from `snapshot` on */
+  /**
+   * Replaces the state with that of a snapshot.
+   * @param stored undefined for a new Raft group's initial snapshot, whose state is empty
+   */
   protected abstract replaceState(stored: StoredState | undefined, snapshot: SnapshotInfo): void
 
   /** Called once the state from an installed snapshot is durable. */
@@ -130,7 +136,7 @@ export abstract class CheckpointedMachine implements StateMachine {
     return Promise.resolve()
   }
 
-  /** Continues after `last`, although the frames up to it were never seen, or could not be applied. */
+  /** Advances the applied position to `last`, skipping frames that were lost or could not be applied. */
   protected skipTo(last: AppliedPosition): void {
     if (last.index < this.#nextIndex) {
       throw new InvariantError(`${this.#name}: entry ${last.index} is given up, and entry ${this.#nextIndex} is due`)

@@ -40,12 +40,15 @@ export class LmdbEnvironment {
     this.#dropped = new Set(readdirSync(folder).flatMap(name => DROP_MARKER.exec(name)?.slice(1).map(Number) ?? []))
   }
 
-  /** The Raft groups marked as dropped since the last rewrite, including before a restart. */
+  /** The Raft groups whose state was dropped since the LMDB file was last rewritten. Survives restarts. */
   get dropped(): ReadonlySet<number> {
     return this.#dropped
   }
 
-  /** Must precede the removal of the groups' entries, so that a crash cannot lose the marker. */
+  /**
+   * Durably marks Raft groups as dropped. Call it before deleting their entries, so that a crash cannot leave their
+   * bytes in freed pages unnoticed.
+   */
   markDropped(groups: readonly number[]): void {
     if (groups.length === 0) return
     for (const group of groups) {
@@ -158,7 +161,7 @@ function assertFilesFree(folder: string): void {
   }
 }
 
-/** The most that a small transaction needs: LMDB writes changed pages to new places. */
+/** Free disk space that a small transaction needs at most. LMDB copies each page that it changes. */
 const COMMIT_FREE_BYTES_MIN = 262_144
 
 /** LMDB prints a message to the terminal when a commit finds no space, so it is not called then. */

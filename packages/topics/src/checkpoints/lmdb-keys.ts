@@ -12,7 +12,10 @@ export function fullKey(group: number, key: Uint8Array): Buffer {
   return full
 }
 
-/** @param full at least {@link GROUP_BYTES} long */
+/**
+ * Extracts the Raft group from an LMDB key.
+ * @param full at least {@link GROUP_BYTES} long
+ */
 export function groupOfKey(full: Buffer): number {
   return full.readUInt32BE(0) * 0x1_0000_0000 + full.readUInt32BE(4)
 }

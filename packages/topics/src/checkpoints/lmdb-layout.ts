@@ -27,7 +27,7 @@ export interface LmdbPageHeader {
   readonly transaction: bigint
   readonly pad: number
   readonly flags: number
-  /** End of the list of node offsets, and start of the nodes. */
+  /** The free space of an LMDB page lies between the offsets `lower` and `upper`. */
   readonly lower: number
   readonly upper: number
   /** Number of pages that an overflow page spans. Stored in place of `lower` and `upper`. */
@@ -51,7 +51,7 @@ export interface LmdbMeta {
   readonly magic: number
   readonly version: number
   readonly mapBytes: bigint
-  /** The tree of free pages. Its `pad` is the page size. */
+  /** LMDB's tree of free pages. LMDB stores the page size in this tree's `pad` field. */
   readonly free: LmdbTree
   readonly values: LmdbTree
   readonly lastPage: bigint

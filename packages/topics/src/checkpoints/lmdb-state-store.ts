@@ -91,7 +91,7 @@ class LmdbStateStore implements StateStore {
 
   purge(): Promise<void> {
     this.#nextPurge ??= this.#lastPurge.then(() => this.#purge())
-    // Errors reach the callers through `#nextPurge`.
+    // Ignore a failed purge here: its callers get the error from the returned promise.
     this.#lastPurge = Promise.allSettled([this.#nextPurge])
     return this.#nextPurge
   }

@@ -2,7 +2,7 @@
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { AppendDone } from '../partition/partition.ts'
 
-/** A producer is named by its key; '' stands for batches without a producer, which have no order. */
+/** Methods take the producer's map key. Batches without a producer use '', and are not kept in order. */
 export class HeldBatches {
   /** The callbacks that append the later batches of each blocked producer. */
   readonly #queues = new Map<string, (() => void)[]>()
@@ -17,10 +17,10 @@ export class HeldBatches {
   }
 
   /**
-   * Holds the later batches of the producer until `over` settles.
+   * Holds a producer's later batches while one of its batches waits for the promise `over`.
    *
-   * @param done fails if `over` rejects
-   * @param resume continues with the waiting batch if `over` resolves, before the later ones
+   * @param done fails if the promise rejects
+   * @param resume continues with the waiting batch if the promise resolves, before the later ones
    */
   holdUntil(producer: string, over: Promise<void>, done: AppendDone, resume?: () => void): void {
     const queue: (() => void)[] = []

@@ -14,7 +14,8 @@ export function logCopiesOf(
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
-  // The last record of a flow is in the log before it enters the outbox, and also if it never does.
+  // While the partition has flows, any entry may hold a copy of a record: a flow's last record is written to the log
+  // when it is scheduled, whether or not it ever enters the outbox.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
   let endedBefore = doneBefore

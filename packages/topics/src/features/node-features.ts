@@ -230,7 +230,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       for (const host of consumers.hosts()) host.skip(stepMs)
       results.skip(stepMs)
     }
-    // The backoff of a record begins when its failure is committed.
+    // Commit pending failures before advancing the clock, because a record's retry backoff starts at that commit.
     await Promise.all(consumers.hosts().map(host => host.allCommitted()))
     await results.reportAll(AbortSignal.any([signal, AbortSignal.timeout(RESULTS_WAIT_MS)]))
     let leftMs = ms

@@ -23,7 +23,7 @@ import type { UnfinishedQuery } from './schedules/leader/overlaps.ts'
 export interface PartitionPeers {
   /** Appends scheduled records whose keys have moved to another partition. */
   append(topic: string, partition: number, batch: AppendBatch): Promise<Appended>
-  /** Answered by `Partition.findIds`. */
+  /** Looks up record ids in another partition. Served by `Partition.findIds`. */
   findIds(topic: string, question: IdQuery): Promise<IdAnswer>
   /** Finds each key's newest record in these partitions. Answered by `Partition.latest`. */
   findKeys(
@@ -31,16 +31,18 @@ export interface PartitionPeers {
     partitions: readonly number[],
     keys: readonly Uint8Array[],
   ): Promise<readonly (KeyPosition | undefined)[]>
-  /** Answered by `ScheduleHost.findUnfinished`. */
+  /**
+   * Asks another partition which records a consumer group has not finished. Served by `ScheduleHost.findUnfinished`.
+   */
   findUnfinished(topic: string, question: UnfinishedQuery): Promise<readonly number[]>
-  /** Answered by `ConsumerHost.openKeys`. */
+  /** Asks another partition which keys must wait for older records there. Served by `ConsumerHost.openKeys`. */
   openKeys(group: ConsumerGroupInfo, question: KeyQuery): Promise<KeyAnswer>
-  /** Answered by `ResultsHost.receive`. */
+  /** Delivers outbox items to their target partition. Served by `ResultsHost.receive`. */
   transfer(request: TransferRequest): Promise<LastTransfer>
-  /** Answered by `FlowLeader.report`. */
+  /** Reports job counts to the home of their flows. Served by `FlowLeader.report`. */
   reportJobs(request: ReportJobsRequest): Promise<ReportJobsResponse>
-  /** Answered by `ResultsHost.closeJobs`. */
+  /** Notifies a partition with jobs that their flows have ended. Served by `ResultsHost.closeJobs`. */
   closeJobs(request: CloseJobsRequest): Promise<CloseJobsResponse>
-  /** Answered by `Compaction.readKept` on that node. */
+  /** Reads kept files from another node. Served by `Compaction.readKept`. */
   readKept(node: number, request: KeptRequest): Promise<Uint8Array>
 }

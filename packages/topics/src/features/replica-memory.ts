@@ -15,7 +15,8 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   cancelledFlows: ({ machine }) => machine.results.tables.cancelled.bytes,
   outboxes: ({ machine }) => machine.results.tables.outbox.bytes,
   callers: ({ machine }) => machine.results.tables.callers.bytes,
-  // Groups count before they have begun to read the partition: only their creation can be refused.
+  // Count the memory of consumer groups that have not read the partition yet, because memory is checked only when a
+  // group is created.
   groups: ({ groups }) => groups.size * MEMORY_SIZES.group,
   openRecords: ({ machine }) => machine.consumers.openBytes,
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
@@ -25,8 +26,8 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
 }
 
 /**
- * The jobs of flows on a node, and the reports about them in the flows' homes. Reports follow their jobs and are rarely refused, so
- * the node reserves as much for them as its own jobs will cause.
+ * Memory used by the jobs of flows on a node, and by job reports in the flows' homes. Reports arrive later and are
+ * rarely refused, so the node counts at least as much for them as its own jobs will cause.
  */
 export function flowJobBytes(replicas: readonly HostedReplica[]): number {
   const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES

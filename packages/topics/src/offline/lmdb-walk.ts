@@ -40,7 +40,10 @@ interface Node {
   readonly position: number
   readonly key: Buffer
   readonly flags: number
-  /** In a leaf, the size of the value; in a branch, the page of the child, whose upper bits are in `flags`. */
+  /**
+   * In an LMDB leaf node, the size of the value. In a branch node, the low bits of the child's page number; `flags` has
+   * the high bits.
+   */
   readonly low: number
   /** The bytes after the key. */
   readonly rest: Buffer

@@ -19,8 +19,10 @@ export interface SurvivingKept {
 }
 
 /**
- * @param checkpoint the entries of the partition's checkpoint; empty if it has none
- * @param replay gives the entries at the end of the log. The checkpoint may precede the log start that explains a trim
+ * Checks which of a partition's kept files are intact.
+ * @param checkpoint the partition's checkpointed state; empty if it has none
+ * @param replay returns the state at the end of the log, which may show that retention has removed records that seem to
+ * be missing
  * @returns undefined if the log has all records
  */
 export async function survivingKept(

@@ -19,7 +19,7 @@ export type KeptItem =
     >)
   | { readonly type: 'damage'; readonly file: string; readonly position: 0; readonly what: string }
 
-/** Learns from the checkpoints which partitions have records in front of their logs. */
+/** Determines from the checkpoints which partitions must have kept files. */
 export class ExpectedKept {
   readonly #entries = new Map<number, readonly StateEntry[]>()
 

@@ -22,7 +22,7 @@ export interface LogExtent {
   readonly group: number
   /** The log begins after this entry; the state up to it is only in a checkpoint. */
   readonly baseIndex: number
-  /** Null when the end cannot be read. */
+  /** The log's last index; null if its end cannot be read. */
   readonly lastIndex: number | null
 }
 
@@ -186,7 +186,7 @@ const FILE = `${STATE_FOLDER}/${DATA_FILE}`
 const REPLACE =
   'the log alone cannot restore this state: start the node, which uses a complete snapshot of the group on its disk or the state of another replica'
 
-/** Null when there is no folder. */
+/** The sorted file names in a folder; null if it does not exist. */
 function namesIn(folder: string): string[] | null {
   try {
     return readdirSync(folder).sort()

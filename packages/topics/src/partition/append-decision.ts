@@ -88,7 +88,10 @@ function decideUnknown(producers: ProducerTable, at: ProducerPosition): AppendDe
   return fresh ? ACCEPT : unknownProducer(at)
 }
 
-/** A sequence that was already used: either the same batch again, or a different one with the same number. */
+/**
+ * Decides a batch whose producer sequence number was already used: either a retry, or a different batch with the same
+ * number.
+ */
 function decideRetry(
   batch: AppendBatch,
   at: ProducerPosition,
@@ -147,7 +150,10 @@ function unknownProducer(at: ProducerPosition): AppendDecision {
   return { ...refuse('PRODUCER_UNKNOWN', message, { epoch: at.epoch, sequence: at.sequence }), confirm: true }
 }
 
-/** If the newer epoch is only in flight, the refusal waits for its first batch. */
+/**
+ * Refuses a batch with an outdated producer epoch. If the newer epoch is not committed yet, the refusal waits until
+ * that epoch's first batch is.
+ */
 function fenced(
   at: ProducerPosition,
   known: ProducerEntry | undefined,
@@ -163,8 +169,8 @@ function fenced(
 }
 
 /**
- * A newer leader may have stored the missing batches, and this one as well. So the gap must be confirmed before it is
- * reported.
+ * Refuses a batch that leaves a gap in its producer's sequence. Leadership must be confirmed first, because a newer
+ * leader may have stored the missing batches and this one.
  */
 function gap(at: ProducerPosition, next: number): AppendDecision {
   const message = `sequence ${at.sequence} came before ${next} of epoch ${at.epoch}`

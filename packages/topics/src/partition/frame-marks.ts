@@ -18,7 +18,10 @@ export function transferMark(source: number, number: number): FrameMark {
   return { producerId: new Uint8Array(id), producerEpoch: Math.floor(number / HALF), sequence: number % HALF }
 }
 
-/** Source 0 is free for this mark, because Raft group 0 is the catalogue and sends no transfers. */
+/**
+ * Marks a frame as the records of an `appendAll` call. Encoded as a transfer from Raft group 0, the catalogue, which
+ * sends no real transfers.
+ */
 export const DECISION_MARK: FrameMark = transferMark(0, 0)
 
 export function isMarked(producerId: Uint8Array): boolean {
@@ -26,7 +29,10 @@ export function isMarked(producerId: Uint8Array): boolean {
   return true
 }
 
-/** @returns `source` 0 for the records of an `appendAll` decision, and for an erasure */
+/**
+ * Decodes the sending Raft group and the outbox item number from a frame's producer fields. The group is 0 for
+ * `appendAll` records and erasures.
+ */
 export function readMark({ producerId, producerEpoch, sequence }: FrameMark): { source: number; number: number } {
   const source = Number(Buffer.from(producerId).readBigUInt64BE(PREFIX.length))
   return { source, number: producerEpoch * HALF + sequence }

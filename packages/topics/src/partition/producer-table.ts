@@ -3,8 +3,8 @@
  * frames only, so it is the same on every replica at the same applied index.
  *
  * Apply never refuses a frame because of a decision that the leader may have made with other knowledge: a producer that
- * was forgotten between proposal and apply simply starts again. A frame that no correct leader could have written is a
- * broken invariant and halts the replica.
+ * was forgotten between proposal and apply simply starts again. A frame that no correct leader could have written
+ * throws an InvariantError.
  *
  * Invariant: `#entries` is ordered by `lastIndex`; the first entry is the next to be forgotten.
  */
@@ -97,7 +97,8 @@ export class ProducerTable {
       timestamp: header.timestamp,
     }
     const batches = known === undefined ? [batch] : successors(key, known, batch, header)
-    // Emptying a map reallocates its table, in the old generation.
+    // Delete the producer so that it is reinserted as most recently used, unless it is the only one: emptying a Map
+    // makes V8 reallocate its table in the old generation.
     if (this.#entries.size > 1) this.#entries.delete(key)
     this.#entries.set(key, { epoch: header.producerEpoch, batches, lastIndex: header.index })
     this.#changed.add(key)

@@ -118,7 +118,10 @@ export class MemberReconciler {
     this.#act(next, handle, status, work)
   }
 
-  /** Groups that wait for an unreachable node do not count: they must not block other groups. */
+  /**
+   * Counts the membership changes in progress. Those that wait for an unreachable node are excluded, so that they do
+   * not block other Raft groups.
+   */
   #activeChanges(): number {
     let busy = 0
     for (const { pending, catchingUp } of this.#work.values()) if (pending || catchingUp) busy++

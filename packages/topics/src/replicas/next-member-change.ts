@@ -68,8 +68,8 @@ function nextVoter(desiredReplicas: ReadonlyMap<number, unknown>, view: GroupSit
 const catchUp = (replica: number): NextChange => ({ type: 'catchUp', replica })
 
 /**
- * Substitutes a node's existing voter for its desired replica if that voter leads, or if the desired id can no longer
- * be added. A node hosts one replica per Raft group.
+ * Adjusts the desired replicas, since a node can host only one per Raft group. A node keeps its existing voter instead
+ * of the desired replica if that voter leads, or if the desired id can no longer be added.
  */
 function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): DesiredMembers['replicas'] {
   const { voters, learners, places } = view.configuration

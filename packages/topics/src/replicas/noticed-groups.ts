@@ -12,7 +12,7 @@ export class NoticedGroups {
   readonly #file: NotesFile | undefined
   readonly #log: (event: NodeEvent) => void
   #next: number
-  /** The value to persist. Equals `#next` once it is saved. */
+  /** The first Raft group id that this data folder has not seen. May not be persisted yet. */
   #wanted: number
   #isSaving = false
 

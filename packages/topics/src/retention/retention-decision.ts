@@ -19,7 +19,7 @@ export interface LogCopies {
 }
 
 export interface RetainedLog {
-  /** Oldest first. */
+  /** The log's segments, oldest first. */
   readonly segments: readonly SegmentExtent[]
   /** Index of the last entry that is applied on this node. */
   readonly applied: number

@@ -29,7 +29,8 @@ export class ArrivalMarks {
 
   /** Records that the log reaches up to `offset` now. @returns whether a mark was added */
   note(offset: number, nowMs: number): boolean {
-    // These marks were set by a clock that was ahead; their records have certainly arrived by now.
+    // Drop arrival times in the future: a clock that was ahead recorded them, and their records have certainly arrived
+    // by now.
     while ((this.#marks.at(-1)?.atMs ?? 0) > nowMs) this.#marks.pop()
     if ((this.#marks.at(-1)?.offset ?? -1) >= offset) return false
     this.#marks.push({ offset, atMs: nowMs })

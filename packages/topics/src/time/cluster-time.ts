@@ -113,7 +113,8 @@ export class ClusterTime {
     }
     const isAlone = peerSkewsMs.length === 0
     const movedForMs = this.#clocks.monotonicMs() - (this.#movedAtMs ?? Number.POSITIVE_INFINITY)
-    // Without peers, the last comparison stands until the clock jumps, and a while longer in case it is set back.
+    // If no peer responds, keep the last verdict on this node's clock. After a clock jump, wait a while before trusting
+    // the new time, in case it is corrected.
     if (isAlone && movedForMs < TRUST_AGAIN_MS) return
     this.#doubt = undefined
     if (this.#isKnown) this.#trust(0)

@@ -97,8 +97,8 @@ export class RecordAges {
   }
 
   /**
-   * Saves the notes if they have changed, and forgets groups that are not in `groups`. Never rejects: when saving
-   * fails, records may be kept for longer after a restart.
+   * Saves the clock jumps and arrival times if they have changed, and forgets Raft groups that are not in `groups`.
+   * Never rejects: when saving fails, records may be kept for longer after a restart.
    */
   async save(groups: ReadonlySet<number>): Promise<void> {
     for (const group of this.#arrivals.keys()) if (!groups.has(group)) this.#arrivals.delete(group)

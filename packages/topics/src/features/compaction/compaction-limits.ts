@@ -8,7 +8,7 @@ export const COMPACTION_LIMITS = {
   frameOffsets: 1_073_741_824,
   /** The memory for the keys of one pass of a fold. */
   keyMapBytes: 67_108_864,
-  /** A pass rewrites at least this many bytes of its old files before it frees them. */
+  /** A fold rewrites at least this many bytes of old kept files before it deletes them. */
   runBytesMin: 25_165_824,
   /**
    * A fold that does not compact installs its files after at most this many bytes, which frees the data that they
@@ -23,7 +23,7 @@ export const COMPACTION_LIMITS = {
   chunkBytes: 1_048_576,
   /** A replica keeps its files for this long after a peer or a backup has read them. It exceeds the timeout of one chunk. */
   leaseMs: 12_000,
-  /** The total time for which read leases may delay the installation of new kept files. */
+  /** The total time for which peers and backups that read the old kept files may delay the installation of new ones. */
   leaseMsMax: 1_800_000,
   /** Maximum backoff after a failure. */
   retryMsMax: 60_000,

@@ -33,7 +33,10 @@ export interface CompactionOptions
     Pick<CompactorOptions, 'clock' | 'peers' | 'hasSpace' | 'log'> {
   readonly time: ClusterTime
   readonly intervalMs: number
-  /** The first leader that folds a partition makes this the seed of its key tables. */
+  /**
+   * This node's hash seed. If the node proposes a partition's first fold, all replicas use it to index their kept files
+   * by key.
+   */
   readonly seed: HashSeed
   readonly topicOf: (replica: HostedReplica) => TopicInfo | undefined
   /** Calls `done` once the local catalogue replica has caught up. */
@@ -55,7 +58,10 @@ export interface CompactionStatus {
 }
 
 const FETCHES_MAX = 2
-/** At a lower rate, the sender's lease would end between two chunks of a transfer. */
+/**
+ * Minimum rate for copying kept files. At a lower one, the sender's read lease would expire between two chunks, and it
+ * might delete the files.
+ */
 const FETCH_BYTES_PER_SECOND_MIN = 262_144
 /** Starting a thread costs more than folding a smaller partition. */
 const THREAD_BYTES_MIN = 4 * 1_048_576
@@ -181,7 +187,8 @@ export class Compaction {
       first !== undefined && kept.damaged.has(first) && level.allows(FoldSchema.field.purgedBelow)
     const hasErasures = erasures.size > 0 || erasures.purge.waiting !== undefined
     if (config.keep !== 'latest' && !hasErasures && !isFirstFileDamaged) return undefined
-    // The manifest of one replica must never make the others remove records.
+    // Use the replicated log start, so that the state of this replica's kept files never makes other replicas remove
+    // records.
     const logStartOffset = kept.isActive ? Math.max(machine.logStartOffset, machine.fold.start) : replica.logStartOffset
     const rule = machine.fold.end === 0 ? { ...machine.fold, seed } : machine.fold
     const partition = {
@@ -199,7 +206,10 @@ export class Compaction {
     return next && { kind: FrameKind.command, rule: next }
   }
 
-  /** A new replica has no configuration yet, and the catalogue no longer names a replica that is leaving. */
+  /**
+   * The other nodes that may hold the partition. Combines the Raft configuration, which a new replica lacks, with the
+   * catalogue, which omits replicas that are leaving.
+   */
   #otherNodes(replica: HostedReplica): readonly number[] {
     const desired = this.#options.topicOf(replica)?.partitions[replica.partition]?.replicas ?? []
     const placed = [...replica.handle.status().configuration.places, ...desired].map(({ node }) => node)

@@ -25,7 +25,10 @@ export interface FoldedPartition {
 
 type Settings = Pick<TopicConfig, 'keep' | 'compactionLagMs' | 'tombstoneRetentionMs' | 'eraseWithinMs'>
 
-/** A purge begins after half of `eraseWithinMs`, which leaves the other half for the work. */
+/**
+ * A purge starts when half of the erasure deadline (`eraseWithinMs`) has passed, which leaves the other half for the
+ * work.
+ */
 export function isPurgeDue(
   { rule, manifest, erasures }: FoldedPartition,
   { eraseWithinMs = TOPIC_FIELDS.eraseWithinMs.fallback }: Settings,
@@ -33,7 +36,7 @@ export function isPurgeDue(
 ): boolean {
   const { waiting } = erasures.purge
   if (waiting === undefined) return false
-  // A clock that was ahead must not postpone the purge.
+  // Use the absolute difference, so that a request stamped by a clock that was ahead does not postpone the purge.
   return Math.abs(nowMs - Number(waiting.time)) >= eraseWithinMs / 2 || (waiting.isUrgent && satisfies(manifest, rule))
 }
 
@@ -89,7 +92,8 @@ function withAgedTombstones(
   nowMs: number,
 ): FoldRule {
   const advance = (removedBelow: number, aging: Aging, foldedBelow: number): readonly [number, Aging] => {
-    // A clock that was ahead must not postpone the removal.
+    // Reset a start time that lies in the future, so that a clock that was ahead does not postpone the removal of
+    // tombstones.
     if (aging.below > removedBelow && aging.sinceMs > nowMs) return [removedBelow, { ...aging, sinceMs: nowMs }]
     if (aging.below > removedBelow)
       return [nowMs - aging.sinceMs < tombstoneRetentionMs ? removedBelow : aging.below, aging]

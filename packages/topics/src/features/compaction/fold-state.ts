@@ -51,14 +51,19 @@ export class FoldState implements StatePart {
     if (satisfies(next, this.rule)) this.rule = next
   }
 
-  /** A purge folds all records that precede its entry. It takes only the start and the seed from its message. */
+  /**
+   * Applies a purge entry, which folds all records that precede it. Only the start offset and the hash seed of
+   * `message` are used.
+   */
   purge(message: Fold, logStartOffset: number, nextOffset: number): void {
     const { start: proposed, seed } = ruleOf(message)
     const start = Math.max(proposed, logStartOffset, this.rule.start)
     if (nextOffset > 0) this.rule = { ...this.rule, seed, start, purgedBelow: start, end: nextOffset }
   }
 
-  /** The fold rule survives lost entries, because it proves that kept files precede the log. */
+  /**
+   * Keeps the last fold's parameters when log entries are lost, because they show that older records are in kept files.
+   */
   interrupt(): void {}
 
   entries(): readonly StateEntry[] {
@@ -70,7 +75,7 @@ export class FoldState implements StatePart {
   }
 }
 
-/** Whether a partition with this checkpoint has records in front of a log that begins at `offset`. */
+/** Whether a partition with this checkpoint needs kept files for records below `offset`, where its log begins. */
 export function needsKeptFiles(entries: readonly StateEntry[], offset: number): boolean {
   const { rule } = new FoldState(entries)
   return rule.end > 0 && offset > Math.max(rule.start, decodePartition(entries).position.logStartOffset)

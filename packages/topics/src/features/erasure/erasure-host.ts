@@ -38,7 +38,10 @@ export class ErasureHost {
     return this.#purger.pending(this.#replica)
   }
 
-  /** The start time of the log's files, if they still hold copies of records that this partition sent to the topic. */
+  /**
+   * The timestamp at which the log on disk begins, if it may still hold copies of records that the outbox sent to the
+   * given topic. Otherwise undefined.
+   */
   copiesSinceMs(topicId: number): number | undefined {
     const { handle, machine } = this.#replica
     const { delivered, queues } = machine.results.tables.outbox
@@ -71,7 +74,7 @@ export class ErasureHost {
   async store({ key, timeMs, isUrgent, signal }: Erasure, needsTombstone: boolean): Promise<void> {
     const replica = this.#replica
     await confirmLeader(replica.handle, replica.name)
-    // A scheduled record may have arrived since the preparation.
+    // Check for the key again: a scheduled record may have been released here since the erasure was prepared.
     const appends = needsTombstone || (await this.#hasRecords(key))
     assertWanted(signal)
     if (!appends && !this.#mayHaveHiddenBytes) return

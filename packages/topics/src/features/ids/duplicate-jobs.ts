@@ -34,11 +34,13 @@ interface Options {
 export type JobsDecision =
   | { readonly type: 'accept' }
   | { readonly type: 'refuse'; readonly error: MillraceError }
-  /** The batch must be appended again when `over` has resolved. */
+  /** The batch must wait for this promise, and then be checked again. */
   | { readonly type: 'wait'; readonly over: Promise<void> }
 
 const UNREADABLE: readonly ErrorCode[] = ['OFFSET_OUT_OF_RANGE', 'RANGE_DAMAGED']
-/** A longer list does not fit into an error. The client learns of further records when it sends the rest again. */
+/**
+ * Maximum refused records listed in one error. The client learns of further ones when it resends the rest of the batch.
+ */
 const NAMED_RECORDS_MAX = 400
 
 export class DuplicateJobs {

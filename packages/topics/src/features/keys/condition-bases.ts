@@ -13,7 +13,10 @@ import type { PartitionKeys } from './partition-keys.ts'
 
 /** Maximum records listed in an error. A longer list would be truncated on its way to the client. */
 const NAMED_RECORDS_MAX = 512
-/** Limits how long a failed look-up is remembered: its duration may include a pause of the process. */
+/**
+ * Maximum time to cache a failed key lookup. A failure is cached for as long as it took, which a process pause may
+ * inflate.
+ */
 const FAILURE_MS_MAX = 2_000
 
 export interface KeyPosition {
@@ -32,8 +35,8 @@ export interface BasedCondition extends KeyCondition {
   readonly key: Uint8Array
   readonly hash: number
   /**
-   * `lost` if a different record now has the offset; a position if only another partition has the key; undefined until
-   * examined.
+   * Whether the offset in a key condition is meaningful in this partition. `lost` if a different record now has it; the
+   * key's position if only another partition has the key; undefined until checked.
    */
   basis?: 'sound' | 'lost' | KeyPosition
 }
@@ -50,7 +53,10 @@ export class ConditionBases {
     this.#siblings = siblings
   }
 
-  /** The conditions that need {@link examine}. Most follow a recent record of their key, which the index has in memory. */
+  /**
+   * The key conditions whose offsets need checking with {@link examine}. Most need no check, because they name a recent
+   * record that the in-memory index has.
+   */
   unexamined(conditions: readonly BasedCondition[], index: KeyIndex): readonly BasedCondition[] {
     const hasSiblings = this.#siblings?.exist() === true
     return conditions.filter(
@@ -59,7 +65,10 @@ export class ConditionBases {
     )
   }
 
-  /** Sets the basis of each condition. @throws MillraceError, never with an unknown outcome */
+  /**
+   * Checks whether each key condition's offset is meaningful in this partition, and stores the result in the condition.
+   * @throws MillraceError, never with an unknown outcome
+   */
   async examine(conditions: readonly BasedCondition[]): Promise<void> {
     const absent: BasedCondition[] = []
     for (const condition of conditions) {

@@ -89,8 +89,9 @@ export class KeyMemtable {
   }
 
   /**
-   * The newest entry of the hash's bucket below an offset, or −1. It follows the bucket's chain and scans the entries backwards
-   * from the offset, in step. So a walk over all records of a busy key takes linear time.
+   * The newest entry of the hash's bucket below an offset, or −1. Walks the bucket's list from its head and scans all
+   * entries backwards from the offset in lockstep, until either succeeds. This keeps iterating over a frequent key
+   * linear.
    */
   #lastInBucket(hash: number, below: number): number {
     const mask = this.#buckets.length - 1

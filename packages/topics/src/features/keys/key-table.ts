@@ -82,7 +82,7 @@ export class KeyTable implements TableRange {
 
   /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
   async newest(hash: number, from: number, below: number): Promise<number> {
-    // `#seek` returns a page that starts before the target, or the first page, so it contains any preceding entry.
+    // If an entry precedes the searched position, it is on the page that `#seek` returns, so no earlier page is read.
     const { words, at } = await this.#seek(hash, Math.min(below, this.end) - this.first)
     if (at === 0 || words[at * 2 - 2] !== hash) return -1
     const offset = this.first + words[at * 2 - 1]!

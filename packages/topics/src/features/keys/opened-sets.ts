@@ -14,7 +14,7 @@ export interface OpenedSet {
 }
 
 export class OpenedSets {
-  /** The least recently used first. */
+  /** The cached record sets, least recently used first. */
   #sets: (OpenedSet & { readonly group: number })[] = []
 
   /** The cached record set that contains `offset`, if any. */
@@ -34,7 +34,7 @@ export class OpenedSets {
   open(frame: Frame): OpenedSet {
     const { group, baseOffset } = frame.header
     const known = this.find(group, baseOffset)
-    // Compare the end too, because each fold repacks the same offsets into different frames.
+    // A cached record set must also have the same end offset, because each fold repacks records into different frames.
     if (known?.records.end === nextOffsetAfter(frame.header)) return known
     const records = new FrameRecords(frame)
     const set = {

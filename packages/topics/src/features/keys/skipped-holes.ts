@@ -9,7 +9,7 @@ interface DamagedLog {
   readonly logStartOffset: () => number
 }
 
-/** Each key index has its own instance. */
+/** The log holes that one key index has skipped. */
 export class SkippedHoles {
   readonly #partition: DamagedLog
   readonly #skipped: Hole[] = []

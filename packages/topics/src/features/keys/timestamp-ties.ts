@@ -1,6 +1,6 @@
 /**
- * Timestamps order the records of a key in different partitions. A node that confirms a record within the millisecond of its
- * timestamp could give the key's next record the same one, so that record has to wait.
+ * Timestamps order a key's records across partitions. If an append is acknowledged within the millisecond of its
+ * timestamp, the key's next record could get the same timestamp in another partition, so it is delayed.
  */
 import type { Clock } from '@millrace/raft-node'
 import { recordSetIndex } from '@millrace/record'
@@ -44,7 +44,7 @@ export class TimestampTies {
     return others.length > 0 && keyHashesOf(batch).some(isConfirmed) ? this.#outlast(timestamp) : undefined
   }
 
-  /** @returns the callbacks to propose the batch with */
+  /** Wraps an append's callbacks to remember its keys if it is acknowledged within the millisecond of its timestamp. */
   watch(batch: AppendBatch, done: AppendDone): AppendDone {
     if (!this.#covers(batch)) return done
     const stored: AppendDone['stored'] = place => {
@@ -54,7 +54,10 @@ export class TimestampTies {
     return { stored, failed: error => done.failed(error) }
   }
 
-  /** Only the batches of a producer keep their order through a wait. */
+  /**
+   * Whether the batch may be delayed to avoid a timestamp tie. Batches without a producer are exempt, because a delay
+   * could reorder them.
+   */
   #covers({ producer, isCommand }: AppendBatch): boolean {
     return producer !== undefined && isCommand !== true && this.#options.isNeeded()
   }

@@ -19,7 +19,7 @@ export interface ControlRecord {
 
 const NONE: readonly ControlRecord[] = []
 
-/** @param frame of the kind `records` */
+/** The stream control records in a frame of the kind `records`. */
 export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
   const records = new FrameRecords(frame)
   return readStreams(records.setBytes, ({ index }) => controlRecordsOf(index, records)) ?? NONE

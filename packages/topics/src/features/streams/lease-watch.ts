@@ -87,14 +87,16 @@ export class LeaseWatch {
 
   #tick(): void {
     const leases = this.#options.leases()
-    // Every replicated lease is watched, so lookups are needed only if the sizes differ.
+    // Every stream lease in the replicated state is watched, so a watched one can be missing there only if the counts
+    // differ.
     const hasEnded = this.#watched.size !== leases.size
     this.#watched.forEach((watched, id) => {
       // A loss of entries drops the leases of open streams. Close them, or their readers would wait indefinitely.
       const isUnlisted = hasEnded && leases.get(watched.name)?.id !== id
       if (isUnlisted || this.#nowMs - watched.renewedMs >= watched.leaseMs) void this.#abandon(id, watched)
     })
-    // Advance the time after the check, because a renewal may have arrived at the very end of its tick.
+    // Advance the lease clock only after the expiry check, so that a lease renewed at the very end of a tick does not
+    // expire early.
     this.#nowMs += TICK_MS
     this.#timer = undefined
     this.#tickLater()

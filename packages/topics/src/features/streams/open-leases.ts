@@ -62,7 +62,10 @@ export class OpenLeases implements StatePart {
     return this.#table.all
   }
 
-  /** A stream with a lease is created empty, so each of its control records has the whole state. */
+  /**
+   * Updates the stream leases from an applied frame. Control records suffice: a stream with a lease is created without
+   * data, so even its creation record carries the full stream state.
+   */
   stored(frame: Frame): void {
     if (frame.header.level < LEASES_LEVEL) return
     const erased = streamNameOf(erasedKeyOf(frame))

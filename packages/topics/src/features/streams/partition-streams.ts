@@ -24,7 +24,7 @@ export interface StreamPartition extends LedLog {
 export class PartitionStreams {
   readonly #partition: StreamPartition
   #leader: StreamLeader | undefined
-  /** Set whenever `#leader` is. */
+  /** Expires stream leases. Undefined on a follower. */
   #leases: LeaseWatch | undefined
 
   constructor(partition: StreamPartition) {
@@ -89,7 +89,8 @@ export class PartitionStreams {
   }
 
   /**
-   * Confirms leadership too: a deposed leader would renew in vain, and would report its successor's leases as ended.
+   * Renews stream leases and confirms leadership. A deposed leader's renewal would have no effect, and it would report
+   * leases granted by its successor as ended.
    */
   async #renew(leader: StreamLeader, ids: readonly number[]): Promise<StepAnswer> {
     const leases = this.#leases!
@@ -107,7 +108,7 @@ export class PartitionStreams {
       if (this.#partition.leases().get(name)?.id === streamId) await decide(true)
       return true
     } catch (error) {
-      // A new leader, a full disk and damage are reported elsewhere.
+      // Log only unexpected errors: leader changes, a full disk and log damage are reported elsewhere.
       if (!(error instanceof MillraceError))
         this.#partition.warn(`the lease of stream ${name} cannot be ended: ${String(error)}`)
       return false

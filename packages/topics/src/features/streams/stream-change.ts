@@ -14,7 +14,7 @@ export interface Stream extends StreamView {
 export type StreamEvent = 'created' | 'closed' | 'abandoned' | 'deleted' | 'expired' | 'forked' | 'used' | 'released'
 
 export interface StreamRecord {
-  /** Null for a control record. */
+  /** The stream record's data; null for a control record. */
   readonly value: Uint8Array | null
   readonly label: StreamEvent | 'messages' | undefined
   readonly contentType: string
@@ -33,7 +33,7 @@ export interface Change {
 
 export interface Changed {
   readonly stream: Stream
-  /** Never empty. */
+  /** The records that store the stream's change; at least one. */
   readonly records: readonly StreamRecord[]
 }
 
@@ -66,7 +66,10 @@ export function headersOf({ label }: StreamRecord): readonly RecordHeader[] | un
   return label === undefined ? undefined : [{ name: STREAM_HEADER, value: Buffer.from(label) }]
 }
 
-/** Whether a data record holds an array of messages. That label is the only header it can have. */
+/**
+ * Whether a stream's data record holds an array of messages. The header that says so is the only one that a data record
+ * can have.
+ */
 export function isPacked(headers: RecordData['headers']): boolean {
   return headers.length > 0
 }

@@ -35,8 +35,8 @@ export interface Decision {
   readonly usedAtMs: number
   readonly records: readonly StreamRecord[]
   /**
-   * Number of `records` that the operation itself writes. The others log an expiry, a lost lease or a use; the response
-   * is valid without them.
+   * Number of records that the stream operation itself writes. Further records may persist an expiry, a lost lease or
+   * the time of last use; the response is valid without those.
    */
   readonly stored: number
   readonly refusal: MillraceError | undefined
@@ -45,7 +45,7 @@ export interface Decision {
 
 interface Verdict {
   readonly change?: Change
-  /** The initial state for `change`, if it creates a new stream. */
+  /** The stream's initial state, if the operation creates it. */
   readonly created?: Stream
   readonly refusal?: MillraceError
   readonly producerSequence?: number | undefined
@@ -74,7 +74,7 @@ export function decideStep(question: Question, situation: Situation): Decision {
   }
   if (stream !== undefined && isExpired(stream.state, usedAtMs, nowMs))
     write(stream, { event: 'expired', state: { isDeleted: true } })
-  // Close the stream, or its writer would continue after a gap of lost data.
+  // Close a stream that has lost its lease, or its writer would continue appending after data that was lost.
   if (hasOpenLease(stream?.state) && situation.isLeaseLost) write(stream, ABANDON)
   if (stream?.state.isDeleted && stream.state.lastFork === undefined) stream = undefined
   const offset = situation.offset + records.length
@@ -159,7 +159,10 @@ function create(step: Omit<CreateStep, 'type' | 'body'>, data: StreamData, offse
   }
 }
 
-/** Retention has removed all records of a stream with a lease. Only a further record takes it off the list of leases. */
+/**
+ * Writes an expiry record for a leased stream whose records retention has all removed. Replicas drop a lease only when
+ * they apply a record of its stream.
+ */
 function expireRemoved(id: number, offset: number, nowMs: number): Verdict {
   const settings = { contentType: '', ttlSeconds: undefined, expireTimeMs: undefined, origin: undefined }
   const verdict = create({ ...settings, id, isClosed: false }, NO_DATA, offset, nowMs)

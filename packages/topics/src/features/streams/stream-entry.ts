@@ -34,7 +34,8 @@ export class StreamEntry {
     const first = this.nextOffset
     const hasOthers = builder.count > 0
     const contentBytes = records.reduce((sum, { value }) => sum + (value?.length ?? 0) + key.length + RECORD_BYTES, 0)
-    // Stream states need not be counted: they fit into the space between this limit and a full record set.
+    // The size estimate omits each record's stream metadata, which fits into the margin between this limit and the
+    // maximum size of a record set.
     if (hasOthers && records.length > 0 && builder.byteLength + contentBytes > SHARED_BYTES_MAX) return false
     for (const [at, record] of records.entries()) {
       const { value, contentType, note } = record

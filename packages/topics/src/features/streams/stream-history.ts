@@ -24,7 +24,7 @@ export interface LoggedRecord {
 export interface StreamLog {
   readonly clock: Pick<Clock, 'monotonicMs'>
   logStartOffset(): number
-  /** The newest record of a key that belongs to a stream. It ends a change, so it has the whole state. */
+  /** The key's newest stream record. As the last record of an operation, it carries the full stream state. */
   newest(key: Uint8Array): Promise<LoggedRecord | undefined>
   /** Returns undefined if the record was removed. */
   at(offset: number): Promise<LoggedRecord | undefined>
@@ -153,7 +153,7 @@ interface KeyRange {
   readonly first: number
   readonly last: number
   readonly bytesMax: number
-  /** Asked after a slow read: whether the records so far are enough. */
+  /** Called after a slow read. Returns true if the records read so far suffice, which ends the iteration. */
   readonly mayEnd: () => boolean
 }
 

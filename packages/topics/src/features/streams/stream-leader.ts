@@ -236,7 +236,9 @@ export class StreamLeader {
     return decideStep(pending, { stream, usedAtMs: before.usedAtMs, nowMs, offset, isLeaseLost })
   }
 
-  /** A loss of entries empties the list of leases. */
+  /**
+   * Whether a stream has lost its lease: it predates a restore, or a loss of entries has dropped the replicated leases.
+   */
   #isLeaseLost(name: string, { id, created }: StreamState): boolean {
     const log = this.#log
     return created < log.restoredEnd() || (created < log.highWatermark() && log.leases().get(name)?.id !== id)
@@ -294,7 +296,8 @@ export class StreamLeader {
     for (const { pending } of steps) {
       const { known, step } = pending
       const decision = this.#decide(pending, known, this.#log.acceptedOffset(), nowMs)
-      // This append may be refused only because the stream's previous operation failed.
+      // If the stream's previous operation failed, report that error: this append's own refusal may be just a
+      // consequence.
       const isConsequence = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
       if (isConsequence || (isFull ? decision.stored : decision.records.length) > 0) {
         failed.add(known)
@@ -313,7 +316,8 @@ export class StreamLeader {
     let error: unknown
     try {
       await Promise.all([this.#log.confirm(), this.#inFlight])
-      // The confirmation covers the replica's current term, which may differ from this object's.
+      // Check the term too: leadership may have been confirmed for a later term than the one in which these operations
+      // were decided.
       error = this.#refusal()
     } catch (cause) {
       error = this.#refusal() ?? cause

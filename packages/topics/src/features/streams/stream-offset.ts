@@ -14,7 +14,7 @@ export interface StreamPlace {
   readonly generation: number
   readonly id: number
   readonly offset: number
-  /** Present only in a position supplied by a client. */
+  /** The timeline of the offset. Present only in a stream position supplied by a client. */
   readonly timeline?: number
 }
 

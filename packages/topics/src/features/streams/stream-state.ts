@@ -41,7 +41,7 @@ export interface StreamProducer {
   readonly sequence: number
 }
 
-/** The records of a stream after `created`, up to and including `end`. */
+/** A range that a fork inherits: the source stream's records after the offset `created`, up to and including `end`. */
 export interface StreamPart {
   readonly name: string
   readonly id: number

@@ -13,7 +13,7 @@ export interface StreamSettings {
   readonly isClosed: boolean
 }
 
-/** Creates a stream unless it exists. It was created if the response has this `id`. */
+/** Creates a stream unless it exists. The stream is new if the response has the id given in this request. */
 export interface CreateStep extends StreamSettings {
   readonly type: 'create'
   readonly id: number
@@ -69,7 +69,10 @@ export interface ReleaseStep {
 export interface PageLimit {
   /** A page ends with the chunk that reaches this size. */
   readonly bytesMax: number
-  /** A chunk above `bytesMax` is not read. If it is the first one, the read fails with RECORD_TOO_LARGE and the detail `size`. */
+  /**
+   * Whether to stop before a chunk that exceeds the read's byte limit. If it is the first chunk, the read fails with
+   * RECORD_TOO_LARGE and the detail `size`.
+   */
   readonly isStrict?: boolean
 }
 

@@ -32,7 +32,7 @@ export class DiskKeptStore implements KeptStore {
   readonly #disk: Disk
   readonly #dataFolder: string
   readonly #manifests = new Map<number, Manifest>()
-  /** Groups whose copies on disk may differ from `#manifests`. */
+  /** Raft groups whose manifest files on disk may differ from the manifest in memory. */
   readonly #unsettled = new Set<number>()
 
   /** Reads files only; {@link open} also loads the manifests. */

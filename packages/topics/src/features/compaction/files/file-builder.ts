@@ -17,7 +17,7 @@ export interface BuiltFile {
 
 /** A directory entry has three doubles: the block's end offset, its end position, and its newest timestamp. */
 export const DIRECTORY_ENTRY_BYTES = 24
-/** Retention divides the time that a file spans into this many steps. */
+/** The time span of a kept file is divided into this many steps, which retention expires one by one. */
 const AGE_STEPS = 16
 /** The memory that a record takes in the builder, beside its frame. */
 const RECORD_BYTES = 32
@@ -36,7 +36,10 @@ export class FileBuilder {
   #end: number
   #position = 0
   #newestInBlock = 0
-  /** The timestamp of a file without records. Retention assumes that all earlier records are at least as old. */
+  /**
+   * The last frame's timestamp, which dates a kept file without records. Retention assumes that no earlier record is
+   * newer.
+   */
   #lastTimestamp = 0
   #firstErasure: number | undefined
 

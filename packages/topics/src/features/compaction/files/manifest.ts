@@ -9,11 +9,13 @@ export interface KeptFile {
   readonly first: number
   readonly end: number
   readonly records: number
-  /** The tombstones that a later fold may remove. */
+  /** Number of tombstones in the kept file that a later fold may remove. */
   readonly tombstones: number
   /** The offset of the file's first erasing tombstone. */
   readonly firstErasure?: number
-  /** Retention removes records in these steps. The last one ends at `end`. */
+  /**
+   * Consecutive offset ranges that cover the kept file, each with its newest timestamp. Retention expires whole ranges.
+   */
   readonly ages: readonly (readonly [end: number, newestTimestamp: number])[]
   readonly seed: HashSeed
   readonly tablePosition: number
@@ -23,7 +25,10 @@ export interface KeptFile {
   readonly sha256: string
 }
 
-/** How far a rule or a set of files has folded a partition; see the message `Fold`. No bound ever decreases. */
+/**
+ * Initial values of the offsets that track a partition's compaction progress. They never decrease. The protobuf message
+ * `Fold` documents them.
+ */
 export const NOT_FOLDED = { end: 0, latestBelow: 0, tombstonesBelow: 0, erasuresBelow: 0, purgedBelow: 0 }
 export type FoldBounds = Readonly<typeof NOT_FOLDED>
 const BOUNDS = Object.keys(NOT_FOLDED) as readonly (keyof FoldBounds)[]
@@ -31,7 +36,10 @@ const BOUNDS = Object.keys(NOT_FOLDED) as readonly (keyof FoldBounds)[]
 export interface Manifest extends FoldBounds {
   /** The files cover the offsets [start, end). The first one may begin earlier. */
   readonly start: number
-  /** An unfinished fold has removed records from the files in favour of newer ones in the log, below this offset. */
+  /**
+   * The log must reach this offset: an unfinished fold has dropped records from the kept files because log records
+   * below it supersede them.
+   */
   readonly successorsBelow?: number
   readonly files: readonly KeptFile[]
 }

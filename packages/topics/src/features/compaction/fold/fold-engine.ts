@@ -62,7 +62,10 @@ export class LocalFoldEngine implements FoldEngine {
   readonly #plan: FoldPlan
   readonly #newest: KeyMap
   readonly #erased: KeyMap
-  /** The first offset of each key in frames that compaction keeps whole. Later tombstones stay, and all do once this map is full. */
+  /**
+   * The first offset of each key in frames that cannot be compacted. A later tombstone of such a key must stay, or the
+   * old value would reappear. Once this map is full, all tombstones stay.
+   */
   readonly #pinned: KeyMap
   #output: FoldOutput
   /** The pass compacts the frames that begin below this offset. */
@@ -124,13 +127,13 @@ export class LocalFoldEngine implements FoldEngine {
     const hasErased = isRemoved.includes(1)
     const isPlain = !index.hasStreams && !isErasure(frame.header)
     const isCompacted = isPlain && records.first < this.#latestBelow
-    // An undecodable frame may hold records whose successors this pass has not scanned, so it must keep pinning their
-    // tombstones.
+    // A frame that an earlier fold could not decode stays whole. This pass has not scanned the records that supersede
+    // its own, so the tombstones of its keys must stay too.
     const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
     if (isCompacted) this.#markObsolete(records, index, isRemoved)
     const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)
     const kept = isChanged ? this.#survivors(frame, records, isRemoved) : undefined
-    // An erased record cannot be separated from an undecodable set.
+    // Drop the whole frame: an erased record cannot be cut out of an undecodable record set.
     if (kept === undefined && hasErased) return
     if (!isErasure(frame.header) && (kept === undefined || index.hasStreams))
       this.#pin(records, index, hasErased ? isRemoved : [])
@@ -203,8 +206,8 @@ export class LocalFoldEngine implements FoldEngine {
   #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
     if (key === null || this.#pinned.isFull) return false
-    // A pass may rewrite a range twice, so the key may already be pinned at a later offset. Such a pin does not keep
-    // this tombstone.
+    // Only an earlier uncompacted record of the key keeps the tombstone. A later one may be listed too, because a fold
+    // may rewrite a range twice.
     const pinnedAt = this.#pinned.get(key, 0, key.length)
     return pinnedAt < 0 || pinnedAt > offset
   }

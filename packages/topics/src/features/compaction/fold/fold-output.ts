@@ -64,7 +64,10 @@ export class FoldOutput {
     if (expires) pending.tombstones++
   }
 
-  /** Keeps some records of one frame of streams. They cannot share a set with other records. */
+  /**
+   * Writes the surviving stream records of one frame as a frame of their own, because they cannot share a record set
+   * with other records.
+   */
   addStreams(records: readonly KeptRecord[], from: number, end: number): void {
     if (records.length === 0) return
     const { timestamp } = records[0]!
@@ -86,7 +89,10 @@ export class FoldOutput {
     this.#addFrame({ header: frame.header, bytes: new Uint8Array(frame.bytes) }, tombstones)
   }
 
-  /** Ends the last file. @param timestamp dates the offsets after the last record */
+  /**
+   * Ends the last kept file at `end`.
+   * @param timestamp used for the empty frames that cover the offsets after the last record
+   */
   finish(end: number, timestamp: number): void {
     this.#coverUpTo(end, timestamp)
     this.#endFile()

@@ -45,23 +45,30 @@ interface Pass {
   readonly replace: (files: readonly KeptFile[]) => Promise<void>
 }
 
-/** The finished files below `from`. The old records from there on are rewritten together with the log. */
+/**
+ * The kept files that a fold has finished, up to the offset `from`. Later records are rewritten together with those
+ * from the log.
+ */
 interface Prefix {
   readonly files: readonly KeptFile[]
   readonly from: number
 }
 
-/** The last file is merged with the log while it is below this share of a full one. */
+/** A fold adds the log's records to the last kept file while that is below this fraction of the maximum file size. */
 const SMALL_FILE_SHARE = 1 / 8
-/** The share of its old files that a pass rewrites before it frees them. */
+/** The fraction of the old kept files that a fold rewrites before it deletes the rewritten ones. */
 const RUN_SHARE = 1 / 8
 
-/** @returns the manifest of the new files. It does not satisfy the plan if the log has too many keys or bytes for one pass */
+/**
+ * Runs one pass of a fold.
+ * @returns the manifest of the new kept files. It falls short of the plan if the log has too many keys or bytes for one
+ * pass
+ */
 export async function foldPass(plan: FoldPlan, before: Manifest, engine: FoldEngine, io: FoldIo): Promise<Manifest> {
   const { start, logFrom, purgedBelow } = plan
   const scanned = await scan(plan, engine, io)
   const end = Math.max(scanned.end, logFrom)
-  // An interrupted pass may have scanned further than this one.
+  // An earlier, interrupted fold may have dropped records in favour of log records beyond those scanned now.
   const successorsBelow = Math.max(scanned.end, neededLogEnd(before))
   const old = before.files.filter(file => file.end > start)
   const { files, from } = await (compacts(plan) ? compactFiles : purgeFiles)({
@@ -86,7 +93,10 @@ export async function foldPass(plan: FoldPlan, before: Manifest, engine: FoldEng
   }
 }
 
-/** Repairs need equal files on all replicas. So the new files must not depend on where the old ones end. */
+/**
+ * Compacts the old kept files. The output must not depend on the old file boundaries, because repairs need identical
+ * files on all replicas.
+ */
 async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass): Promise<Prefix> {
   const files: KeptFile[] = []
   let from = plan.start
@@ -99,7 +109,7 @@ async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass):
     if (!io.mayInstall()) continue
     files.push(...run)
     await replace([...files, ...old.slice(at + 1)])
-    // The last file was cut short, so the next run begins with it.
+    // The last new file ends at an old file's boundary instead of at its full size, so rewrite it with the next range.
     from = files.pop()!.first
     replacedBytes = 0
   }

@@ -28,7 +28,10 @@ export class KeyMap {
     return this.#count === 0
   }
 
-  /** A full map still accepts keys, so that its caller can finish a step. */
+  /**
+   * Whether the key map has reached its memory limit. It still accepts keys, so that the caller can finish the current
+   * frames.
+   */
   get isFull(): boolean {
     return this.#length + this.#slots.byteLength >= COMPACTION_LIMITS.keyMapBytes
   }

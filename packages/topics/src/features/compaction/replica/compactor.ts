@@ -43,7 +43,10 @@ export interface CompactorOptions {
   readonly log: (event: NodeEvent) => void
 }
 
-/** Nodes know `Manifest.successorsBelow` from the feature level of this field on. */
+/**
+ * A fold may install intermediate manifests once the feature level allows this protobuf field. Older nodes do not know
+ * `Manifest.successorsBelow`.
+ */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500
 /** On the main thread, a fold alternates between working and pausing for this long. */
@@ -133,11 +136,15 @@ export class Compactor {
     return this.#nextReadingTask()
   }
 
-  /** The tasks that read the files come after those that complete or delete them. */
+  /**
+   * Picks the next task that reads kept files: a repair, a fold or a recount. Tasks that fetch or delete files take
+   * priority.
+   */
   #nextReadingTask(): (() => Promise<void>) | undefined {
     const { kept, machine, handle } = this.#replica
     const isFoldDue = !satisfies(kept.manifest, machine.fold) && handle.status().commit >= machine.restoredIndex
-    // Failed repairs alternate with folds, which may not need the damaged range: an operator can trim it away.
+    // While the repair of a kept file keeps failing, try a due fold every other time. The fold can succeed if an
+    // operator has trimmed the damaged range away.
     const repairsNow = kept.damagedFiles.length > 0 && !(isFoldDue && this.#failures % 2 === 1)
     if (repairsNow) return () => this.#repair(kept.damagedFiles[0]!)
     if (isFoldDue) return () => this.#fold()
@@ -145,8 +152,8 @@ export class Compactor {
   }
 
   /**
-   * Only the fold rule tells the receiver of a snapshot that kept files precede the log, so it must be checkpointed
-   * before the first trim.
+   * Lets the log be trimmed up to the end of the kept files. The fold state is checkpointed first, because only it
+   * tells a snapshot's receiver to fetch kept files.
    */
   async #allowTrim(): Promise<void> {
     const { kept, machine } = this.#replica
@@ -239,7 +246,8 @@ export class Compactor {
       this.#replica.kept.damaged.delete(file)
     } catch (error) {
       if (!(error instanceof NotFetched)) throw error
-      // The other replicas may have the same records in other files.
+      // No replica supplied this exact file. Copy all kept files of a peer, which may hold the same records in
+      // different files.
       await this.#fetch(0)
     }
     this.#log('warn', `the kept file ${fileName(file)} was damaged, and is repaired`)
@@ -248,8 +256,8 @@ export class Compactor {
   async #fetch(neededEnd: number): Promise<void> {
     const own = this.#replica.kept.manifest
     const wanted = { ...own, end: Math.max(own.end, neededEnd) }
-    // If this fetch fails, the replica may no longer need the snapshot. The next snapshot offer sets `#neededEnd`
-    // again.
+    // Forget the required end offset, so that a failed fetch is not retried for an obsolete snapshot. The next snapshot
+    // offer sets it again.
     this.#neededEnd = 0
     const manifest = await this.#inSlot(this.#options.fetches, () => fetchFiles(this.#fetchIo(), wanted))
     await this.#install(manifest)

@@ -22,14 +22,14 @@ export interface KeptPartition {
 export class KeptView implements KeptRecords {
   trimOffset = 0
   trimOffsetMax: number = Number.POSITIVE_INFINITY
-  /** The newest manifest whose predecessors' files are deleted. */
+  /** The newest manifest that is fully installed: the kept files that it replaced are deleted. */
   settled: Manifest = NO_FILES
   /** The files that wait for a repair. */
   readonly damaged: WeakSet<KeptFile> = new WeakSet()
   readonly #store: KeptStore
   readonly #partition: KeptPartition
   readonly #readers = new WeakMap<KeptFile, FileReader>()
-  /** The records that a trim has left in the first file. */
+  /** Cached count of the first kept file's records at or above the log start. */
   #remainder: { readonly file: KeptFile; readonly from: number; readonly records: number } | undefined
 
   constructor(store: KeptStore, partition: KeptPartition) {
@@ -46,10 +46,14 @@ export class KeptView implements KeptRecords {
     return this.#partition.machine.fold.end > 0 || this.manifest.end > 0
   }
 
-  /** Retention has removed the records below this offset. During a replay, the files may know that before the state. */
+  /**
+   * Retention has removed the records below this offset. While the log is replayed, the kept files may have a higher
+   * start than the state machine.
+   */
   get removedBelow(): number {
     const { logStartOffset, fold, isStateMissing } = this.#partition.machine
-    // Without its state, the machine takes the base of the log for the log start.
+    // Ignore the log start of a state machine that has lost its state: it reports the log's base, which would exclude
+    // the kept files.
     return Math.max(isStateMissing ? 0 : logStartOffset, fold.start, this.manifest.start)
   }
 
@@ -62,7 +66,10 @@ export class KeptView implements KeptRecords {
     return this.isActive ? Math.min(this.removedBelow, this.#partition.machine.nextOffset) : undefined
   }
 
-  /** The log must not serve values whose tombstones other replicas may have removed. */
+  /**
+   * Reads below this offset use the kept files, even if the log still has the records. The log could return values
+   * whose tombstones other replicas have removed.
+   */
   get endOffset(): number {
     const { machine, log } = this.#partition
     const { tombstonesBelow, erasuresBelow } = machine.fold
@@ -103,7 +110,10 @@ export class KeptView implements KeptRecords {
     return lost.first < lost.end ? [...this.damagedFiles, lost] : this.damagedFiles
   }
 
-  /** A file's first age step carries all of its bytes, so that size-based retention removes only whole files. */
+  /**
+   * Describes the kept files to retention. A file's whole size is attributed to its first offset range, so that
+   * size-based retention removes only whole files.
+   */
   extents(): readonly SegmentExtent[] {
     return this.manifest.files.flatMap(({ ages, bytes }) =>
       ages.map(([nextOffset, newestTimestamp], step) => ({

@@ -1,7 +1,10 @@
 /** Limits the failed records of each key, so that those of a few keys never fill a group's open records and stop all others. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 
-/** Once half of a group's open records have failed, a key with failures may have this part of the capacity that is left. */
+/**
+ * Once failed records fill half of a consumer group's limit on open records, each key with failures may use only this
+ * fraction of the rest.
+ */
 const FAILED_SHARE = 1 / 16
 
 export class FailureShare {
@@ -14,14 +17,14 @@ export class FailureShare {
     this.#state = state
   }
 
-  /** The keys that {@link allows} has refused since the share last changed. */
+  /** The keys that were held back for having too many failed records, since the per-key limit last changed. */
   get refused(): ReadonlySet<number> {
     return this.#refused
   }
 
   /**
-   * Recomputes each key's share from the number of failed records.
-   * @returns the refused keys to recheck, if the share has changed
+   * Recomputes the limit on open records for keys with failures.
+   * @returns the held-back keys to recheck, if the limit has changed
    */
   follow(openMax: number): Iterable<number> {
     const left = openMax - this.#state.listed.size
@@ -33,7 +36,10 @@ export class FailureShare {
     return keys
   }
 
-  /** Whether a key of which members hold `held` records may get one that was not handed out before. */
+  /**
+   * Whether the key has few enough failed records for a new one to be handed out.
+   * @param held how many of its records members hold
+   */
   allows(key: number, held: number): boolean {
     if (this.#share === Number.POSITIVE_INFINITY) return true
     const failed = this.#state.listedOfKey(key)

@@ -152,7 +152,8 @@ export class QueuedResults {
   }
 
   /**
-   * Stores a refusal until the record has left its hand-out. Notified earlier, the member would continue with the key.
+   * Remembers why a job's results were refused, to report it once the job's hand-out has ended. If notified earlier,
+   * the member would start the key's next record.
    */
   refuse({ fence, offset }: JobResults, refusal: MillraceError): void {
     this.#refusals.set(jobKey(fence, offset), refusal)

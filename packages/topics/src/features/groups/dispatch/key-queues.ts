@@ -39,7 +39,7 @@ export interface KeyQueuesOptions {
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
   readonly held: Iterable<number>
-  /** The postponed records for which their keys wait now. */
+  /** Offsets of the postponed records that currently block their whole key. */
   readonly postponing: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
@@ -69,7 +69,7 @@ export class KeyQueues {
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
 
-  /** Takes over the records in `ready`. */
+  /** Drains the dispatcher's ready queue; its records are requeued by key once their keys are known. */
   constructor({ state, rates, share, ready, held, postponing, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
@@ -189,7 +189,7 @@ export class KeyQueues {
     this.#isRecallDue = this.#postponing.size > 0
   }
 
-  /** If the key is not known yet, {@link learned} calls this again. */
+  /** Blocks the key of a postponed record. If the key has not been read yet, {@link learned} calls this again. */
   #postponeKey(offset: number): void {
     this.#postponing.add(offset)
     const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)

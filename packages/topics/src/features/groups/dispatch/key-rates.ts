@@ -95,8 +95,8 @@ export class KeyRates {
   }
 
   /**
-   * A record that was handed out at `tookMs` never began. The key gets back the part of its interval that has not passed, since
-   * later records may have used the rest.
+   * Refunds the rate limit token of a record that was handed out at `tookMs` but never started. The part of the token
+   * that has refilled since then is not refunded, as later records may have used it.
    */
   refund(key: number, tookMs: number): void {
     const unusedMs = tookMs + this.#intervalMs - this.#nowMs
@@ -115,7 +115,10 @@ export class KeyRates {
     this.#recent = new Generation()
   }
 
-  /** Keys owe as many records as before, and earn them back at the new rate. */
+  /**
+   * Changes the per-key rate. Each bucket lacks as many tokens as before, up to the new burst, and refills at the new
+   * rate.
+   */
   #change(perSecond: number): void {
     const beforeMs = this.#intervalMs
     this.#perSecond = perSecond

@@ -19,7 +19,7 @@ export class LowestFirst {
     return this.#entries.length
   }
 
-  /** The item with the lowest `at`. */
+  /** The item with the lowest sort key. */
   get first(): QueuedItem | undefined {
     return this.#entries[0]
   }
@@ -41,8 +41,8 @@ export class LowestFirst {
   }
 
   /**
-   * @param item must be in this queue
-   * @param at not lower than before
+   * Raises the sort key of an item in this heap.
+   * @param at the new sort key, not lower than the old one
    */
   raise(item: QueuedItem, at: number): void {
     const entry = item as Entry

@@ -5,7 +5,10 @@ import type { HandOut } from '../state/consumer-group-state.ts'
 export const CLOSED_MS = 5_000
 /** A streaming member loses its records after this long without activity. */
 export const SILENT_MS = 45_000
-/** The least time that members have to find a new leader. Each deadline is postponed for that at most once. */
+/**
+ * Minimum time that members get to reconnect after a leader change. A member's deadline is extended for this at most
+ * once.
+ */
 export const RETURN_MS = 5_000
 
 /** The moment at which a leader takes over the hand-outs of its predecessors. */
@@ -17,7 +20,7 @@ export interface Takeover {
 }
 
 export interface InheritedDeadline {
-  /** Measured from the new leader's takeover. */
+  /** Time until the member's deadline, measured from the new leader's takeover. */
   readonly remainingMs: number
   readonly isFinal: boolean
   /** If false, the leader must store the deadline, or its successor would restart the timeout. */

@@ -30,7 +30,10 @@ export type MemberMessage =
   | { readonly type: 'handOut'; readonly handOut: HandOut }
   /** The records that the member still holds of a hand-out that it listed when joining. */
   | { readonly type: 'holds'; readonly fence: number; readonly offsets: readonly number[] }
-  /** The member no longer holds these records. With `taken`, its settlements for them are ignored. */
+  /**
+   * Notifies a member that it no longer holds these records. If the leader took them back (`taken`), it ignores the
+   * member's settlements for them.
+   */
   | {
       readonly type: 'ended'
       readonly fence: number
@@ -59,7 +62,7 @@ export interface Credit {
    * undefined, any held record may have started.
    */
   readonly handlers?: number | undefined
-  /** Whether the member is shutting down, so that its loss does not count as a death for the records that it holds. */
+  /** Whether the member is shutting down, so that losing it does not mark its records as suspected poison records. */
   isStopping?: boolean
   /** Number of handlers still running after their timeout. */
   overdueHandlers?: number
@@ -184,7 +187,10 @@ export class MemberTable {
     this.#renew(joined)
   }
 
-  /** Whether the member has started only the records that it announced. A polling call that has left delivered none. */
+  /**
+   * Whether the leader knows exactly which records the member has started: a streaming member announces them, or a
+   * polling call left without delivering any.
+   */
   areStartsKnown(member: number): boolean {
     const known = this.#members.get(member)
     if (known === undefined) return false
@@ -231,7 +237,8 @@ export class MemberTable {
 
   deadlinesStored(proposed: ProposedDeadlines): void {
     for (const [known, { member }] of proposed) {
-      // A member that has joined again since then is another object, and waits for a later change.
+      // Skip a member that has rejoined since the proposal: its messages stay withheld until its new deadline is
+      // stored.
       if (this.#members.get(member) !== known) continue
       for (const message of known.withheld ?? []) this.#messages.push({ member, message })
       known.withheld = undefined
@@ -339,15 +346,16 @@ export class MemberTable {
   }
 
   #storedRemainingMs({ connection, leaseMs, deadlineMs }: Member): number | undefined {
-    // A node that stops also closes streams, so a closed stream does not shorten the wait of the next leader.
+    // Store no deadline for a streaming member, even if its stream has closed. This node's shutdown may have closed it,
+    // so the next leader should allow the full timeout.
     if (leaseMs === 0 && connection !== 'awaited') return undefined
     return connection === 'open' ? leaseMs : Math.max(0, Math.floor(deadlineMs - this.#nowMs))
   }
 }
 
 /**
- * Ends the hand-outs of lost members. Started records come first and unstarted ones after them, because an unstarted
- * record may precede a started one of its key.
+ * Ends the hand-outs of lost members, started records first. Returning an unstarted record first would revoke a later,
+ * started one of its key before the member's loss is counted against it.
  */
 export function lostEnds(
   lost: ReadonlyMap<number, Member>,
@@ -366,7 +374,10 @@ export function lostEnds(
   return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
 }
 
-/** Counts a death for each started record, and parks those that reach `deathsMax`: they may be crashing the members. */
+/**
+ * Counts the member's loss against each record that it had started, and parks those that reach `deathsMax` losses: they
+ * may be crashing the members.
+ */
 function deathsOf(
   fence: number,
   records: readonly (readonly [number, OpenRecord])[],

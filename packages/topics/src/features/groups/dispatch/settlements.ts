@@ -16,9 +16,11 @@ export interface Settlement {
   /** Delay before redelivery. A failure defaults to the consumer group's backoff. */
   readonly delayMs?: number
   readonly error?: string
-  /** With `returned`: no handler has started the records. */
+  /** Whether no handler has started the records. Applies only to the outcome `returned`. */
   readonly unstarted?: boolean
-  /** With `returned` and a delay, postpones the whole key even in an unordered group. */
+  /**
+   * Whether a record that is returned with a delay blocks its whole key meanwhile, even in an unordered consumer group.
+   */
   readonly holdsKey?: boolean
 }
 
@@ -29,7 +31,7 @@ type GroupedEnd = HandOutEnd & { readonly offsets: number[] }
 
 /** The completed records of one hand-out. This is the common case, so they share one object. */
 interface Done {
-  /** In arrival order. */
+  /** The completed offsets, in arrival order. */
   readonly offsets: number[]
   /** The highest value in `offsets`. */
   last: number

@@ -3,7 +3,10 @@ import type { OffsetSpan } from '@millrace/proto'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 
 export class SkippedOffsets {
-  /** Control records of streams, rising. Below the feature level of `gaps`, the list also has each offset of a gap. */
+  /**
+   * Ascending offsets of stream control records. Also lists each offset that compaction has removed, if the feature
+   * level does not allow ranges.
+   */
   readonly cancels: number[] = []
   /** Offsets that compaction has removed, rising. */
   readonly gaps: OffsetSpan[] = []

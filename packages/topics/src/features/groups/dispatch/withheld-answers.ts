@@ -31,10 +31,13 @@ export interface Answer {
 interface Withheld {
   readonly offset: number
   readonly lock: number
-  /** Undefined if only a polling call is waiting. */
+  /** The withheld response to a streaming member. Undefined if only a polling call is waiting. */
   answer: Answer | undefined
   dueMs: number
-  /** Once records are being taken back, the member must not begin them even if the results arrive. */
+  /**
+   * Whether the key's later records are being taken back. The response then stays withheld even if the job's results
+   * arrive, so that the member does not start them.
+   */
   isTakingBack: boolean
 }
 
@@ -59,7 +62,10 @@ export class WithheldAnswers {
     return this.#withheld.has(jobKey(fence, offset))
   }
 
-  /** @returns false if the job can be answered now */
+  /**
+   * Delays the response to a job's acknowledgement while its results are in transit.
+   * @returns false if the response can be sent now
+   */
   withhold({ fence, offset }: Job, nowMs: number, answer?: Answer): boolean {
     const known = this.#withheld.size === 0 ? undefined : this.#withheld.get(jobKey(fence, offset))
     if (known !== undefined) {

@@ -127,7 +127,8 @@ export class PartitionGroups {
   catalogueChanged(): void {
     const { leading, machine } = this.#replica
     if (!leading) return
-    // A partition without a group may have members whose group is about to begin.
+    // Notify a running host even if no consumer group has state here yet: members may be waiting for their group to be
+    // opened.
     const host = machine.consumers.ids().length > 0 ? this.host : this.#host
     host?.follow()
   }

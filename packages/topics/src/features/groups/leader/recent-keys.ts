@@ -16,7 +16,7 @@ import {
 
 /** Maximum cached records. The last batch is always kept. */
 const RECORDS_MAX = 65_536
-/** The objects of a batch take as much memory as the hashes of about 64 records. */
+/** Maximum cached batches. Each has an overhead equal to about 64 key hashes. */
 const BATCHES_MAX = 1_024
 
 /** The key hash by which consumer groups order each record; 0 for a record without a key. */

@@ -32,7 +32,10 @@ export interface HandOutStart {
 /** Sets the deadline of all hand-outs of a member, for later leaders. */
 export interface MemberDeadline {
   readonly member: number
-  /** Measured from the entry's timestamp. Undefined for a streaming member, whose hand-outs have no deadline. */
+  /**
+   * Time until the member's deadline, from the entry's timestamp. Undefined for a streaming member, whose hand-outs
+   * have no deadline.
+   */
   readonly remainingMs: number | undefined
   /** A new leader has extended the deadline, and later leaders may not extend it again. */
   readonly isFinal: boolean
@@ -73,7 +76,7 @@ export interface GroupChange {
   readonly epoch: number
   /** Opens the consumer group in this partition at this offset. */
   readonly open?: number | undefined
-  /** Whether `open` happens without a member. */
+  /** Whether the consumer group is being opened in this partition without a member, for example by retention. */
   readonly isUnused?: boolean
   readonly seek?: number | undefined
   readonly close?: boolean
@@ -81,11 +84,14 @@ export interface GroupChange {
   readonly releases?: readonly Release[]
   /** Offsets of records to cancel, whatever their state. */
   readonly cancels?: readonly number[]
-  /** Ascending ranges of offsets that compaction has removed. The free ones are settled as cancelled. */
+  /**
+   * Ascending offset ranges that compaction has removed. Offsets in them that are not held, failed or settled are
+   * cancelled.
+   */
   readonly gaps?: readonly OffsetSpan[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
-  /** Applied after `starts`. */
+  /** Member deadlines, applied after the change's new hand-outs. */
   readonly deadlines?: readonly MemberDeadline[]
 }
 
@@ -113,6 +119,6 @@ export interface ChangePosition {
   readonly nextOffset: number
   /** Receives a job's results when its acknowledgement is applied. */
   readonly onResults?: (job: AcknowledgedJob, results: readonly AddressedRecords[]) => void
-  /** Returns the change that is applied in place of the stored one. It must be the same on all replicas. */
+  /** Rewrites a consumer group change just before it is applied. Must give the same result on all replicas. */
   readonly amend?: (change: GroupChange) => GroupChange
 }

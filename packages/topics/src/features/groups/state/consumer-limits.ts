@@ -10,7 +10,7 @@ export const CONSUMER_LIMITS = {
    * fail.
    */
   openMax: 16_384,
-  /** Ranges of records that were cancelled, dropped or removed. */
+  /** Maximum remembered ranges of records that were cancelled, dropped or removed. */
   outcomeRangesMax: 1_024,
   /** Maximum length of a record's failure reason. */
   errorCharactersMax: 200,

@@ -21,7 +21,7 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
   /** Index of the last lookup. The next lookup is usually for the following offset. */
   #found = 0
 
-  /** @param offsets rising */
+  /** @param offsets in ascending order */
   constructor(offsets: readonly number[], locks: readonly number[], tries: ReadonlyMap<number, Tries> = new Map()) {
     this.#offsets = offsets
     this.#locks = locks

@@ -6,7 +6,7 @@ export interface KeyMarks {
   readonly holdsKey?: boolean | undefined
 }
 
-/** The marks that are set, without the defaults of a decoded message. */
+/** Copies a record's key hash and its flag for blocking the key, omitting protobuf default values. */
 export function keyMarksOf({ key = 0, holdsKey = false }: KeyMarks): {
   readonly key?: number
   readonly holdsKey?: true

@@ -18,7 +18,7 @@ interface OutcomeRange {
 export interface OutcomesSnapshot {
   /** From this offset on, a settled record that is in no range is done. */
   readonly completeFrom: number
-  /** Rising, without overlaps. */
+  /** Offset ranges of the settled records whose outcome is not `done`, ascending and without overlaps. */
   readonly ranges: readonly OutcomeRange[]
 }
 

@@ -12,8 +12,8 @@ import { partitionsToNotify } from './cancel-scope.ts'
 const FIRST_INDEX = 1n
 
 /**
- * Builds empty reports on behalf of the added partitions. The home closes an ended flow in each partition that reports
- * it.
+ * Builds empty job reports on behalf of partitions that were added after a flow was cancelled. A report makes the
+ * flow's home notify that partition of the cancellation.
  */
 export function reportsOfAddedPartitions(
   flows: FlowTable,

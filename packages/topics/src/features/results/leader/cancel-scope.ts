@@ -12,13 +12,14 @@ export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, 
   const groups = cancels.filter(({ topic }) => topic === '' || topic === source.topic).map(({ group }) => group)
   if (new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source) && !lacksGroup(cancels, catalogue))
     groups.push(...catalogue.consumers.ofTopic(Number(source.topicId)).map(({ name }) => name))
-  // If `rights` is empty, the node that received the call has already authorized each topic and group in `cancels`.
+  // A cancellation that carries no grants needs no check: the node that received the call has authorized each topic and
+  // consumer group in it.
   return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
 }
 
 /**
- * Whether a condition names a consumer group that exists in no topic yet. It could be meant for any topic, whose other
- * groups must then keep their jobs.
+ * Whether a flow condition names no topic and a consumer group that does not exist yet. That group might be created in
+ * any topic, so the flow's jobs must not be cancelled for the other groups there.
  */
 function lacksGroup(conditions: readonly FlowCondition[], catalogue: CatalogueState): boolean {
   const existing = new Set(Array.from(catalogue.consumers.list(), ({ name }) => name))

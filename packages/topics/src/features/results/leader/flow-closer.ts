@@ -22,7 +22,10 @@ import { SendQueues } from './send-queues.ts'
 const RETRY_MS = 250
 /** Interval for polling a partition until its inner flows are cancelled. */
 const PENDING_MS = 50
-/** Minimum time for which a partition keeps a cancellation, so that even a late one can propagate to inner flows. */
+/**
+ * Minimum time for which a partition remembers a flow's cancellation, so that even one that arrives late can propagate
+ * to inner flows.
+ */
 const REFUSAL_MIN_MS = 5_000
 /**
  * A flow id stays reserved this long after its close is confirmed. A delayed earlier request would otherwise close the
@@ -73,9 +76,9 @@ export class FlowCloser {
   }
 
   /**
-   * Whether cancelling more inner flows must wait, because each cancellation stores one unconfirmed item per partition
-   * with jobs. One item per flow is exempt: it takes no more memory than the waiting flow did, so one dead partition
-   * blocks no cancellation.
+   * Whether cancelling more inner flows must wait, because too many partitions have yet to confirm earlier
+   * cancellations, which takes memory. One partition per flow is not counted: it takes no more memory than the waiting
+   * flow did, and so a single dead partition blocks nothing.
    */
   get isBusy(): boolean {
     const { table } = this.#term.tables.flows.counts

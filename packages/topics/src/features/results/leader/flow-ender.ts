@@ -73,7 +73,10 @@ export class FlowEnder {
     return new FlowTotals(flow?.after ?? [], this.#reports.sourcesOf(id), this.#term.options.machine.state)
   }
 
-  /** @param hasExpired an entry is needed even if no flow ends */
+  /**
+   * Proposes an entry that ends the due flows.
+   * @param hasExpired whether expired flows must be removed, which needs an entry even if no flow ends
+   */
   async #endDue(hasExpired: boolean): Promise<void> {
     this.#isEnding = true
     const ends: FlowEnd[] = []

@@ -85,7 +85,8 @@ export class FlowLeader {
     const refusal = stale ?? term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
     const { flows, outbox } = term.tables
-    // The last records of flows enter even a full outbox, so its excess counts against the flow budget.
+    // A flow's last record enters even a full outbox, so the bytes above the outbox limit count against the memory
+    // limit for flows.
     const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
     const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
     if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)

@@ -10,7 +10,8 @@ import type { ResultsTerm } from './results-term.ts'
 function deletedTopicsOf({ tables, options, replica }: ResultsTerm): FlowTopic[] {
   const { state } = options.machine
   return [...tables.flowTopics.all.values()].filter(({ topic, topicId }) =>
-    // After a restore, a partition may know a topic that the catalogue has never had.
+    // Once the catalogue is current, an unknown topic id counts as deleted too: after a restore, a partition may refer
+    // to a topic that the catalogue never had.
     replica.knowsCatalogue ? state.topic(topic)?.info.id !== Number(topicId) : wasDeleted(state, topicId),
   )
 }
@@ -23,7 +24,10 @@ export function forgetDeletedTopics(term: ResultsTerm): void {
       .catch((error: unknown) => term.warn('jobs of deleted flows cannot be forgotten', error))
 }
 
-/** Refuses new jobs while a name may be bound to a deleted topic. The partition would forget them together with the old ones. */
+/**
+ * Refuses new jobs while the partition may still track flows of a deleted topic. Jobs for a new topic of the same name
+ * would be forgotten together with those flows.
+ */
 export function staleTopicsRefusal(term: ResultsTerm): MillraceError | undefined {
   if (term.tables.flowTopics.all.size === 0) return undefined
   if (term.replica.knowsCatalogue && deletedTopicsOf(term).length === 0) return undefined

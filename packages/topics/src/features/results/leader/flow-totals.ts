@@ -121,8 +121,8 @@ export class FlowTotals {
   }
 
   /**
-   * Excludes consumer groups that started after jobs which another group still receives. They count those jobs as
-   * removed.
+   * The consumer groups that receive the most jobs of the flow. A group that started later counts the jobs that it
+   * missed as removed, which must not count as progress.
    */
   #groupsWithAllJobs({ topicId, report: { groups } }: Reported): readonly GroupJobs[] {
     const removed = new Map(groups.map(({ group, counts }) => [group, Number(counts?.removed ?? 0)]))
@@ -155,8 +155,8 @@ function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
 }
 
 /**
- * The ended jobs of a deleted topic still count. Clients can append their open jobs again; open child jobs count as
- * removed.
+ * Adjusts a flow's job counts for a deleted topic. Ended jobs still count. Unfinished jobs from clients are subtracted,
+ * since they can be appended again; unfinished child jobs count as removed.
  */
 function afterDeletion(condition: FlowCondition, source: Reported, counts: JobCounts): JobCounts {
   const ended = endedFor(condition, counts)

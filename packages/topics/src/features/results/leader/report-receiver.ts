@@ -19,7 +19,7 @@ import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { cancelledGroups } from './cancel-scope.ts'
 import type { ResultsTerm } from './results-term.ts'
 
-/** The number of flows beyond which reports about unscheduled ones are not kept in memory. */
+/** Once this many flows have job reports only in memory, reports about further unscheduled flows are dropped. */
 const UNSTORED_MAX = 200_000
 
 export class ReportReceiver {
@@ -106,7 +106,10 @@ export class ReportReceiver {
     )
   }
 
-  /** Only the first report about an unscheduled flow can be refused. Its partition repeats it. */
+  /**
+   * Whether there is memory for the first job reports about this many unscheduled flows. If not, the reporting
+   * partition resends them later.
+   */
   #hasMemoryFor(flows: number): boolean {
     try {
       this.#term.replica.takeMemory({

@@ -79,7 +79,10 @@ export class CancelledJobs {
     return { ...change, starts, cancels: [...(change.cancels ?? []), ...cancels] }
   }
 
-  /** Bounds the memory of a topic without retention: beyond the limit, a group forgets the jobs that it has passed. */
+  /**
+   * Once a consumer group has too many ranges of cancelled jobs, forgets those below its position. This bounds memory
+   * in a topic without retention.
+   */
   groupChanged(group: string, state: ConsumerGroupState): void {
     const ranges = (this.byGroup.get(group)?.bounds.length ?? 0) / 2
     if (ranges > RESULT_LIMITS.cancelledRanges) this.#trim(group, state.firstUnsettled)

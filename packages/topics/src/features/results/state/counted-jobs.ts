@@ -8,7 +8,7 @@ import { RESULT_LIMITS } from './result-limits.ts'
 export class CountedJobs {
   readonly #byFence = new Map<number, Set<number>>()
   #size = 0
-  /** The set is complete for hand-outs with fences above this one. */
+  /** All applied acknowledgements with results are remembered for hand-outs with fences above this one. */
   #completeAbove: number
 
   /** @param lastFence the highest fence in the state that this replica started from */

@@ -83,7 +83,7 @@ export function sendJobs(
   return added
 }
 
-/** Must follow {@link storeJobs} for the announced transfer. */
+/** Counts the child jobs in an outbox transfer as received. Call it after {@link storeJobs} for the same transfer. */
 export function receiveJobs({ jobs }: ResultTables, announced: AnnouncedJobs, timeMs: number): void {
   for (const added of announced.added) {
     const flow = jobs.table.get(added.key)

@@ -47,7 +47,8 @@ export class FlowCounts {
     const sources = this.sourcesOf(report.id)
     const at = sources.findIndex(other => isSame(other, source))
     const known = sources[at]
-    // Older versions send no index, and repeat their reports.
+    // Ignore a job report with a lower log index than the stored one. Older versions send no index, but repeat their
+    // reports, which corrects any reordering.
     if (known !== undefined && source.index !== 0n && source.index < known.index) return
     const next = { ...source, report: merged(known?.report, report) }
     this.#put(report.id, known === undefined ? sources.concat(next) : sources.with(at, next))
@@ -93,7 +94,8 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))
   for (const before of known?.groups ?? []) {
     const hasWorked = endedOf(before.counts) + before.counts!.parked > before.counts!.removed
-    // Short-lived consumer groups that start at the end of the topic would otherwise fill the row.
+    // At the limit, drop the counts of deleted consumer groups that never handled a job. Short-lived groups would
+    // otherwise accumulate in the flow's state.
     if (!groups.has(before.group) && !hasWorked && groups.size >= RESULT_LIMITS.groupsOfFlow) continue
     const now = groups.get(before.group) ?? { ...before, isDeleted: true }
     const counts = (endedOf(before.counts) > endedOf(now.counts) ? before : now).counts!
@@ -104,7 +106,10 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   return { ...report, id: '', appended, groups: [...groups.values()] }
 }
 
-/** Jobs that have ended since `earlier` may be the ones that were parked then, and must not count twice. */
+/**
+ * A lower bound on the jobs of an earlier report that are still parked. Any job that has ended since may be one of
+ * them, and must not count twice.
+ */
 function stillParked(earlier: JobCounts, later: JobCounts): bigint {
   return excess(earlier.parked, endedOf(later) - endedOf(earlier))
 }

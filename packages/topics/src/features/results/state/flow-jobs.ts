@@ -85,7 +85,7 @@ export class FlowJobs {
     return { bytes: flowBytes + runs.length * MEMORY_SIZES.jobRange, newFlows: added.length }
   }
 
-  /** False once the flow was forgotten. */
+  /** Whether the partition still tracks the flow. */
   has(flow: JobsOfFlow): boolean {
     return this.table.get(flow.key) === flow
   }
@@ -117,8 +117,8 @@ export class FlowJobs {
   }
 
   /**
-   * Raises the sent counts of child jobs to what the target has received. A surplus there would hide later jobs in
-   * transit.
+   * Raises the counts of child jobs sent to a partition to the counts that it has received. Jobs in transit are
+   * computed as sent minus received, so a deficit would hide later ones.
    */
   raiseSent({ targetKey, flows }: SentJobs, timeMs: number): void {
     for (const received of flows) {
@@ -199,8 +199,8 @@ export class FlowJobs {
   }
 
   /**
-   * Keeps a deleted consumer group's named counts up to a limit; the home has stored them too. Unnamed counts can no
-   * longer be reported and are dropped.
+   * Handles the deletion of a consumer group. Flows keep its job counts unless they track too many groups; their homes
+   * have stored the counts too. Counts that lack the group's name cannot be reported, and are dropped.
    */
   groupClosed(id: number): void {
     this.#cursors.delete(id)

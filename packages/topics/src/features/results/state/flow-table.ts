@@ -136,7 +136,8 @@ export class FlowTable {
 
   count({ source, flows }: JobReports, { timestamp }: Entry): void {
     for (const report of flows) {
-      // The jobs belong to a new flow, and must not revive the expired one.
+      // Remove any expired flow with this id first: the reported jobs belong to a new flow, and must not revive the old
+      // one.
       if (this.get(report.id, timestamp) === undefined) this.#remove(report.id)
       this.counts.add(source!, report)
     }

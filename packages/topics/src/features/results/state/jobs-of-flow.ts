@@ -22,7 +22,7 @@ export interface JobsOfFlow extends FlowName {
   timeMs: number
   /** Settled jobs by consumer group id. */
   readonly groups: Map<number, EndedJobs>
-  /** `JobsReport` documents this field and the next three. */
+  /** Counts of child jobs sent to other partitions. See the protobuf message `JobsReport`. */
   sent: AddedJobs[]
   received: AddedJobs[]
   cancelledFlows: number
@@ -42,7 +42,7 @@ export function countsOf({ done, dropped, cancelled, removed }: EndedJobs): JobC
   })
 }
 
-/** Returns a new list, because reports in flight share the old one. */
+/** Adds to a list of child job counts. Returns a new list, because reports in flight share the old one. */
 export function withAdded(list: readonly AddedJobs[], added: AddedJobs): AddedJobs[] {
   const at = list.findIndex(({ key }) => key === added.key)
   return at < 0 ? [...list, added] : list.with(at, { ...added, jobs: added.jobs + list[at]!.jobs })

@@ -16,7 +16,7 @@ export function withoutOuterFlow(recordSet: Uint8Array): Uint8Array {
   return new Uint8Array(unlessInvalid(encode, recordSet))
 }
 
-/** 0 for a record without a key. */
+/** The key hash of a flow's last record; 0 if it has no key. */
 export function keyHashOf(recordSet: Uint8Array): number {
   const key = unlessInvalid(() => recordSetIndex(recordSet).key(0), null)
   return key === null ? 0 : keyHash(key)

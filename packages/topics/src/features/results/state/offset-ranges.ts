@@ -11,7 +11,7 @@ export class OffsetRanges {
     for (let at = 0; at < bounds.length; at += 2) this.#size += bounds[at + 1]! - bounds[at]!
   }
 
-  /** The inverse of {@link runs}. */
+  /** Builds the offset set from the delta-encoded bounds that {@link runs} returns. */
   static ofRuns(runs: readonly bigint[]): OffsetRanges {
     const bounds: number[] = []
     for (const length of runs) bounds.push((bounds.at(-1) ?? 0) + Number(length))

@@ -31,7 +31,10 @@ interface ItemOrigin {
   readonly of?: CallPart | undefined
   /** The job that ends when all its outbox items have arrived. */
   readonly job?: AcknowledgedJob | undefined
-  /** Counts the records that are child jobs in the flow of `job`, or an inner flow's last record. */
+  /**
+   * How many of the outbox item's records are child jobs, and of which flow. An inner flow's last record counts as a
+   * child job of the outer flow.
+   */
   readonly added?: AddedJobs | undefined
 }
 

@@ -52,7 +52,7 @@ export function isResultsCommand(payload: Uint8Array): boolean {
 type Groups = Pick<PartitionConsumers, 'ids' | 'get' | 'lastFence'>
 
 export class PartitionResults {
-  /** Replaced after a loss of entries, and after each chunk of the leader's resync. */
+  /** The outbox and flow tables. The object is replaced after a loss of entries, and after each chunk of a resync. */
   tables: ResultTables
   readonly counted: CountedJobs
   /** Called during apply when there may be work for the leader. */
@@ -175,7 +175,8 @@ export class PartitionResults {
   /** Applies a frame of records. */
   stored(frame: Frame): void {
     const { header } = frame
-    // Below this feature level, the flow fields of record sets were not validated.
+    // Ignore the flow fields of record sets from before the feature level of flows, because the leader did not validate
+    // them.
     if (header.level >= RESULTS_LEVEL) storeJobs(this.tables, frame)
     if (isMarked(header.producerId)) this.#marked(header)
   }
@@ -271,8 +272,8 @@ export class PartitionResults {
   }
 
   /**
-   * A transfer with `appendAll` records is recorded before the next one is sent, so their offsets can be derived from
-   * its end offset.
+   * Removes delivered items from the outbox. The offsets of `appendAll` records are derived from the last transfer's
+   * end offset, which works because such a transfer is recorded before the next one is sent.
    */
   #delivered(target: Delivered, timeMs: number): void {
     const { outbox, callers, jobs } = this.tables

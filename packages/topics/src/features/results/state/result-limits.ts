@@ -3,11 +3,11 @@ export const RESULT_LIMITS = {
   /** Maximum outbox bytes for one target partition. */
   targetBytes: 4_194_304,
   /**
-   * From this size up to twice as much, an outbox accepts records only for consumer groups and targets within
-   * `shareBytes`.
+   * Soft limit on an outbox's bytes. Between it and twice as much, records are accepted only for consumer groups and
+   * target partitions that use less than `shareBytes`.
    */
   outboxBytes: 16_777_216,
-  /** Bytes that each consumer group and each target may still use in a crowded outbox. */
+  /** Bytes that each consumer group and each target partition may still use while an outbox is above its soft limit. */
   shareBytes: 262_144,
   /** Total bytes of a node's outboxes. The last quarter is reserved for consumer groups within their share. */
   nodeOutboxBytes: 268_435_456,

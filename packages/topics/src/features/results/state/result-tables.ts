@@ -18,7 +18,7 @@ import { FlowJobs } from './flow-jobs.ts'
 import { FlowTable } from './flow-table.ts'
 import { Outbox } from './outbox.ts'
 
-/** The key of the row that belongs to no table. */
+/** Checkpoint key of the row with the outbox and flow state that belongs to no table, such as counters and flags. */
 const COMMON = '*'
 
 export class ResultTables {
@@ -39,7 +39,7 @@ export class ResultTables {
   staged: Decision | undefined
   /** The child jobs that the previous entry announced. They count only if the next entry is their transfer. */
   announced: AnnouncedJobs | undefined
-  /** Whether a checkpoint may contain the `COMMON` row. */
+  /** Whether a checkpoint may contain the row with the counters and flags of outbox and flows. */
   #wasUsed: boolean
 
   constructor(rows: readonly Row[] = []) {
@@ -85,7 +85,10 @@ export class ResultTables {
     this.announced = undefined
   }
 
-  /** @param key of a row about another partition, or about a cancelled flow */
+  /**
+   * Deletes a row about another partition or a cancelled flow.
+   * @param key the row's key, prefixed with its table's letter
+   */
   forget(key: string): void {
     for (const table of [this.sources, this.outbox.delivered, this.cancelled.flows])
       if (key[0] === table.letter) table.delete(key.slice(1))

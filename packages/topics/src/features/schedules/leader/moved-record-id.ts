@@ -10,7 +10,7 @@ export function movedRecordId(group: number, number: number): string {
 
 const ID = /^moved (\d+) (\d+)$/
 
-/** @returns undefined unless the id belongs to a forwarded scheduled record */
+/** Parses the record id of a scheduled record that was forwarded from another partition. Undefined for any other id. */
 export function parseMovedRecordId(id: string): { readonly group: number; readonly number: number } | undefined {
   const [, group, number] = ID.exec(id) ?? []
   return number === undefined ? undefined : { group: Number(group), number: Number(number) }

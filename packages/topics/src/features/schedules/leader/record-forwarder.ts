@@ -88,7 +88,10 @@ export class RecordForwarder {
   }
 }
 
-/** Includes the target positions only if a record has `ScheduleRules`, because older versions cannot read them. */
+/**
+ * Builds the command that completes the forwarding of scheduled records. Their new positions are included only if a
+ * record has options such as `overlap`, because older versions cannot read those fields.
+ */
 function leftList(sent: readonly ScheduledContent[], partition: number, appended: Appended) {
   const numbers = sent.map(({ number }) => BigInt(number))
   if (sent.every(({ ruleState }) => ruleState === undefined)) return { numbers }

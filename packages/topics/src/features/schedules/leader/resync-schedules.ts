@@ -5,8 +5,8 @@ import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 
 /**
- * Row numbers to skip after lost entries. Those may have assigned numbers that other partitions still use to detect
- * duplicates.
+ * How many row numbers of scheduled records are skipped after a loss of entries. The lost entries may have assigned
+ * them, and another partition would drop a forwarded record with a reused number as a duplicate.
  */
 export const LOST_NUMBERS_MAX = 4_194_304
 
@@ -15,7 +15,8 @@ export async function resyncSchedules(
   { waiting }: PartitionSchedules,
   propose: (command: NewPartitionCommand) => Promise<unknown>,
 ): Promise<void> {
-  // `RuleState` rows nearly double the size of a page.
+  // Send half as many pages per entry if scheduled records have options such as `times`, whose state nearly doubles a
+  // page.
   const pagesMax = Math.ceil(WORK_SIZES.pagesPerEntry / (waiting.ruleRows.size === 0 ? 1 : 2))
   for (let first = 0, isLast = false; !isLast; ) {
     const pages = waiting.pagesFrom(first, pagesMax)

@@ -119,7 +119,7 @@ export class NumberedRows {
     return ((bits >>> ((number & 3) * 2)) & 3) as RowState
   }
 
-  /** The row must be live. */
+  /** Changes the state of a row, which must not have been removed. */
   setState(number: number, state: RowState): void {
     this.#write(number, state)
     if (state !== RowState.gone) return

@@ -40,7 +40,7 @@ export interface ScheduleRow extends ContentPosition {
   readonly dueMs: number
   /** A checksum of the cron expression, time zone and interval; 0 if the record does not recur. */
   readonly repetition: number
-  /** Present only for records with `ScheduleRules`. */
+  /** Present only for scheduled records with `until`, `times`, `overlap` or `atLatest`. */
   readonly ruleState?: RuleState | undefined
 }
 
@@ -79,7 +79,8 @@ export class ScheduleTable {
     this.#rows.each((number, content, state) => {
       this.bytes += content.readUInt32LE(HASH_BYTES + 16)
       const hash = content.subarray(0, HASH_BYTES)
-      // A newer record may be scheduled under the id of one that is being forwarded.
+      // If a record that is being forwarded shares its id with a newer scheduled record, the index must point to the
+      // newer one.
       if (state !== RowState.leaving || this.#byHash.get(hash) === undefined) this.#byHash.set(hash, number)
     })
   }
@@ -92,7 +93,7 @@ export class ScheduleTable {
     return this.#rows
   }
 
-  /** The rows of {@link ScheduleRow.ruleState}. */
+  /** The state rows of the scheduled records with `until`, `times`, `overlap` or `atLatest`. */
   get ruleRows(): NumberedRows {
     return this.#ruleStates.rows
   }
@@ -122,7 +123,7 @@ export class ScheduleTable {
     return this.#rows.state(number)
   }
 
-  /** The row must be live. */
+  /** Decodes the row of a scheduled record, which must not have been removed. */
   get(number: number): ScheduleRow {
     return decode(this.#rows.content(number), this.#ruleStates.get(number))
   }
@@ -246,11 +247,14 @@ export class ScheduleTable {
     this.observer?.isPast(number)
   }
 
-  /** Rows are immutable, so an updated `RuleState` needs a new row. */
+  /**
+   * Makes a recurring schedule await its next occurrence, with updated counters. Rows are immutable, so it gets a new
+   * one.
+   */
   #pass(number: number, ruleState: RuleState | undefined): void {
     const record = this.get(number)
     this.#remove(number)
-    // A newer record may have been scheduled under the id of a forwarded one.
+    // Do not re-add the schedule if a newer one took its id while it was being forwarded to another partition.
     if (this.find(record.hash) === undefined) this.#add({ ...record, ruleState }, RowState.past)
   }
 
@@ -267,7 +271,8 @@ export class ScheduleTable {
     const content = this.#rows.content(number)
     const hash = content.subarray(0, HASH_BYTES)
     const bytes = content.readUInt32LE(HASH_BYTES + 16)
-    // A newer record may have been scheduled under the id of a forwarded one.
+    // Keep the index entry if it points to a newer record, scheduled under the same id while this one was being
+    // forwarded.
     if (this.#byHash.get(hash) === number) this.#byHash.delete(hash)
     this.#rows.setState(number, RowState.gone)
     this.#ruleStates.remove(number)
