@@ -145,7 +145,10 @@ export class AccessControl {
     })
   }
 
-  /** Authenticates a sender independently of the protocol. See {@link of} for the contract. */
+  /**
+   * Authenticates a sender independently of the protocol. Never throws or rejects: with invalid credentials, the call
+   * fails later, when it requires a permission.
+   */
   ofSender({
     address,
     presented,
@@ -189,7 +192,8 @@ export class AccessControl {
     const claims = claimsOf(token, nowMs)
     if (typeof claims === 'string')
       return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onInvalid)
-    // An expired token is not a guessing attempt, so skip the delay. The error only repeats the token's own claims.
+    // An expired token is not a guessing attempt, so skip the failed-login delay. The rejection reveals nothing but the
+    // token's own claims.
     return claims.endMs <= nowMs ? unverified(claims) : this.#verify(token, claims, address, onInvalid)
   }
 
@@ -232,8 +236,8 @@ export class AccessControl {
     if (caller.type === 'anyone' || caller.type === 'node') return false
     if (caller.type === 'account') return this.#options.identities.revokedAccount(caller.name) !== undefined
     const identity = this.#identityOf(caller)
-    // An expired certificate identity may have been recreated under its name, so recheck it. An expired token never
-    // returns.
+    // Recheck a certificate whose identity has expired: the identity may have been recreated under the same name. An
+    // expired token, in contrast, never becomes valid again.
     const hasEnded = caller.type === 'certificate' && wallMs() >= (identity?.expireTimeMs ?? Infinity)
     return identity === undefined || hasEnded
   }

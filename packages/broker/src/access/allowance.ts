@@ -5,9 +5,10 @@ import type { MillraceError } from '@millrace/record'
 export const SMALL_BYTES_MAX = 16_384
 
 /**
- * Kinds of memory that a call holds, in the order it must acquire them: received, decoded, decompressed, and unsent
- * response. Batches never need `decoded` capacity, so a call may hold it during long waits. `kept` memory outlives its
- * call, like a Kafka consumer group member, and should never be waited for.
+ * The stages in which a call holds memory, in the order it must acquire them: received request, decoded request,
+ * decompressed records, unsent response. A call may hold `decoded` memory during long waits, because appended batches
+ * do not need that stage. `kept` memory outlives its call (for example the state of a Kafka consumer group member), and
+ * should never be waited for.
  */
 export type Stage = 'request' | 'decoded' | 'unpacked' | 'answer' | 'kept'
 

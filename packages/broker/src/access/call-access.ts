@@ -49,7 +49,8 @@ export class CallAccess implements CallRights {
     this.caller = caller
     this.address = address
     this.#use = control.useOf(caller)
-    // Skip a connection that closed during authentication: it would never be uncounted.
+    // Do not count a connection that closed during authentication: its `close` event, which ends the count, may already
+    // have fired.
     if (this.#use === undefined || connection === undefined || connection.destroyed === true) return
     try {
       this.#use.connect(connection, closed => connection.once('close', closed))
@@ -69,8 +70,8 @@ export class CallAccess implements CallRights {
   }
 
   /**
-   * Creates the access of one call multiplexed over this one. It counts as a separate request and shares the memory
-   * budget.
+   * Creates the permissions for a sub-call that is multiplexed over this streaming call. The sub-call counts as a
+   * separate request and shares the memory budget.
    */
   forSharedCall(): CallRights {
     const access = new CallAccess(this.#control, this.caller, this.address)
@@ -78,7 +79,7 @@ export class CallAccess implements CallRights {
     return access
   }
 
-  /** From now on, `require` throws this error where it would have succeeded. */
+  /** Makes later permission checks of this call throw the error, even if the caller has the permission. */
   refuse(error: MillraceError): void {
     this.#problem ??= error
   }
@@ -126,8 +127,8 @@ export class CallAccess implements CallRights {
   }
 
   /**
-   * Per-call memory tracker for the client port, which must call its `end`. Once it exists, `held` charges go through
-   * it.
+   * Tracks all memory that this call charges from now on. The client port must call the tracker's `end` to release that
+   * memory.
    */
   get holds(): CallHolds {
     this.#holds ??= new CallHolds(this.held)
@@ -215,7 +216,7 @@ export class CallAccess implements CallRights {
     if (!isAct(need) || this.#isAudited || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
     this.#isAudited = true
     const report = (outcome: string): void => {
-      // Read the topic only now: the handler may have resolved it while running.
+      // Read the topic for the audit line after the action: the handler may have resolved it while running.
       const named = withoutSecrets(this.topic === '' ? target : { ...target, topic: this.topic })
       this.#control.log.info(
         { audit: 'act', ...this.#who(), what, ...named, keySha256: this.#keySha256, from: this.address, outcome },

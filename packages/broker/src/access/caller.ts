@@ -92,8 +92,8 @@ export function tokenInUrl(url: string): string | undefined {
 }
 
 /**
- * Builds a caller for an unverified signed token. No identity has the empty key, so it is rejected as if its signer
- * were revoked.
+ * Builds a caller for a signed token whose signature is not verified. Its signer key is empty and matches no identity,
+ * so the caller is rejected as if the signer were revoked.
  */
 export function unverified(claims: SignedClaims): SignedCaller {
   return { type: 'signed', ...claims, signerKey: '' }

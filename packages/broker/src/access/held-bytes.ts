@@ -19,7 +19,10 @@ const KEPT_BYTES_MIN = 262_144
 const SPARE_FACTOR = 1.25
 /** Overdraft factor for small data that cannot wait. */
 const SMALL_SPARE_FACTOR = 1.5
-/** A caller holding at most this much in a stage is always granted one more reservation that cannot wait. */
+/**
+ * A caller that holds at most this many bytes in a request stage is always granted memory for data that cannot wait,
+ * such as an arriving body.
+ */
 const SPARE_BYTES_MIN = 262_144
 
 /** The calls of one caller that are waiting for memory. */
@@ -96,8 +99,8 @@ export class HeldBytes {
   }
 
   /**
-   * Reserves the bytes synchronously during the release. Otherwise all waiters would wake up for capacity that only one
-   * can get.
+   * Waits for memory, and reserves it synchronously when another call releases some. Otherwise all waiters would wake
+   * up for capacity that only one can get.
    */
   async #waitToHold(
     caller: string,

@@ -78,7 +78,7 @@ export class IdentityUse {
   }
 }
 
-/** @param limit 0 means unlimited */
+/** Whether usage has reached a limit. A limit of 0 means unlimited. */
 function isReached(limit: number, used: number): boolean {
   return limit > 0 && used >= limit
 }

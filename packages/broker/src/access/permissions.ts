@@ -64,7 +64,8 @@ export function isInScope({ topic, prefix, allow }: StreamScope, need: Permissio
 
 function coversStream(topics: string, target: Target): boolean {
   const { topic, group: streams = '' } = grantedNames(topics)
-  // These names come from the caller, so the ANY wildcard must not be honoured here.
+  // The topic and stream names come from the caller, so they must not be treated as the wildcard that matches any
+  // grant.
   if (target.stream === undefined || target.stream === ANY || target.topic === ANY) return false
   return matches(topic, target.topic) && matches(streams, target.stream)
 }

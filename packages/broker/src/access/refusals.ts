@@ -16,8 +16,8 @@ export function outOfTouch(nodeId: number): string {
 }
 
 /**
- * Error for a call forwarded by a non-member node. It is retryable, because it reaches a client whose own permissions
- * are fine.
+ * Error for a call forwarded by a node that is not a cluster member. It is retryable, because it is passed on to the
+ * original client, which may succeed through another node.
  */
 export function notAMember(node: number, refusingNode: number): MillraceError {
   const message = `node ${node} does not belong to the cluster, so node ${refusingNode} refuses its calls: use another node`

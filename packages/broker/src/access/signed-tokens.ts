@@ -27,7 +27,7 @@ export class SignedTokens {
     return this.#verified.get(token)
   }
 
-  /** The signer, as long as it has the key that signed the token. */
+  /** The identity that signed a caller's token, or undefined if that identity was revoked or now has another key. */
   signerOf({ signer, signerKey }: SignedCaller): IdentityInfo | undefined {
     const identity = this.#identities.named(signer)
     return identity?.signerKey === signerKey ? identity : undefined

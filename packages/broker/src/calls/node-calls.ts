@@ -48,7 +48,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     access.countRequest(row.aboveLimits === 'allowed')
     countCarriedRecords(access, request)
     const what = `${method.parent.name}/${method.name}`
-    // Long polls are not drained as writes: they end as soon as the node stops.
+    // Shutdown waits for writes in flight, but not for long polls, which end as soon as the node stops.
     const isWrite = !changesNothing(method) && !row.waits
     const { nextTopicId } = context().topics
     const answer = await access
@@ -89,7 +89,10 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   })
 }
 
-/** Whether a request continues a cancellation by prefix, which takes many calls but is listed as one action. */
+/**
+ * Whether a request is a follow-up call of cancelling scheduled records by prefix. The console lists all calls of one
+ * cancellation as one action.
+ */
 function isLaterPortion(request: Message): boolean {
   return isMessage(request, CancelScheduledByPrefixRequestSchema) && (request.partition > 0 || request.after > 0n)
 }

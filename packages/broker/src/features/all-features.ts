@@ -35,8 +35,8 @@ export function createFeatureStates(context: BrokerContext): FeatureStates {
 }
 
 /**
- * Restore rules, from the last feature to the first. That order must not change: all replicas have to get the same
- * entries.
+ * The features' rules for reconciling partitions after a restore, last feature first. That order must not change: all
+ * replicas have to get the same entries.
  */
 export function restoreRules(): readonly RestoreRule[] {
   return FEATURES.toReversed().flatMap(({ restore }) => (typeof restore === 'string' ? [] : [restore]))

@@ -139,7 +139,8 @@ export async function initOrJoin(config: NodeConfig, options: InitOptions = {}):
 export async function joinInstead(config: NodeConfig): Promise<void> {
   const { dataDir } = config
   await whileLocked(config, { expected: { nodeId: config.node } }, async () => {
-    // Another process may have switched the folder first, and the folder id it wrote may already be admitted.
+    // Do nothing if another process has already switched the folder to joining: the cluster may have admitted the
+    // folder id that it wrote.
     if ((await foundingOf(dataDir)).state !== 'prepared') return
     await writeDurably(dataDir, NOTES.firstIdentity, '')
     await writeJoining(dataDir, { folder: randomUUID(), urls: otherUrls(config) })

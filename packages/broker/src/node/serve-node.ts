@@ -37,9 +37,12 @@ export interface ServeHooks {
   readonly onRemoved?: ((error: StartError) => void) | undefined
   /** Ends the wait for other nodes while the cluster is founded or joined. Has no effect once the node serves. */
   readonly signal?: AbortSignal | undefined
-  /** Default: pino on stdout at `log.level`. */
+  /** The node's logger. Default: pino on stdout at `log.level`. */
   readonly log?: Logger | undefined
-  /** The module of the worker thread for compaction, which the command provides. Default: the node's thread compacts. */
+  /**
+   * The module that compaction's worker thread runs, supplied by the CLI. Default: compaction runs on the node's own
+   * thread.
+   */
   readonly foldThread?: URL | undefined
 }
 

@@ -96,8 +96,8 @@ export interface LogWrite {
   /** Commit index known when the write was made. It is stored with the frames and never causes a sync of its own. */
   readonly commit: number
   /**
-   * The log has matched a leader at or above `RecoveredLog.uncertainUntil`: the store forgets that index before it
-   * writes the frames.
+   * Set once the log has caught up with a leader past its uncertain end. The store clears that marker before it writes
+   * the frames.
    */
   readonly clearsUncertain?: boolean
 }

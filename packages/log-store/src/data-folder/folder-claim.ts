@@ -34,7 +34,7 @@ const CREATION_ATTEMPTS_MAX = 10
 
 /** The process named in a lock socket's file name. */
 export interface Claimant {
-  /** The process id in its own container. */
+  /** The process id, as seen inside that process's container. */
   readonly pid: number
   readonly host: string
 }

@@ -11,7 +11,7 @@ const { O_RDONLY, O_DIRECT } = fs.constants
 const ALIGNMENT = 4_096
 const AREA_BYTES = 196_608
 
-/** Aligned memory for one reader at a time. While it is in use, others read through the page cache. */
+/** An aligned buffer for one `O_DIRECT` read at a time. While it is in use, other reads go through the page cache. */
 let area: Uint8Array | undefined
 let isFree = true
 

@@ -11,8 +11,8 @@ import type { DiskFile } from './disk.ts'
 /** Read-ahead chunks are larger by this factor, which makes long reads cheaper. */
 const AHEAD_FACTOR = 2
 /**
- * Maximum bytes between two frames, including the next frame's header. Reading them together with a long frame leaves
- * few bytes to copy to the next buffer.
+ * Upper bound on the bytes from the end of one frame to the end of the next frame's header. Only this much is read
+ * beyond a long frame, so that little must be copied to the next buffer.
  */
 const BETWEEN_BYTES = 4_096
 
@@ -39,7 +39,10 @@ export class FileWindow {
   #start = 0
   #ahead: Ahead | null = null
   #chunksRead = 0
-  /** The length of the longest recent load. A frame that does not fit into the buffer is probably about as long. */
+  /**
+   * Length of the longest range requested recently, as an estimate for the next frame that does not fit into the
+   * buffer.
+   */
   #longestLoad = 0
 
   constructor(file: DiskFile, chunkBytes: number, end: number, readAhead: ReadAhead | null = null) {
@@ -138,7 +141,10 @@ export class FileWindow {
   }
 }
 
-/** Puts `held` in front of the new bytes in `buffer`: in the buffer itself if its headroom is large enough. */
+/**
+ * Prepends the bytes left over from the previous buffer to newly read ones, in place if the new buffer has enough
+ * headroom.
+ */
 function joined(held: Uint8Array, buffer: Uint8Array, headroom: number): Uint8Array {
   if (held.length <= headroom) {
     buffer.set(held, headroom - held.length)

@@ -10,7 +10,7 @@ export const JOURNAL_FRAMES_BYTES_MAX = 1_048_576
 const HEADER_BYTES = 48
 const CLAIM_BYTES = 56
 
-/** States that the log of a replica is durable up to an entry. */
+/** A journal record's statement that the log of one replica is durable up to an entry. */
 export interface JournalClaim {
   readonly group: number
   readonly replicaId: number
@@ -30,7 +30,7 @@ export interface JournalWrite {
 }
 
 export interface StoredClaim extends JournalClaim {
-  /** The encoded frames. Empty if this claim only repeats one from the previous journal record. */
+  /** The encoded frames. Empty if this item only repeats a log end from the previous journal record. */
   readonly frames: Uint8Array
   /** The position of the frames in the file. */
   readonly position: number
@@ -39,7 +39,10 @@ export interface StoredClaim extends JournalClaim {
 export interface JournalRecord {
   readonly number: number
   readonly end: number
-  /** Null if only the journal record's header is valid, which still proves that earlier records were durable. */
+  /**
+   * The log ends and frames in a journal record. Null if only its header is valid, which still proves that earlier
+   * records were durable.
+   */
   readonly claims: readonly StoredClaim[] | null
 }
 

@@ -10,8 +10,8 @@ import { SECTOR_BYTES } from '../disk/disk.ts'
 /** Only rounds up to this size preallocate file space. */
 const ROUND_BYTES_MAX = 20_480
 /**
- * Maximum size of a round plus its preallocated zeroes. It stays below the threshold for direct writes, because the
- * next small rounds would miss the page cache, and a direct write that extends the file delays all others.
+ * Maximum size of a round plus its preallocated zeroes. It stays below the threshold for `O_DIRECT` writes: after such
+ * a write the next small rounds would miss the page cache, and one that extends the file delays all other writes.
  */
 const PREPARING_BYTES_MAX = 65_024
 

@@ -171,7 +171,8 @@ export class VoteFile implements FlushTask {
       this.#nextSlot = slot + 1
       this.#take(slot, newerCopy(a, b))
     }
-    // Blocks are always written as a whole. Unreadable slots keep their content, the others get the newer copy.
+    // Keep the vote file's blocks in memory, since they are always written whole. Unreadable slots keep their bytes;
+    // the others get the newer of their two copies.
     for (let block = 0; block < blocks; block++) {
       this.#blocks.push(padded.slice(2 * block * VOTE_BLOCK_BYTES, (2 * block + 1) * VOTE_BLOCK_BYTES))
     }

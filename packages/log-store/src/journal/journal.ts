@@ -139,7 +139,8 @@ export class Journal {
   /** Queues a write for the journal. Allowed only while {@link hasCapacity}. */
   submit(submission: Submission): void {
     const open = this.#current!
-    // Reserve twice the bytes, because recovery rewrites a checkpointed round that the mark file does not cover yet.
+    // Reserve segment space for twice the bytes: after a crash, recovery writes the frames again if the mark file does
+    // not cover their journal checkpoint yet.
     const checkpointBytes = 2 * submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
     open.checkpointBytes += checkpointBytes
     this.#checkpointBytes += checkpointBytes
@@ -155,7 +156,7 @@ export class Journal {
     this.#state = 'stopped'
     this.refuseWrites()
     if (this.#running !== undefined) await this.#parts.faults.orHalted(this.#running)
-    // A write that has not returned must keep its descriptor.
+    // Leave the journal files open if a write is still running, since it uses one of their descriptors.
     if (this.stuckMs === 0) for (const file of this.#files) await this.#closeFile(file)
   }
 

@@ -36,8 +36,8 @@ export interface Redo {
   readonly commit: number
   readonly ballotTerm: number
   /**
-   * Whether the journal has writes for the log's current generation. The mark file's index may then be ahead of the
-   * last round.
+   * Whether the journal has writes for the log's current generation. The durable index in the mark file may then be
+   * beyond the end of the segments.
    */
   readonly isJournaled: boolean
   /** The log end known to have been durable: from the mark file or the journal, whichever is later. */
@@ -122,7 +122,8 @@ export class StoredJournal {
       if (record.claims === null) continue
       if (position > validEnd) this.damage.push({ path, position: validEnd })
       validEnd = record.end
-      // Each journal record repeats its predecessor's claims, so only older missing records are unattributed losses.
+      // Each journal record repeats its predecessor's log ends. So the affected Raft groups are unknown only for
+      // missing records before that predecessor.
       this.#countUnattributed(record.number - 2)
       this.lastRecord = Math.max(this.lastRecord, record.number)
       for (const claim of record.claims) {

@@ -43,7 +43,7 @@ export class JournaledWrites implements JournalUser {
   /** The journaled frames, kept separately while the tail cache may hold replacements at their indexes. */
   #detached: Frame[] | undefined
   #storedBytes = 0
-  /** The journal waits for the segments to reach this index. */
+  /** A pending journal checkpoint, which completes when the log's segments reach this index. */
   #wanted: { readonly index: number; readonly reached: () => void } | undefined
   /**
    * Whether the last round was large. If so, the journal is bypassed, because another large round would wait for
@@ -185,7 +185,10 @@ export class JournaledWrites implements JournalUser {
   }
 }
 
-/** @returns undefined unless the queue does nothing but append a few ordinary frames after `lastIndex` */
+/**
+ * Collects the queued frames for the journal. Returns undefined unless the queue only appends a few bytes after
+ * `lastIndex`, without votes, configurations or purges.
+ */
 function smallAppends(
   queue: readonly (QueuedWrite | QueuedChange)[],
   lastIndex: number,

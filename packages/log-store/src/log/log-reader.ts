@@ -10,7 +10,7 @@ import type { FrameSearch, SegmentReader } from '../segments/segment-reader.ts'
 import type { ReadableRange } from './log-repair.ts'
 import type { SegmentedGroupLog } from './segmented-group-log.ts'
 
-/** Searches for the first frame after the last one for which `reached` is false. */
+/** A search by offset or time. It finds the frame after the last one that lies before the target. */
 interface Search extends FrameSearch {
   readonly asked: string
   readonly isCompacted: () => boolean
@@ -98,7 +98,8 @@ export class LogReader {
   }
 
   /**
-   * Searches the log's ranges from last to first, until one contains a frame for which `reached` is false.
+   * Searches the log's ranges from last to first, until one contains a frame that lies before the target offset or
+   * time.
    * @returns null if the caller must retry
    */
   async #searchRanges(

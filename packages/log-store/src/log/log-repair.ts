@@ -114,7 +114,8 @@ export class LogRepair implements LogParts {
   }
 
   /**
-   * The position after the frame of an entry in a segment; if the frame cannot be read, the position of the next round.
+   * The file position in a segment after an entry's frame or, if that frame is unreadable, the position of the next
+   * round.
    */
   async endOf(segment: Segment, index: number): Promise<number> {
     const gap = (): SegmentGap | undefined =>
@@ -124,8 +125,8 @@ export class LogRepair implements LogParts {
   }
 
   /**
-   * Reads an entry from the segment that `choose` returns, and chooses again after finding damage. Returns null if
-   * `choose` does.
+   * Reads an entry from the segment or patch that `choose` selects, and selects again if the read finds damage. Returns
+   * null if nothing is selected.
    */
   async #locate(index: number, choose: () => Segment | null): Promise<Located | null> {
     for (;;) {

@@ -27,7 +27,9 @@ export interface LogState {
 
 export interface RecoveredGroup {
   readonly kind: 'log'
-  /** The reliable part of the log. If `rewrite` is set, this is without the last round. */
+  /**
+   * The part of the log that is known to be durable. Excludes the last round if recovery must write that round again.
+   */
   readonly state: LogState
   /** The last round, which must be written again before the log is used. */
   readonly rewrite: Rewrite | null
@@ -42,7 +44,7 @@ export interface RecoveredGroup {
   readonly newborn?: true
 }
 
-/** Frames to write again after `before`. */
+/** Frames that recovery must write again, and the log position that precedes them. */
 export interface Rewrite {
   readonly frames: readonly Frame[]
   readonly before: LogPosition

@@ -73,7 +73,7 @@ export class LogWriter {
     return this.#end
   }
 
-  /** The same as `end`, for readers of {@link LogParts}. */
+  /** The end of the entries that are durable in segments. An alias of `end` that {@link LogParts} requires. */
   get durable(): LogPosition {
     return this.#end
   }
@@ -92,7 +92,7 @@ export class LogWriter {
     return this.#segments
   }
 
-  /** Whether the next append belongs in the newest segment, if that grows by `bytes` first. */
+  /** Whether the newest segment could still take an append after growing by `bytes`, without rolling to a new one. */
   continuesSegment(bytes: number): boolean {
     const last = this.#segments.at(-1)
     if (last === undefined || this.#closed || last.isGone === true) return false
@@ -197,7 +197,7 @@ export class LogWriter {
   }
 
   #needsSegment(truncates: boolean): boolean {
-    // Journaled frames go to the segment for which they were accepted, so that retention finds them there.
+    // Do not roll for journaled frames: retention already counts them as part of the newest segment.
     if (this.#journaledEnd !== undefined) return this.#segments.at(-1)!.isGone === true
     return truncates || !this.continuesSegment(0)
   }
@@ -333,7 +333,10 @@ export class LogWriter {
     return { base, generation, end }
   }
 
-  /** The configuration frames to keep when `frames` follow the entry `keptUpTo`. */
+  /**
+   * The configuration frames to remember after `frames` are written behind entry `keptUpTo`: the newest committed one
+   * and all later ones.
+   */
   #configurationsWith(frames: readonly Frame[], keptUpTo: number, commit: number): readonly Frame[] {
     const fresh = frames.filter(frame => frame.header.kind === FrameKind.configuration)
     const kept = this.#configurations.filter(frame => frame.header.index <= keptUpTo)

@@ -289,7 +289,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   async #flush(): Promise<void> {
-    // The journal may have opened, or taken the queue, while this flush waited for its slot.
+    // While this flush waited to start, the journal may have opened, or may already have taken the queued writes.
     this.#offerToJournal()
     if (!this.dirty) return
     const journaled = this.#journaled

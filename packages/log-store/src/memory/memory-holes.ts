@@ -15,7 +15,10 @@ export function holeAt(holes: readonly Hole[], index: number): Hole | undefined 
   return holes.find(({ before, last }) => before.index < index && index <= last.index)
 }
 
-/** The hole that contains an entry and the next one, so that the position after the entry is unknown. */
+/**
+ * Finds the hole that contains both entry `index` and the next one. The log position between those entries is then
+ * unknown.
+ */
 export function holeAcross(holes: readonly Hole[], index: number): Hole | undefined {
   return holes.find(({ before, last }) => before.index < index && index < last.index)
 }

@@ -84,7 +84,10 @@ function reportMissing(
   else findings.damaged(path, 0, `${FILE_MISSING}; entries ${first} to ${limit} are missing`)
 }
 
-/** @returns the base record to compare with, null if there is none, `gone` if there is nothing to verify */
+/**
+ * Checks a replica's vote slot, base record and segments against each other.
+ * @returns the base record, null if there is no usable one, or `gone` if there is nothing to verify
+ */
 function judgeEvidence(
   { findings, logDir }: VerifyContext,
   { base, folder, segments }: GroupFiles,

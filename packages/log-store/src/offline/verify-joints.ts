@@ -18,7 +18,10 @@ interface Entry {
   readonly end: number
 }
 
-/** @param before null if no segment before this one could be read */
+/**
+ * Verifies that a segment continues its predecessor or the log's base.
+ * @param before the previous segment; null if none could be read
+ */
 export async function verifyJoint(
   context: VerifyContext,
   before: CheckedSegment | null,
@@ -28,7 +31,8 @@ export async function verifyJoint(
   const { findings } = context
   const { header, path } = segment
   const { predecessor } = header
-  // Everything below the log's base was dropped, and without a base there is nothing to compare.
+  // Skip the check if the log's base is unknown, or if the segment starts below it, so that its predecessor was
+  // trimmed.
   if (base === null || header.base.index < base.index) return
   if (header.base.index === base.index) {
     if (!isDeepStrictEqual(header.base, positionOf(base)))

@@ -100,7 +100,10 @@ async function scanOf({ disk }: StoreContext, segment: Segment, limit: number): 
   return scan
 }
 
-/** The last position at or below `limit` that a scan has read, or that is known from a gap. */
+/**
+ * The last log position at or below index `limit` that a segment scan has established, from a frame or from the edge of
+ * an unreadable range.
+ */
 function endWithin({ atLimit, gaps, last }: SegmentScan, limit: number): LogPosition {
   return atLimit ?? gaps.find(gap => gap.before.index < limit && limit < gap.last.index)?.before ?? last
 }

@@ -26,7 +26,10 @@ export interface BeforeLostEvidence {
   /** Generations of the segment before a lost one, and of the lost one. */
   readonly generation: number
   readonly lostGeneration: number
-  /** Whether the lost file exists with a damaged header, and the segment before it contains the entry at its base. */
+  /**
+   * Whether the lost segment's file exists with a damaged header, and the previous segment contains the entry just
+   * before the lost one's first.
+   */
   readonly isReached: boolean
 }
 

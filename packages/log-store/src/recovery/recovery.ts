@@ -32,7 +32,10 @@ import {
 import { recoverSealed, segmentFrom } from './sealed-segments.ts'
 import { type ScannedSegment, scanFile } from './segment-scans.ts'
 
-/** At the end of a reused file, at least this many bytes are searched for further rounds. */
+/**
+ * In a segment written over an older file, recovery searches at least this many bytes past the apparent end for further
+ * rounds.
+ */
 const LOOK_AHEAD_BYTES_MIN = 16 * 1_048_576
 
 export type GroupRecovery =
@@ -162,8 +165,8 @@ async function recoverLog(
     unreadConfiguration: unread,
     ballot,
     commit,
-    // The file of the newest segment may be missing. If someone restores it, it must not have the same generation as
-    // the next one.
+    // Count the generation of a missing newest segment as used. If an operator puts the file back, it must not share a
+    // generation with a segment created since.
     generation: Math.max(named.highestGeneration, lost?.generation ?? 0),
     roundNumber: round?.record.number ?? 0,
     closedByRecovery: (verdict !== 'writeOn' || redo.isJournaled) && lastSegment !== undefined,
@@ -237,8 +240,8 @@ async function scanNewest(
   segments.push(segment)
   const isOfIt = mark?.generation === header.generation && mark.lastIndex > header.base.index
   const durableBefore = isOfIt ? mark.position : 0
-  // Bounds the search for later rounds. To exceed it, damage would have to start after the known durable position and
-  // span more than two rounds.
+  // Limit how far past the apparent log end to search for more rounds. One is missed only if damage starts after the
+  // known durable position and spans more than two rounds.
   const bytes = Math.max(LOOK_AHEAD_BYTES_MIN, 2 * context.limits.roundBytesMax)
   const lookAhead = { bytes, durableEnd: durableBefore, isWhole: isOfIt && cleanStop }
   const scan = await scanFile(context, segment, { durableBefore, lookAhead })
@@ -289,8 +292,8 @@ function removeLastRound(segment: Segment, scan: SegmentScan | null, base: BaseR
 }
 
 /**
- * Merges the rewritten last round and the journaled frames into one round, whose new generation supersedes the
- * journal's frames in the same step that stores them.
+ * Merges the last round, if it must be rewritten, and the journaled frames into one round. That round starts a new
+ * generation, so one atomic write both stores the frames and makes their copies in the journal obsolete.
  */
 function withRedo(lastRound: Rewrite | null, end: LogPosition, redo: Redo): Rewrite | null {
   const frames = [...(lastRound?.frames ?? []), ...redo.frames.map(({ frame }) => frame)]

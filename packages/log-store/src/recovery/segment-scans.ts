@@ -29,7 +29,7 @@ export async function scanFile(
   segment: Segment,
   { durableBefore, sealedBy, lookAhead }: ScanTask,
 ): Promise<ScannedSegment> {
-  // In a reused file, the end of the segment is not known yet.
+  // If the segment was written over an older file, the file size does not show where the segment ends.
   const end = segment.header.recycledBytes > 0 ? Math.min(durableBefore, segment.end) : segment.end
   const from = Math.min(durableBefore, end - limits.recoveryScanBytesMin)
   const sealing = sealedBy === undefined ? {} : { sealedBy }

@@ -5,7 +5,7 @@
 import { decodeFrameHeader, Fifo, type Frame, frameBytes } from '@millrace/record'
 
 export interface RingUser {
-  /** Called just before the ring overwrites the frame at `position`, while it can still be copied. */
+  /** Called just before the ring buffer overwrites the frame at `position`, while it can still be copied. */
   evict(index: number, position: number): void
 }
 

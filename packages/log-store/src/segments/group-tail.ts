@@ -1,34 +1,41 @@
 /**
  * The newest frames of one Raft group, without gaps, up to the end of its log. Each is held by reference or in the
- * node's ring.
+ * node's shared ring buffer.
  *
- * Invariants: a pinned frame stays until it is replaced, so it is copied out of the ring before the ring overwrites it.
- * No view on the ring is returned.
+ * Invariants: a pinned frame (one not yet in the segments) stays until it is replaced, so it is copied out before the
+ * ring buffer overwrites it. No view of the ring buffer is returned.
  */
 import type { Frame } from '@millrace/record'
 import { copyFrames, type FrameRing, type RingUser } from './frame-ring.ts'
 import type { FrameSearch } from './segment-reader.ts'
 
 export interface TailMatch {
-  /** The frame after the last one that fails the search predicate; the oldest searched frame if none fails. */
+  /**
+   * The frame after the last one that lies before the target offset or time; the oldest searched frame if none lies
+   * before it.
+   */
   readonly frame: Frame | undefined
   /**
-   * The search covered the cached frames from this index on, including all pinned ones. Infinity if it covered none.
+   * The search covered the cached frames from this index on, including all that are not in the segments yet. Infinity
+   * if it covered none.
    */
   readonly searchedFrom: number
 }
 
 export class GroupTail implements RingUser {
   readonly #ring: FrameRing
-  /** A frame, or its position in the ring. The slots of dropped frames are empty until they are cleaned up. */
+  /**
+   * Each slot holds a frame, or its position in the ring buffer. The slots of dropped frames are empty until they are
+   * cleaned up.
+   */
   #slots: (Frame | number | undefined)[] = []
   /** Log index of the frame in `#slots[0]`. */
   #origin = 0
   #first = 0
   #pinnedFrom = Number.POSITIVE_INFINITY
-  /** Frames below this index have been offered to the ring. */
+  /** Frames below this index have already been considered for the move to the shared ring buffer. */
   #movedBelow = 0
-  /** Frames below this index are dropped as soon as they are not pinned. */
+  /** Cached frames below this index have expired, and are dropped as soon as they are in the segments. */
   #expiredBelow = 0
 
   constructor(ring: FrameRing) {

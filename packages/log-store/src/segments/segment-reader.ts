@@ -12,15 +12,18 @@ import { type ScanOptions, type SegmentScan, scanSegment } from './segment-scann
 import { SegmentWalk, type Visit, type WalkStart } from './segment-walk.ts'
 
 const INDEXES_MAX = 64
-/** If the last index entry is further from the end than any frame is long, the index file is incomplete. */
+/**
+ * A segment's index file is incomplete if its last entry is more than this far from the segment's end, since no frame
+ * is that long.
+ */
 const INDEX_GAP_BYTES_MAX = 4 * 1_048_576
 
 /** Memory limit for idle segment cursors that a sequential read may resume. Each holds about 1 MiB. */
 const IDLE_WALK_BYTES_MAX = 16 * 1_048_576
 
 /**
- * Read sizes. Searches use small reads, because one ends within an index stride and a read by key searches once per
- * record.
+ * Sizes of file reads. Searches use small ones: a search ends by the next entry of the sparse index, and a read by key
+ * runs one search per record.
  */
 const CHUNK_BYTES = { range: 262_144, search: 32_768 } as const
 
@@ -90,8 +93,8 @@ export class SegmentReader {
   }
 
   /**
-   * The first frame in [from, limit] after the last one for which `reached` is false; undefined if that is the last
-   * frame.
+   * Finds the frame in [from, limit] that follows the last one before the target offset or time. Undefined if the
+   * range's last frame is still before the target.
    */
   async find(segment: Segment, from: number, limit: number, search: FrameSearch): Promise<Frame | undefined> {
     const { entries } = (await this.#indexOf(segment)).index
@@ -126,7 +129,10 @@ export class SegmentReader {
     return this.#files.forget(path)
   }
 
-  /** Starts a walk where the index points, or after the last gap below `from`, whichever is later. */
+  /**
+   * Visits a segment's frames, starting where its sparse index points or after the last unreadable range below entry
+   * `from`, whichever is later.
+   */
   async #walk(
     segment: Segment,
     from: number,

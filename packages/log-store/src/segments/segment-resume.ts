@@ -55,7 +55,10 @@ class ResumePoint {
     this.#segment = segment
   }
 
-  /** Verifies the round at `anchor`, which comes after all entries of `index`. Null if anything is inconsistent. */
+  /**
+   * Verifies that a scan can start at the round at file position `anchor`, given the sparse index of the frames before
+   * it. Returns null if anything is inconsistent.
+   */
   async verify(anchor: number, index: SegmentIndex): Promise<ScanStart | null> {
     const record = await this.#recordAt(anchor)
     const previous = record === null ? null : await this.#recordAt(record.previousPosition)

@@ -52,11 +52,14 @@ export interface SegmentScan {
   readonly stop: ScanStop
   /** The position after the last complete round, where the next one would start. */
   readonly end: number
-  /** The position of the log after the last complete round, or after the last gap if no complete round follows it. */
+  /**
+   * The position of the log after the last complete round, or after the last unreadable range if no complete round
+   * follows it.
+   */
   readonly last: LogPosition
   /**
-   * File position after the last complete round's frames. If a gap comes last, the position of the next round; 0 if
-   * there is neither.
+   * File position after the last complete round's frames. If an unreadable range comes last, the position of the next
+   * round; 0 if there is neither.
    */
   readonly framesEnd: number
   /** The last complete round, or null if none follows the last damaged range. */
@@ -66,9 +69,12 @@ export interface SegmentScan {
   readonly configurations: readonly Frame[]
   /** Unreadable ranges in order, including entries missing at the end of a sealed segment. */
   readonly gaps: readonly SegmentGap[]
-  /** The position of the log at the entry `limit`; null if there is no limit or it was not reached. */
+  /**
+   * The log position after the segment's last live entry; null if that entry was not specified or the scan did not
+   * reach it.
+   */
   readonly atLimit: LogPosition | null
-  /** Record of the newest complete round, or of the round after the last gap if that is newer. */
+  /** Round record of the newest complete round, or of the round after the last unreadable range if that is newer. */
   readonly newest: RoundRecord | null
   /** Number of complete rounds, and of frames. */
   readonly rounds: number
@@ -84,13 +90,19 @@ export interface ScanOptions {
   readonly size?: number
   /** Index of the segment's last live entry. */
   readonly limit?: number
-  /** The entry at `limit`, if it is known from the next segment. Entries that are missing up to there are a gap. */
+  /**
+   * The log position at which the segment ends, if the next segment's header gives it. Entries missing up to there
+   * count as unreadable.
+   */
   readonly sealedBy?: LogPosition
   /** Ends the scan after the first unreadable range. The result's `stop` gives the position at which to resume. */
   readonly untilGap?: boolean
   /** Bytes that are read and processed at a time. Default 1 MiB. */
   readonly chunkBytes?: number
-  /** How far to search for further rounds at the end of a reused file. Default: to the end of the file. */
+  /**
+   * In a segment written over an older file, how far past the apparent end to search for further rounds. Default: to
+   * the end of the file.
+   */
   readonly lookAhead?: LookAhead
 }
 
@@ -101,7 +113,10 @@ export interface ScanOptions {
 export interface LookAhead {
   readonly bytes: number
   readonly durableEnd: number
-  /** Nothing was written after `durableEnd`, so a scan that ends there need not search. */
+  /**
+   * Whether nothing was written after the known durable end, so that a scan that ends there need not search for further
+   * rounds.
+   */
   readonly isWhole: boolean
 }
 
@@ -256,7 +271,7 @@ class SegmentScanner {
     }
   }
 
-  /** At the end of a sealed segment, missing entries are a gap too. */
+  /** Records the entries missing at the end of a sealed segment as an unreadable range. */
   #seal(stop: Exclude<ScanStop, DamagedStop>): void {
     const { sealedBy } = this.#options
     if (sealedBy === undefined || this.#last.index >= sealedBy.index) return
@@ -271,7 +286,10 @@ class SegmentScanner {
     this.#reach(last)
   }
 
-  /** Keeps the valid frames of an incomplete round if they lead to `last`, which proves that they belong to the log. */
+  /**
+   * Keeps the valid frames of an incomplete round if they are consistent with `last`, a position that the log is known
+   * to have reached.
+   */
   #takeBroken(last: LogPosition): void {
     if (this.#broken === null) return
     const { record, frames } = this.#broken
@@ -370,7 +388,7 @@ class SegmentScanner {
   }
 }
 
-/** Whether a log at `from` can have reached `to` later, or is there already. */
+/** Whether log position `to` equals `from`, or could come later in the same log. */
 function leadsTo(from: LogPosition, to: LogPosition): boolean {
   if (from.index === to.index) return from.chain === to.chain
   const rises = from.term <= to.term && from.nextOffset <= to.nextOffset

@@ -25,7 +25,10 @@ import type { IndexEntry } from './segment-index.ts'
  */
 export type Visit = (frame: Frame, end: number) => 'continue' | 'stop' | 'stopBefore'
 
-/** Where a frame or the record of its round starts, and the chain before it. */
+/**
+ * Where to start reading a segment: the file position of a frame or of its round record, and the chain value before
+ * that frame.
+ */
 export type WalkStart = Pick<IndexEntry, 'index' | 'position' | 'chainBefore'>
 
 export class SegmentWalk {

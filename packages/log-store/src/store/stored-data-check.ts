@@ -84,7 +84,8 @@ export class StoredDataCheck {
     progress.bytesTotal = logs.flatMap(sourcesOf).reduce((sum, { end }) => sum + end, 0)
     for (const log of logs) await this.#check(log)
     if (this.#stopped) return
-    // Report the pass as complete, although data written or removed meanwhile makes the two counts differ.
+    // Report all bytes as checked at the end of the pass, although the logs may have grown or shrunk since the total
+    // was computed.
     progress.bytesChecked = progress.bytesTotal
     progress.lastRoundEndedMs = this.#options.clock.wallMs()
   }

@@ -38,7 +38,7 @@ export function handleAppend<P>(s: GroupState<P>, m: AppendRequest<P>): void {
     log.append(m.entries, conflict - m.prevIndex - 1)
   }
   matched(s, last)
-  // The leader may have committed more than it has sent. Beyond `last` the logs may differ.
+  // Commit at most up to this append's last entry: beyond it, this log may differ from the leader's.
   commitTo(s, Math.min(m.commit, last))
   accept(s, m.from, last)
 }
@@ -54,9 +54,8 @@ function replacementStart<P>({ log }: GroupState<P>, m: AppendRequest<P>): LogIn
 }
 
 /**
- * Refuses an append whose previous entry is in a hole, because it is unknown whether the logs agree after the start of
- * the hole. Committed entries always agree: a leader that continues from a commit index inside a hole is answered when
- * the hole is repaired.
+ * Rejects an append whose previous entry is in a hole, because it is unknown whether the logs agree after the start of
+ * the hole. If that entry is at the commit index, the logs do agree, so no response is sent until the hole is repaired.
  */
 function refuseInHole<P>(s: GroupState<P>, m: AppendRequest<P>, hole: HoleRange): void {
   if (m.prevIndex === s.log.commit) return
@@ -93,8 +92,8 @@ function matched<P>(s: GroupState<P>, index: LogIndex): void {
 }
 
 export function handleHeartbeat<P>(s: GroupState<P>, m: Heartbeat): void {
-  // The leader caps the commit index at this follower's known match. If this log may have lost its tail, only the
-  // entries that the leader has matched since then can be committed.
+  // A heartbeat's commit index relies on what this follower once acknowledged. If the log may have lost its tail,
+  // commit only entries that the leader has matched since the loss.
   const lost = s.uncertainUntil !== undefined && m.commit > s.leaderMatch
   commitTo(s, lost ? s.leaderMatch : m.commit)
   s.send({

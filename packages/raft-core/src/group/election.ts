@@ -28,7 +28,7 @@ export function isPromotable<P>(s: GroupState<P>): boolean {
 function refusalToCampaign<P>(s: GroupState<P>, kind: CampaignKind): CampaignRefusal | undefined {
   if (!s.tracker.isVoter(s.id)) return 'notVoter'
   if (s.log.snapshot !== undefined) return 'snapshotPending'
-  // The replica would campaign with an outdated configuration.
+  // With a committed but unapplied configuration change, the replica would campaign with an outdated configuration.
   if (s.log.hasConfigEntry(s.apply.applied, s.log.commit)) return 'unappliedConfigChange'
   if (s.uncertainUntil !== undefined) return 'uncertain'
   // A leader without state machine state could not apply the first entry of its term, and would never accept appends.
@@ -131,7 +131,8 @@ export function handleVoteResponse<P>(s: GroupState<P>, m: VoteResponse): void {
       }
       return
     case 'lost':
-      // A refused pre-vote has no higher term here, because step.ts has handled those.
+      // Stay in the current term: a rejection with a higher term would already have made this replica a follower in
+      // step.ts.
       becomeFollower(s, s.term, NONE)
       return
     case 'pending':

@@ -22,8 +22,8 @@ export function handleAppendResponse<P>(s: GroupState<P>, m: AppendResponse): vo
 }
 
 function handleRefusal<P>(s: GroupState<P>, m: AppendResponse, progress: Progress): void {
-  // The highest index at which this log may agree with one that has hintTerm at hintIndex. Skips terms that the peer
-  // never had.
+  // Find the highest index at which this log may agree with the peer's, given the peer's conflict hint. This skips
+  // terms that the peer never had.
   const hint = m.hintTerm > 0 ? s.log.agreementHint(m.hintIndex, m.hintTerm).index : m.hintIndex
   if (m.lostTail === true) resetMatch(progress, Math.min(hint, m.index))
   else if (!progress.reject(m.index, hint)) return
@@ -95,8 +95,8 @@ export function handleUnreachable<P>(s: GroupState<P>, peer: ReplicaId): void {
 }
 
 /**
- * Handles the end of a snapshot transfer. Nothing more is sent until the peer answers (`finished`), or until its next
- * heartbeat (`failed`), because a new attempt would fail as well.
+ * Handles the end of a snapshot transfer. After a success, replication pauses until the peer responds. After a failure,
+ * it pauses until the next heartbeat response, because an immediate retry would fail too.
  */
 export function handleSnapshotStatus<P>(s: GroupState<P>, peer: ReplicaId, status: 'finished' | 'failed'): void {
   const progress = s.tracker.progress.get(peer)

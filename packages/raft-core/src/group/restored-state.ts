@@ -33,7 +33,8 @@ export function skipHoles<P>(s: GroupState<P>): void {
   const { restored } = s
   if (restored === undefined || s.log.snapshot !== undefined) return
   for (let hole = nextHole(s, restored); hole !== undefined; hole = nextHole(s, restored)) skipHole(s, restored, hole)
-  // If the restored state has no newer configuration, unreadable entries up to its index cannot hide one.
+  // If the state copied from another replica has no newer configuration than this replica knows, no hole up to that
+  // state's index can contain one.
   if (restored.configurationIndex <= s.history.newestIndex) s.log.holes.configurationKnownAt(restored.index)
   if (s.apply.applied >= restored.index) s.restored = undefined
 }

@@ -68,12 +68,13 @@ export function becomeLeader<P>(s: GroupState<P>): void {
   reset(s, s.term)
   s.leader = s.id
   s.role = 'leader'
-  // A candidate is a voter, and its configuration does not change during the campaign, because no change was waiting to
-  // be applied.
+  // The leader's own progress entry exists: a candidate is a voter, and its configuration cannot change during the
+  // campaign, because no change was waiting to be applied.
   const own = s.tracker.progress.get(s.id)!
   own.becomeReplicate()
   own.recentActive = true
-  // The log may have an unapplied change. Waiting until everything is applied costs less than searching for it.
+  // The log may hold an unapplied configuration change. Refusing new changes until the whole log is applied is cheaper
+  // than searching for one.
   s.pendingConfigIndex = s.log.lastIndex
   s.trace({ type: 'becameLeader', id: s.id, term: s.term })
   s.finalizingIndex = appendEmpty(s)

@@ -194,7 +194,8 @@ function answerLowerTerm<P>(s: GroupState<P>, m: Message<P>): void {
   } else if (m.type === 'preVote') {
     refuseVote(s, m.from, 'preVoteResponse')
   } else if (m.type === 'preVoteResponse' || m.type === 'voteResponse') {
-    // A refused pre-vote does not raise the term, so replicas that refuse may stay in an earlier term.
+    // Use the committed entry named in a vote rejection despite its earlier term: pre-votes do not raise terms, so the
+    // rejecting replica may never reach this one's.
     learnCommitted(s, m)
   }
 }

@@ -13,9 +13,10 @@ import { skipHoles } from './restored-state.ts'
 import { resolveUncertainty } from './uncertain-log.ts'
 
 /**
- * A write is durable. Entries from a write of an earlier term do not count as durable, even if the log has the same
- * (index, term) now: they may have been replaced and restored by writes that have not ended. The task with the new term
- * confirms the end of the log again. A snapshot has committed state in any term.
+ * Handles a completed storage write. A write submitted in an earlier term does not make entries durable, even if the
+ * log has the same (index, term) now: they may have been replaced and restored by writes still in flight. The write
+ * that stores the new term confirms the log end again. An installed snapshot counts in any term, because it holds only
+ * committed state.
  */
 export function handleStorageAppended<P>(s: GroupState<P>, m: StorageAppended<P>): void {
   if (m.term === s.term && m.index !== 0) s.log.durableTo({ index: m.index, term: m.logTerm })

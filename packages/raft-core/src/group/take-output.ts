@@ -109,7 +109,8 @@ function takeApplyTask<P>(s: GroupState<P>): ApplyTask<P> | undefined {
   else entries = s.fetchedForApply!.entries
   s.fetchedForApply = undefined
   const last = entries[entries.length - 1]!.index
-  // A batch that ends only because its fetch ended has not hit the byte limit, so it must not pause apply.
+  // Entries fetched from storage may stop short of the commit index without having hit the byte limit, so that alone
+  // must not pause further apply tasks.
   s.apply.handedOut(last, bytesOf(entries), from >= s.log.window.first ? appliable : last)
   const response = { type: 'storageApplied', from: s.id, to: s.id, term: s.term, entries } as const
   return { entries, responses: [response] }

@@ -15,7 +15,10 @@ export type Input<P = unknown> =
   | { readonly type: 'proposeConfigChange'; readonly change: ConfigChange; readonly payload?: P | null }
   /** Requests a linearizable read. The answer is a `ReadState` with the same `context`. */
   | { readonly type: 'readIndex'; readonly context: number; readonly nowMs?: number }
-  /** Switches to `readMode: 'lease'`. A new replica only knows that it needs this when it has its configuration. */
+  /**
+   * Enables lease reads at run time, because a new replica learns only from its configuration that the Raft group uses
+   * them.
+   */
   | { readonly type: 'leaseReads' }
   | { readonly type: 'transferLeader'; readonly target: ReplicaId }
   | { readonly type: 'campaign' }
@@ -28,8 +31,8 @@ export type Input<P = unknown> =
   | { readonly type: 'fetchFailed'; readonly request: FetchRequest; readonly reason: 'compacted' | 'damaged' | 'io' }
   /**
    * The caller has removed the log up to and including `index`, so that (index, term) is its new base. `configuration`
-   * is in force at `index`, since `configurationIndex`. It is only needed when changes between the base and the applied
-   * index at the start were removed, because the core does not know those.
+   * is in force at `index`, since `configurationIndex`. It is needed only if the removed entries include configuration
+   * changes that were applied before this replica started, because the core never saw those.
    */
   | {
       readonly type: 'compacted'

@@ -31,7 +31,8 @@ export class ApplyCursor {
   handedOut(index: LogIndex, bytes: number, appliable: LogIndex): void {
     this.applying = index
     this.#bytes += bytes
-    // A task that stops short of `appliable` has hit the byte limit, even if another small entry would fit.
+    // An apply task that leaves out entries that are ready has hit the byte limit, even if another small entry would
+    // fit.
     this.#paused = this.#bytes >= this.#bytesMax || index < appliable
   }
 

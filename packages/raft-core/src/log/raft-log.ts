@@ -100,7 +100,10 @@ export class RaftLog<P> {
     return { index: Math.max(0, this.base.index - 1), term: 0 }
   }
 
-  /** Terms in a hole may be higher than that of the entry before it, so that entry is the last one that may agree. */
+  /**
+   * Moves a conflict hint out of a hole with unknown terms. Those terms may be too high to match, so the hint becomes
+   * the entry before the hole.
+   */
   #outsideHole(hint: EntryId): EntryId {
     const hole = this.holes.hidingTerm(hint.index)
     return hole === undefined ? hint : { index: hole.first - 1, term: this.term(hole.first - 1)! }

@@ -25,7 +25,8 @@ export class ConfigurationHistory {
   constructor(initial: InitialState<unknown>) {
     const { base, baseConfiguration, baseConfigurationIndex, configuration, configurationIndex, applied } = initial
     if (baseConfiguration !== undefined && configurationIndex > base.index) {
-      // Every change above `applied` will be applied, and recorded then.
+      // If nothing above the base is applied yet, every later configuration change will be recorded when it is applied.
+      // Otherwise the base's configuration is known to hold only at the base.
       const until = applied <= base.index ? Number.POSITIVE_INFINITY : base.index
       this.record({ index: baseConfigurationIndex ?? base.index, configuration: baseConfiguration }, until)
     }

@@ -45,7 +45,8 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // Assumes that the snapshot has arrived. The next probe finds out.
+    // After sending a snapshot, assume that the peer has it and probe from there. The response shows whether that is
+    // true.
     const next = this.state === 'snapshot' ? Math.max(this.match + 1, this.pendingSnapshot + 1) : this.match + 1
     this.#enter('probe', next)
     this.sentCommit = Math.min(this.sentCommit, this.next - 1)
@@ -114,7 +115,7 @@ export class Progress {
     if (this.state === 'replicate') {
       this.next = this.match + 1
     } else {
-      // In other states there is one message at a time, so a refusal of any other index is outdated.
+      // Outside the `replicate` state only one append is in flight, so a rejection of any other index is stale.
       if (this.next - 1 !== rejected) return false
       this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
       this.flowPaused = false

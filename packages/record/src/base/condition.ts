@@ -6,10 +6,8 @@
  *     arrived.notify()
  *
  * Each wait ends once, on its condition, timeout or signal, and leaves no timer or listener behind. A wait whose
- * condition
- * already holds still yields to the event loop, so that a loop without progress cannot block the process. If that is
- * too
- * slow, check the condition before waiting.
+ * condition already holds still yields to the event loop, so that a loop without progress cannot block the process. If
+ * that is too slow, check the condition before waiting.
  */
 import { clearTimeout, nextTurn, setTimeout } from './real-timers.ts'
 

@@ -26,7 +26,10 @@ export function setInterval(run: () => void, periodMs: number): Timer {
   return periodMs > TIMER_MS_MAX ? startLongInterval(run, periodMs) : startInterval(run, periodMs)
 }
 
-/** Divides the period into equal parts, so that it remains one timer, which can be cleared at any time. */
+/**
+ * Runs an interval that is too long for a native timer, by counting equal shorter ticks. It remains a single timer,
+ * which can be cleared at any time.
+ */
 function startLongInterval(run: () => void, periodMs: number): Timer {
   const parts = Math.ceil(periodMs / TIMER_MS_MAX)
   const partMs = Number.isFinite(periodMs) ? Math.floor(periodMs / parts) : TIMER_MS_MAX

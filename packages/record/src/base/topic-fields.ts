@@ -104,7 +104,8 @@ export function topicConfigJson({ retention, ...others }: TopicSettings): TopicC
 
 /** Explains how an existing topic's settings differ from the requested ones. Undefined if they match. */
 export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
-  // With `retention: 'consumed'` both limits are 0, but records are still removed, so it matches no requested limit.
+  // A topic with `retention: 'consumed'` matches no requested time or size limit: both are 0 (unlimited), yet its
+  // records are still removed.
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
   const others =
     otherValues(TOPIC_FIELDS, wanted, { ...OMITTED_SETTINGS, ...found }) || (isConsumed && 'retention consumed')

@@ -33,7 +33,7 @@ export const FrameKind = {
   logStart: 5,
   /** Marks an earlier range of unreadable or unappliable entries as abandoned by an operator. */
   lostRange: 6,
-  /** A consumer group claims or commits its cursor. */
+  /** Changes to the state of a partition's consumer groups, such as hand-outs and settlements. */
   cursor: 7,
   /** Begins a segment on every replica, so that a trim up to it removes all bytes of earlier entries. */
   purge: 8,

@@ -9,7 +9,8 @@ const FIELD_BYTES = 3
 
 /**
  * Appends the Kafka compression type to a record set.
- * @param set the builder's output, which has space for this field within the size limit if it has no content type
+ * @param set an encoded record set. If it has no content type, the builder has left space for this field within the
+ * size limit
  * @param compression 1 to 7
  */
 export function withKafkaCompression(set: Uint8Array, compression: number): Uint8Array {

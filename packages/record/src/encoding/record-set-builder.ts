@@ -61,10 +61,10 @@ export class RecordSetBuilder {
   readonly #timeStepMax: number
   /** The longest deduplication window among the set's records. */
   #idWindowMs = 0
-  /** The numbers of the scheduled records that this set releases, one per record. */
+  /** The sequence numbers of the scheduled records that this set releases, one per record. */
   readonly #released = new ByteSink()
   readonly #streamStates = new ByteSink()
-  /** The number of each flow in `#flowNames`. */
+  /** Each flow's number in the record set's table of flow names. */
   readonly #flows = new Map<string, number>()
   readonly #flowNames = new ByteSink()
   readonly #flowIndexes = new ByteSink()

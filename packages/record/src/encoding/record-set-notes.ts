@@ -9,7 +9,7 @@ export interface RecordSetNotes {
   /** Each record's deduplication id, if it has one. Absent if no record does. */
   readonly ids?: readonly (Uint8Array | undefined)[]
   readonly idWindowMs: number
-  /** The numbers of the scheduled records that the set releases. */
+  /** The sequence numbers of the scheduled records that the set releases. */
   readonly released: readonly number[]
 }
 

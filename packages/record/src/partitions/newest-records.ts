@@ -39,7 +39,7 @@ export async function newestRecords(
   const countFrom = (offsets: readonly number[]): number =>
     ranges.reduce((sum, { end }, i) => sum + end - offsets[i]!, 0)
 
-  // There are at least `count` records from `early` on, and fewer from `late` on.
+  // Search invariant: at least `count` records were appended since the early time bound, and fewer since the late one.
   let early: Bound = { timeMs: 0, offsets: ranges.map(({ first }) => first) }
   let late: Bound = { timeMs: Number.MAX_SAFE_INTEGER, offsets: ranges.map(({ end }) => end) }
   if (countFrom(early.offsets) <= count) return early.offsets
@@ -63,8 +63,8 @@ interface Bound {
 }
 
 /**
- * Whether the records between the bounds are all in one partition, where offsets decide which are newer, or of one
- * millisecond.
+ * Whether the search by time can stop: the records between its two bounds share one millisecond, or lie in one
+ * partition, where offsets order them.
  */
 function isDecided(early: Bound, late: Bound): boolean {
   const differing = early.offsets.filter((offset, i) => offset < late.offsets[i]!).length

@@ -9,7 +9,7 @@ export interface Account {
   readonly issuer: string
   /** Display name, or '' if the token has none. Never use it for access decisions: users may be able to change it. */
   readonly username: string
-  /** Empty if the token matches no line of the provider's `permissions`. */
+  /** The account's grants. Empty if the token matches no rule in the OpenID provider's `permissions` setting. */
   readonly grants: readonly GrantInfo[]
   /** If there are no grants, describes the token's values for the claims that `permissions` tests. Otherwise ''. */
   readonly mismatch: string

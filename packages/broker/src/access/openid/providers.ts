@@ -172,7 +172,8 @@ async function keyOf(provider: Provider, token: string, header: DecodedJwt['head
   if (renewed !== undefined) return renewed
   const { kid } = header
   const { awaySinceMs } = keys
-  // A slow provider may be about to send another key under this `kid`.
+  // If the key fetch is merely slow, do not declare the token invalid: the provider may be about to send a new key with
+  // the token's key id.
   const isSlow = fetched === 'late' && awaySinceMs === undefined
   if (!isSlow && kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
     return invalid(`its signature does not fit key ${shown(kid)} of ${issuer}: the token was changed, or the key was`)

@@ -96,7 +96,8 @@ function readVariables(env: Readonly<Record<string, string | undefined>>, given:
     const name = byVariable.get(variable)
     if (name === undefined && ofServices.has(variable)) continue
     if (name === undefined) throw unknownName('variable', variable, [...byVariable.keys()])
-    // An earlier version may have created a data folder whose name includes the variable's quotes or newline.
+    // Keep quotes and newlines in `dataDir` if a folder of exactly that name exists: an earlier version, which did not
+    // strip them, may have created it.
     const isFolder = name === 'dataDir' && existsSync(value)
     put(given, name, isFolder ? value : variableText(value), variable)
   }

@@ -8,7 +8,10 @@ export interface ClusterNodeConfig {
   readonly clientUrl: string
   /** `host:port` of the node's peer port. */
   readonly peerAddress: string
-  /** `host:port` at which Kafka clients reach the node. Absent: the host of `clientUrl`, and the Kafka port of each node. */
+  /**
+   * `host:port` at which Kafka clients reach the node. Default: the host of its `clientUrl`, with the local node's
+   * Kafka port.
+   */
   readonly kafkaAddress?: string | undefined
 }
 

@@ -105,7 +105,10 @@ export function certifiedClusterId({ tls, node }: Pick<NodeConfig, 'tls' | 'node
   return clusterId
 }
 
-/** The number of the node that `tls.cert` names; undefined if there is none. The start reports files that cannot be used. */
+/**
+ * The node id in the certificate `tls.cert`. Undefined if there is none or the files are unusable, which node startup
+ * reports.
+ */
 export function certifiedNumber(tls: TlsConfig): number | undefined {
   if (tls.cert === '') return undefined
   try {

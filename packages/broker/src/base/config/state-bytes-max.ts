@@ -3,8 +3,8 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
 /**
- * State gets a quarter of the memory: reserves and per-replica shares may double that, and calls may hold another
- * quarter.
+ * By default, replica state gets a quarter of the memory. Permitted overdrafts may double that, and calls in flight may
+ * hold another quarter.
  */
 const MEMORY_SHARE = 1 / 4
 /** Maximum size of V8's young generation, which counts towards the heap limit but cannot hold long-lived state. */

@@ -150,7 +150,7 @@ function* writeJsonField(message: ReflectMessage, field: DescField, chunks: Chun
   else yield* writeJsonValue(message.get(field) as Bulk, chunks)
 }
 
-/** @param list must not be empty */
+/** Writes a repeated field as a JSON array. The list must not be empty. */
 function* writeJsonList(message: ReflectMessage, list: List, chunks: Chunks): Steps<void> {
   let before = '['
   for (const part of partsOf(message, list)) {
@@ -163,7 +163,7 @@ function* writeJsonList(message: ReflectMessage, list: List, chunks: Chunks): St
   chunks.add(']')
 }
 
-/** @param map must not be empty */
+/** Writes a map field as a JSON object. The map must not be empty. */
 function* writeJsonMap(map: ReflectMap, chunks: Chunks): Steps<void> {
   let before = '{'
   for (const [key, value] of map) {

@@ -53,7 +53,7 @@ class Grammar {
   readonly #closers: string[] = []
   #mayClose = false
 
-  /** Returns false, and changes nothing, if the token cannot follow its predecessors. */
+  /** Consumes the next JSON token. Returns false, and changes nothing, if the grammar does not allow it here. */
   accept(token: string): boolean {
     const next = this.#after(token)
     if (next === undefined) return false

@@ -86,7 +86,7 @@ export function* parseJsonSliced(json: string, depth: number = 0): Steps<unknown
   const inner = text.slice(1, -1)
   if (inner.trim() === '') return JSON.parse(brackets)
   const isArray = brackets === '[]'
-  /** Items of the array, or entries of the object. */
+  /** The array items or object entries parsed so far. */
   const parts: unknown[] = []
   for (const run of runsOf(inner)) {
     yield

@@ -9,7 +9,10 @@ const SESSION_WINDOW_BYTES = 16 * 1_048_576
 
 /** Unsent bytes per connection above which each stream may queue only one small chunk at a time. */
 const QUEUE_BYTES_MAX = 16 * 1_048_576
-/** Memory per stream beyond the connection's queue limit: two chunks plus Node's own overhead. */
+/**
+ * Memory that each HTTP/2 stream may still use once its connection's send queue is full: two chunks plus Node's own
+ * overhead.
+ */
 const STREAM_BYTES_MAX = 2 * PIECE_BYTES + 32_768
 
 const queues = new WeakMap<Http2Session, ConnectionQueue>()

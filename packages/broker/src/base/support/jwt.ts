@@ -30,8 +30,9 @@ export function decodedJwt(token: string): DecodedJwt | undefined {
 }
 
 /**
- * @param key returns the verification key, or throws a `JOSEError` if there is none. It is resolved here because jose
- * copies the header for a key callback, and a deeply nested header would overflow the stack
+ * Verifies a JWT's signature.
+ * @param key returns the verification key, or throws a `JOSEError` if there is none. It is not passed to the jose
+ * library as a callback: jose would then copy the token's header, and a deeply nested one would overflow the stack
  */
 export async function isSignedBy(
   token: string,

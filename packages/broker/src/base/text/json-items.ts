@@ -37,7 +37,7 @@ const KIND_OF_BYTE: readonly Kind[] = Array.from(
   (_, byte) => KINDS[String.fromCharCode(byte)] ?? 'scalar',
 )
 
-/** Whether the byte that ends a record belongs to it. */
+/** Whether a record ends before or after the current byte. */
 type End = 'before' | 'after'
 
 export class JsonItems implements Splitter {
@@ -92,7 +92,7 @@ export class JsonItems implements Splitter {
     if (this.#depth > 0) throw this.#error('is not complete: a closing bracket is missing')
   }
 
-  /** Handles a byte outside of all values. Returns whether it is the first one of a record. */
+  /** Handles a byte between top-level JSON values. Returns whether the byte starts a record. */
   #begin(byte: number): boolean {
     const kind = KIND_OF_BYTE[byte]!
     if (kind === 'blank') return false

@@ -68,7 +68,7 @@ function firstLine(text: Buffer): Buffer | undefined {
   return ends.length === 0 ? undefined : text.subarray(begin, Math.min(...ends))
 }
 
-/** Whether a line begins a JSON value that continues on the next one. A line that is not JSON does not. */
+/** Whether a line begins a JSON value that continues on the next line. False for a line that is not JSON. */
 function isUnfinished(line: Buffer): boolean {
   const items = new JsonItems({ recordBytesMax: line.length })
   try {

@@ -53,9 +53,7 @@ export function describeOtherText(likely: LikelyEncoding | undefined): string {
   return `is not UTF-8 but probably ${likely.name}, which reads "${likely.word}"`
 }
 
-/**
- * The text, or an empty string where the bytes are not valid in this encoding. The sample may end within a character.
- */
+/** Decodes a sample, which may end within a character. Returns '' if the bytes are not valid in the encoding. */
 function decoded(sample: Uint8Array, encoding: string): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(sample, { stream: true })

@@ -79,7 +79,7 @@ export class LineSplitter implements Splitter {
   }
 
   #cut(piece: Buffer, records: Buffer[]): void {
-    // Text that was held before CR was known to end lines still has to be split.
+    // If lines end with CR, also split the text that was buffered while the line ending was still unknown.
     const chunk = this.#end === CR ? this.#withLf(this.#unfinished.take(piece)) : piece
     const delimiter = this.#end === NUL ? NUL : LF
     let start = 0

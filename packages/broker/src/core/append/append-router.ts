@@ -94,7 +94,8 @@ function appendLocally(
   const late = () => new MillraceError('APPEND_TIMEOUT', `no commit within the time limit on node ${context.nodeId}`)
   const gone = () => new MillraceError('CANCELLED', 'the caller gave up while the append was in flight')
   const cutoffs: Cutoff[] = [{ deadline, error: late }]
-  // An append that begins after its signal has fired still reports its result.
+  // Only an abort during the append cancels the wait. If the signal had already fired, the append's result is still
+  // reported.
   if (!signal.aborted) cutoffs.push({ signal, error: gone })
   const appended = new Promise<Appended>((stored, failed) => {
     if (batch.isCommand === true) scheduleCounted(context, partition, batch, { stored, failed }).catch(failed)

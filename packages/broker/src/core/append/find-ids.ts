@@ -26,7 +26,8 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
     return { topic, requests: new Map([[request.partition, request]]) }
   },
   handle: async (context, local, question) => {
-    // Catch up with the catalogue, so that this node also knows that keys have moved to the requesting partition.
+    // Catch up with the catalogue if the requesting partition is new to this node, so that the node knows that some
+    // keys now map to that partition.
     await findTopic(context, question.topic, 0n, question.from)
     const known = []
     const flows: Record<number, string> = {}

@@ -66,7 +66,7 @@ export function withShortLists(error: unknown): unknown {
   const { code, message, details } = error
   const lists = LISTS.filter(name => name in details).map(name => ({ name, text: String(details[name]) }))
   if (lists.reduce((sum, { text }) => sum + text.length, 0) <= LIST_CHARS_MAX) return error
-  // Each item takes at least one character, so the character limit also bounds the split.
+  // No more items than characters can fit, so stop splitting each list after that many items.
   const items = lists.map(({ text }) => text.split(',', LIST_CHARS_MAX))
   const charsAt = (at: number): number => items.reduce((sum, list) => sum + (list[at]?.length ?? 0) + 1, 0)
   let count = 0

@@ -167,8 +167,8 @@ function producerPosition(wire: WireProducer | undefined): ProducerPosition | un
   if (wire.id.length !== 16) {
     throw new MillraceError('INVALID_ARGUMENT', `producer.id: must have 16 bytes, not ${wire.id.length}`)
   }
-  // The producer table keeps the id for longer than the request, whose memory may be reused for the frame. So the id is
-  // copied; `slice` of a Buffer would be a view.
+  // Copy the producer id: the partition retains it, while the request's memory may be reused for the frame. `slice` of
+  // a Buffer would only be a view.
   return {
     id: new Uint8Array(wire.id),
     epoch: wire.epoch,

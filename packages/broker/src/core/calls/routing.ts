@@ -84,7 +84,7 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
   })
 }
 
-/** Only a confirmed leader may call an offset out of range: a deposed one lacks its successor's records. */
+/** Confirms leadership before reporting OFFSET_OUT_OF_RANGE, because a deposed leader lacks its successor's records. */
 async function withConfirmedRange<T>(partition: Partition, handle: () => Promise<T>): Promise<T> {
   const { term } = partition
   try {

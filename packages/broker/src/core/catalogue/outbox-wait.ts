@@ -48,7 +48,10 @@ export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.
   }
 }
 
-/** Shortens the deadline, so that the time allowed for draining outboxes is not spent on a leaderless catalogue. */
+/**
+ * Gives the topic deletion its own, shorter deadline. If the catalogue has no leader, the call would otherwise also
+ * wait out the time allowed for draining outboxes.
+ */
 function forDeletion(call: RoutedCall<DeleteTopic>): RoutedCall<DeleteTopic> {
   const deadline = Math.min(call.deadline, performance.now() + DELETION_MS)
   const timeoutMs = (): number => Math.max(1, Math.floor(deadline - performance.now()))

@@ -54,7 +54,8 @@ export function topicReplaced(name: string, ids: { readonly id: number; readonly
 }
 
 /**
- * Makes TOPIC_REPLACED retryable if this node's stale catalogue caused it, by resolving the name to the deleted topic.
+ * Makes TOPIC_REPLACED retryable if the cause was that this node's stale catalogue resolved the name to the deleted
+ * topic.
  *
  * @param nextTopicId the local catalogue's next topic id when the request arrived
  */
@@ -82,7 +83,10 @@ export async function catchUp({ topics, stopping, nodeId }: LookupContext): Prom
   }
 }
 
-/** Waits for `Topics.knowsLineage` and returns it. Gives up before the SDK would fail over to another node. */
+/**
+ * Waits until this node knows the cluster's history of restores and recoveries, and returns whether it does. Times out
+ * before the SDK would fail over to another node.
+ */
 export async function awaitLineage({ topics, stopping }: LookupContext): Promise<boolean> {
   const deadline = performance.now() + LINEAGE_MS
   while (!topics.knowsLineage && !stopping.aborted && performance.now() < deadline) await sleep(10, stopping)

@@ -19,7 +19,8 @@ export const trimPartition: PartitionMethod<typeof TopicService.method.trimParti
     return { topic, requests: new Map([[request.partition, { ...request, topicId: BigInt(topic.id) }]]) }
   },
   handle: async (context, partition, { topic: name, topicId, beforeOffset, force }) => {
-    // This node may not know a new consumer group yet. Even a forced trim needs it, so that it counts its lost records.
+    // Catch up with the catalogue to learn of new consumer groups. Even a forced trim must know them, so that each
+    // group counts the records that it loses.
     await catchUp(context)
     const topic = await findTopic(context, name, topicId)
     const offset = Number(beforeOffset)

@@ -57,7 +57,7 @@ export interface RoutedCall<M extends DescMethodUnary> extends HandledCall {
 
 interface PassOptions {
   readonly signal?: AbortSignal
-  /** Default: the time left until the call's deadline. */
+  /** Timeout of the forwarded request. Default: the time left until the call's deadline. */
   readonly timeoutMs?: number
   /** Whether to send the call with `Forwarder.runInBackground`, exempt from the forwarding limits. */
   readonly isBackground?: boolean

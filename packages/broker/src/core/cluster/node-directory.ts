@@ -68,8 +68,8 @@ interface Connection {
 }
 
 /**
- * The subset of `NodeTls` that the directory uses. `NodeTls` refers to Node's types, which the published types must not
- * need.
+ * The TLS functions needed to address other nodes. Declared apart from `NodeTls`, because the published types must not
+ * depend on Node's types.
  */
 export interface DirectoryTls {
   advertisedUrl(url: string): string

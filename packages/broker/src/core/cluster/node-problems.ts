@@ -67,7 +67,10 @@ function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
   return [{ code: 'DISK_STUCK', message }]
 }
 
-/** Reports a full state memory budget. Leaders on other nodes depend on these codes; see `peerMemoryLevel`. */
+/**
+ * Reports that the memory budget for replica state is full. Leaders on other nodes derive this node's memory pressure
+ * from the problem code.
+ */
 function fullMemory({ topics: { memory } }: BrokerContext): readonly NodeProblem[] {
   const { level } = memory
   if (level === 'free') return []

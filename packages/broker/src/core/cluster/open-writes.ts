@@ -43,7 +43,7 @@ export class OpenWrites {
   }
 
   /**
-   * Drains writes at shutdown, including those that already received requests still start. Resolves `answerMs` after
+   * Waits at shutdown for the writes in flight, including those that start during the wait. Resolves `answerMs` after
    * the last write ends, or earlier if the ports have closed. Writes still in flight after `limitMs` fail with outcome
    * `unknown`.
    */

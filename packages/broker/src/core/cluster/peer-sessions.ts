@@ -41,7 +41,7 @@ export class PeerSessions extends Http2SessionManager {
   override async request(
     ...[method, path, headers, options]: Parameters<Http2SessionManager['request']>
   ): Promise<ClientHttp2Stream> {
-    // Node omits the brackets of an IPv6 address, and the other node refuses such a request.
+    // Set `:authority` explicitly: Node.js omits the brackets of an IPv6 address, and the peer rejects such a request.
     const { host } = new URL(this.authority)
     const stream = await super.request(method, path, { ':authority': host, ...headers }, options)
     const { session } = stream

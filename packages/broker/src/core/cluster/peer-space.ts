@@ -3,7 +3,10 @@ import type { MemoryLevel } from '@millrace/topics'
 import type { NodeDirectory } from './node-directory.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
-/** Free space needed, relative to the reserve. With less, the node would soon hand the leaderships over again. */
+/**
+ * Free disk space that a node needs to take over leaderships, as a multiple of the level at which it refuses appends.
+ * With less, it would soon hand them over again.
+ */
 const FREE_PER_RESERVE = 1.25
 
 /** @throws MillraceError, ConnectError if the node does not answer within 2 s */

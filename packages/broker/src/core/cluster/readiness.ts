@@ -32,7 +32,7 @@ export class Readiness {
   #caughtUp = false
   #starting: StartingReplicas | undefined
   #wasReady = false
-  /** Reasons for not being ready, each removed when its promise settles. */
+  /** Reasons why the node is not ready. Each is removed when the work that it describes has ended. */
   readonly #waiting = new Set<string>()
 
   constructor(options: ReadinessOptions) {

@@ -40,7 +40,7 @@ async function isOutOfAllGroups(directory: Clients): Promise<boolean> {
   const groups = new Set(led.map(({ group }) => group))
   return (
     members.groups.every(({ group }) => groups.has(group)) &&
-    // Until the membership is final, a restarting replica may still need this node's vote.
+    // Until a Raft group's membership change is final, a restarting replica may still need the removed node's vote.
     led.every(({ membersFinalUpTo }) => membersFinalUpTo !== 0) &&
     !led.some(({ followers }) => followers.some(({ node }) => node === directory.self))
   )

@@ -8,7 +8,7 @@ import type { NodeTls } from '../../base/config/node-tls.ts'
 /** Message size limit, larger than any backup chunk, which may be one maximum-size frame. */
 const MESSAGE_BYTES_MAX = 64 * 1_048_576
 
-/** @param credentials their headers are re-read for each call */
+/** Creates a ClusterService client, which re-reads the credentials' headers for each call. */
 export function clusterClient(url: string, credentials: Credentials): Client<typeof ClusterService> {
   return createClient(ClusterService, transportTo(url, credentials))
 }

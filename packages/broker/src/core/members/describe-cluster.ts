@@ -6,8 +6,8 @@ import { awaitLineage } from '../catalogue/topic-lookup.ts'
 import { type BrokerContext, PROTOCOL_MAX, PROTOCOL_MIN } from '../cluster/broker-context.ts'
 
 /**
- * Waits until this node knows the cluster's origin id before responding, because clients keep the first one they
- * receive.
+ * Describes the cluster. First waits to learn the id that the cluster had before any restore, because clients keep the
+ * first such id that they receive.
  */
 export async function describeClusterForClient(context: BrokerContext): Promise<DescribeClusterResponse> {
   await awaitLineage(context)

@@ -10,9 +10,10 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   checkPartition(info, partition)
   const { topics, directory, nodeId, log } = context
   const replica = topics.replicas().find(entry => entry.topic === topic && entry.partition === partition)
-  // `leading` is false for a leader that waits for damaged entries, since it accepts no proposals.
+  // Test the Raft role instead of `leading`, which is false while a leader waits for the repair of damaged entries.
   if (replica?.handle.status().role === 'leader') {
-    // With `keys`, damage to entries applied long ago also matters, because the key index is built from them.
+    // In a topic with a key index, damage to entries applied long ago also matters, because the index is built from
+    // them.
     const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')

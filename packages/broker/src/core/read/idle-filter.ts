@@ -38,7 +38,7 @@ export class IdleFilter {
   isNeeded(partition: number, idle: Pick<Idle, 'nextOffset'>, nowMs: number): boolean {
     const quietMs = nowMs - this.#quietSinceMs
     if (this.#logStartOf === undefined) return quietMs >= this.#idleMs
-    // Allow half the interval: reads by key become idle on a shared timer, which may tick a little early.
+    // Send a heartbeat after only half the idle interval: reads by key share a timer, which may tick a little early.
     if (quietMs >= this.#idleMs / 2) return true
     const offset = Number(idle.nextOffset)
     const sent = this.#sent.get(partition)

@@ -104,7 +104,8 @@ async function* batch(
     const found = await readRecords(partition, key, offset, Math.min(batchBytesMax, BATCH_BYTES_MAX))
     const event = live ? found : cutAt(found, endAfter(found, end))
     const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark, end: endAfter(found, end) }
-    // Skip empty events only once the reader knows that it has caught up.
+    // Send an event without records only while the reader is catching up, so that it learns when it has reached the
+    // end.
     if (event.records.length === 0 && offset >= end) return progress
     if (budget !== undefined) {
       hold?.resize(budget.bytesOf(event))

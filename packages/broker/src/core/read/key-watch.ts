@@ -16,9 +16,9 @@ interface Ticker {
 const tickers = new Map<number, Ticker>()
 
 export class KeyWatch {
-  /** Whether, since `begin`, a record of the key may have arrived or the partition's state has changed. */
+  /** Whether a record of the key may have arrived, or the partition's state has changed, since the watch was armed. */
   hasChanged = false
-  /** Offset that the reader may skip to: no record of the key has arrived below it since `begin`. */
+  /** Offset that the reader may skip to: no record of the key has arrived below it since the watch was armed. */
   clearBelow = 0
   readonly #partition: Partition
   readonly #key: Uint8Array
@@ -57,7 +57,8 @@ export class KeyWatch {
     this.#wait?.cancel()
     this.hasChanged = false
     this.#wait = partition.waitForKey(this.#key, () => {
-      // A leader only trims what it has applied earlier, so the record that ends the wait is still in the log.
+      // The reader may skip to the log start: a leader trims only records that it applied earlier, so the key's new
+      // record cannot have been trimmed yet.
       if (leading && partition.leading && partition.term === term)
         this.clearBelow = Math.max(this.clearBelow, partition.logStartOffset)
       this.hasChanged = true

@@ -70,7 +70,7 @@ async function* follow(
       for await (const event of current.events) {
         offset = event.nextOffset ?? offset
         end = endAfter(event, end)
-        // Cut at the original end offset: a reopened read has a later one.
+        // Stop a non-live read at the high watermark it started with, even if it was reopened and now sees a later one.
         if (live || event.type === 'idle' || offset <= end) yield event
         else {
           const last = cutAt(event, end)

@@ -53,7 +53,8 @@ export async function openPartitionRead(
 ): Promise<OpenRead> {
   const mayServe = () => checkServes(context, partition, options)
   mayServe()
-  // Another replica may have given the reader records that this one has not applied yet.
+  // An offset beyond the local high watermark may be valid: the reader may have got it from a replica that is further
+  // ahead.
   const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
   if (options.linearizable && !partition.leading) await confirmLeadership(partition, FOLLOWER_WAIT_MS)
   else if (!options.anyReplica || options.linearizable || mayBeBehind) await confirmLeadership(partition)

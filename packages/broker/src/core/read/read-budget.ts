@@ -28,7 +28,8 @@ type Batch = { readonly frames: readonly Frame[] } | { readonly records: readonl
  */
 const WAIT_PERIODS = 5
 /**
- * Copies that exist while records are sent decoded: the decompressed frame, the message or text, and its encoded bytes.
+ * Number of copies in memory while decoded records are sent: the decompressed frame, the message or text, and its
+ * encoded bytes.
  */
 const DECODED_COPIES = 3
 const KEPT_REQUEST_BYTES_MAX = 65_536

@@ -12,7 +12,10 @@ export function copiedBatchBytesMax({ readBufferBytesMax }: LimitsConfig): numbe
   return Math.ceil(readBufferBytesMax / 4)
 }
 
-/** Lower bound of the batch size. Beyond it, partitions take turns instead of splitting the read buffer further. */
+/**
+ * Minimum batch size of a multi-partition read. If a partition's share of the read buffer would be smaller, the
+ * partitions take turns instead.
+ */
 const BATCH_BYTES_MIN = 65_536
 
 /** The read options that all partitions of a multi-partition read share. */

@@ -236,7 +236,10 @@ async function* decodedMessages(
   yield recordsMessage(records, highWatermark)
 }
 
-/** @param nextOffset set only if the records' offsets may have gaps */
+/**
+ * Builds a read response of decoded records.
+ * @param nextOffset where the reader continues; set only if the records' offsets may have gaps
+ */
 function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0, compactedBelow = 0): ReadMessage {
   const value = create(RecordBatchSchema, {
     records,
@@ -247,7 +250,10 @@ function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset
   return { type: 'response', response: create(ReadResponseSchema, { event: { case: 'records', value } }) }
 }
 
-/** @param timestamp time of the append */
+/**
+ * Converts a record to its protobuf message.
+ * @param timestamp time of the append
+ */
 export function recordMessage(record: RecordData, offset: number, timestamp: number): ReadRecord {
   const { key, value, contentType, createTime, headers, scheduledFor } = record
   const message = create(ReadRecordSchema, {

@@ -4,7 +4,7 @@ import type { RecordData } from '@millrace/record'
 import { retainable } from '@millrace/topics'
 
 /**
- * Returns a record that keeps little more memory alive than its own.
+ * Copies a record, so that it does not pin a much larger batch in memory.
  *
  * @param key the record's key, if the caller already has a copy of it
  */

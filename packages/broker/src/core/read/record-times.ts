@@ -51,7 +51,7 @@ export class RecordTimes {
     return times
   }
 
-  /** Whether the named record of the last poll is a stream's control record. */
+  /** Whether the record that was last looked up under this name is a stream's control record. */
   isControl(name: string): boolean {
     return this.#known.get(name)?.isControl === true
   }

@@ -11,8 +11,8 @@ import type { ReadEvent } from './read-event.ts'
 /** A reader counts as stalled after consuming nothing for this long. */
 const STALLED_MS = 1_000
 /**
- * How long a partition keeps its memory while others wait for some. Rotating faster would reset so many streams that
- * HTTP/2 closes the connection.
+ * How long one partition's remote read keeps its memory reservation while other reads wait for memory. Rotating faster
+ * would reset so many streams that HTTP/2 closes the connection.
  */
 const TURN_MS = 5_000
 

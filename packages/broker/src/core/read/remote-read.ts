@@ -20,8 +20,8 @@ import type { StartPosition } from './start-position.ts'
 
 export interface RemoteReadOptions extends ReadOptions {
   /**
-   * Whether the reader is already waiting for these records. If not, it may first open other partitions, which also
-   * need memory.
+   * Whether the reader is already waiting for this partition's records. If not, the reader may first open other
+   * partitions, which also need memory.
    */
   readonly isAwaited: boolean
 }

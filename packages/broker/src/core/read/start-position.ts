@@ -40,7 +40,8 @@ export function checkTimeline(topic: TopicInfo, partition: number, from: StartPo
   const starts = timelinesOf(topic, partition)
   const end = timelineEnd(starts, timeline)
   if (offset <= end) return
-  // An unknown timeline most likely branched off at the same backup as one of this partition's timelines.
+  // Find the offset at which the reader should resume. If its timeline is unknown here, assume that it came from
+  // another restore of the same backup.
   const restoredEnd = Math.max(end, Math.min(timelineEnd(starts, FIRST_TIMELINE), offset))
   const where = `${topic.name}/${partition}`
   throw new MillraceError(

@@ -115,7 +115,7 @@ export async function writeJoining(dataDir: string, { folder, urls }: Joining): 
   await writeDurably(dataDir, JOIN_FILE, `${JSON.stringify({ folder, urls })}\n`)
 }
 
-/** Records that the folder is to join its cluster if that turns out to exist. Durable when it resolves. */
+/** Durably records that the node should join its cluster if the bootstrap finds that the cluster already exists. */
 export async function markMayJoin(dataDir: string): Promise<void> {
   await writeDurably(dataDir, MAY_JOIN_FILE, MAY_JOIN_TEXT)
 }

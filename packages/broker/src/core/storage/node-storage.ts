@@ -80,9 +80,9 @@ export interface StorageOptions {
   readonly storage: NodeConfig['storage']
   /** Number of snapshots to keep per Raft group. */
   readonly snapshotsRetained: number
-  /** Identity that the folder must have. */
+  /** The cluster and node that the data folder must belong to. */
   readonly expected: Partial<NodeIdentity>
-  /** Identity to write if the folder is missing or empty. */
+  /** Cluster id and node id to write if the data folder is missing or empty. */
   readonly create?: NodeIdentity
   /**
    * The offline operation, such as a restore, that may resume in this folder. By default an interrupted one blocks
@@ -197,7 +197,8 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       beginServing: () => markServed(folder.path),
       markFeatureLevel: async level => {
         await marking.run(() => markFeatureLevel(folder.path, level))
-        // The journal is safe to use now: versions that would ignore it refuse to open this folder.
+        // Enable the journal only after the feature level is marked on disk: older versions, which would ignore the
+        // journal, then refuse to open this folder.
         if (level >= JOURNAL_LEVEL) logStore.allowJournal?.()
       },
       close,

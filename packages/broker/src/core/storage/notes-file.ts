@@ -7,8 +7,8 @@ export const NOTES = {
   /** Record ages for retention. Deleting the file only makes records stay longer. */
   recordAges: 'record-ages.json',
   /**
-   * Raft groups that this node has seen. Without the file, it does not initialise partitions that were moved away
-   * before it could.
+   * Raft groups that this node has seen in the catalogue. Without the file, the node does not create its initial
+   * replica of a new partition that has already been moved to other nodes.
    */
   noticedGroups: 'noticed-groups',
   /**

@@ -18,8 +18,8 @@ const RESTORED_FILE = 'restored'
 export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
 /**
- * Records the backup of a folder, by the checksum of its manifest. The feature level is part of it, because versions may add
- * different entries to the same backup. Durable when it resolves.
+ * Durably records which backup a data folder was restored from, by the checksum of the manifest. Also records the
+ * software's feature level, because different versions may append different entries when restoring the same backup.
  */
 export async function writeRestored(dataDir: string, backup: string): Promise<void> {
   await writeDurably(dataDir, RESTORED_FILE, `${backup} level ${FEATURE_LEVEL}\n`)

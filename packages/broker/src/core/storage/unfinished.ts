@@ -1,7 +1,7 @@
 /**
- * A marker file that blocks a node from starting in a data folder: during a restore or quorum recovery, when the data
- * is incomplete, or if the data's feature level is too high for the software. The first release treats both cases as
- * unfinished work, so it also refuses such a folder.
+ * A marker file that blocks a node from starting in a data folder, either because a restore or quorum recovery is
+ * unfinished, or because the data's feature level is too high for the software. Millrace's first release reads every
+ * marker as unfinished work, so it refuses the folder in both cases too.
  */
 import { unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,7 +37,7 @@ export async function markFeatureLevel(dataDir: string, featureLevel: number): P
   await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(mark)}\n`)
 }
 
-/** Allows nodes to run in the folder again. Durable when it resolves. Does nothing if no work was begun. */
+/** Durably removes the marker of an unfinished offline operation, if any, so that nodes may run in the folder again. */
 export async function endWork(dataDir: string): Promise<void> {
   try {
     await unlink(join(dataDir, UNFINISHED_FILE))

@@ -70,7 +70,7 @@ export class Activity {
       this.#lost.add(node)
       this.add({ code: 'NODE_LOST', message: `node ${node} cannot be reached any more` })
     }
-    // Report only nodes that were lost before, not first connections.
+    // Report a node as reachable again only if it had become unreachable, not on its first connection.
     for (const node of reachable)
       if (this.#lost.delete(node)) this.add({ code: 'NODE_BACK', message: `node ${node} can be reached again` })
     const leads = context.topics.replicas().filter(({ topic, handle }) => topic !== '' && handle.leading).length

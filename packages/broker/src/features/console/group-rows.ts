@@ -65,8 +65,8 @@ function isUnhealthy(row: GroupRow): boolean {
   const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
   const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
   if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true
-  // If some records are delayed, the oldest one probably is too. Then judge by how long the other records take at the
-  // current rate.
+  // If some records await a delayed retry, the oldest record is probably one of them, and its age proves nothing. The
+  // consumer group is then unhealthy only if its other records would also take too long at the current rate.
   const ready = Number(open) + waiting - delayed
   return isOld(row.oldestTime) && ready > (delayed > 0 ? (rate * OLD_MS) / 1_000 : 0)
 }

@@ -7,7 +7,8 @@ import type { KeyRecord, Partition } from '@millrace/topics'
 import { copyOf } from '../../core/read/record-copy.ts'
 
 /**
- * Bounds on the records per window. The limit grows with the number already yielded, so a short search wastes little.
+ * Bounds on the records collected per offset window when a key's history is read backwards. The limit grows with the
+ * number already yielded, so a short search wastes little.
  */
 const WINDOW_RECORDS_MIN = 16
 const WINDOW_RECORDS_MAX = 1_024
@@ -41,7 +42,10 @@ export async function* newestFirst(
   let end = Math.min(range.end, newest.offset + 1)
   let length = 1
   let yielded = 0
-  /** Offset at which an overfull window was abandoned. Later windows bisect the range above it. */
+  /**
+   * Offset at which reading stopped in a window with too many records of the key. Later windows bisect the range above
+   * it.
+   */
   let crowded = Number.POSITIVE_INFINITY
   for (;;) {
     const halfway = crowded < end ? Math.floor((crowded + end) / 2) : 0
@@ -61,7 +65,7 @@ export async function* newestFirst(
   }
 }
 
-/** @returns all of the key's records in the window or, if there are too many, a prefix of at least two */
+/** Reads a key's records in an offset range. If there are too many, returns only the first ones, at least two. */
 async function readWindow(
   partition: IndexedPartition,
   key: Uint8Array,

@@ -36,8 +36,8 @@ export const FOUND_BYTES_MAX = 2_097_152
 /** Estimated overhead of each found record and each of its headers. */
 const OVERHEAD_BYTES = 256
 /**
- * Concurrency and time budget for reading the timestamps of search ranges. Ranges beyond the budget are treated as not
- * started.
+ * Concurrency and time budget for looking up the append time that a search has reached in each offset range. Ranges not
+ * looked up in time count as not started.
  */
 const CONCURRENT_RANGES = 8
 const RANGES_MS = 1_500
@@ -58,7 +58,7 @@ export class PartitionSearch {
   readonly #keyHash: number | undefined
   readonly #pace: SearchPace
   readonly #isByIndex: boolean
-  /** Partitions whose index was not ready in this call. */
+  /** Partitions whose key index was not ready during this search call. */
   readonly #unindexed = new Set<number>()
   readonly #found: FoundRecord[] = []
   #foundBytes = 0
@@ -93,7 +93,8 @@ export class PartitionSearch {
           offset = await this.#followKey(partition, offset, end)
           if (this.#asksIndex(partition)) continue
         }
-        // Without a filter and with a full result, records are only counted and need no decoding.
+        // If every record matches and the result is already full, further records are only counted and need no
+        // decoding.
         const isCounted = this.#terms.length === 0 && this.#keyHash === undefined && this.#isFull
         const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
         if (isCounted) {
@@ -141,7 +142,10 @@ export class PartitionSearch {
     return this.#found.length >= this.#recordsMax || this.#foundBytes >= FOUND_BYTES_MAX
   }
 
-  /** Whether to stop in the middle of a slice. A live search with a full result continues, to count omitted matches. */
+  /**
+   * Whether the search must stop in the middle of a scan. A live search with a full result continues, to count omitted
+   * matches.
+   */
   get #mustStop(): boolean {
     return this.#pace.isOver || (!this.#request.live && this.#foundBytes >= FOUND_BYTES_MAX)
   }
@@ -210,7 +214,8 @@ export class PartitionSearch {
     } finally {
       this.#lookedAt += range.end - rest.end
     }
-    // Scan immediately to guarantee progress: waiting for the index may have used up this call's time.
+    // The key index is unavailable, so scan the log now. Waiting for the index may have used up this call's time, and
+    // every call must make progress.
     return rest.first < rest.end ? this.#scanBack(rest, ranges) : []
   }
 

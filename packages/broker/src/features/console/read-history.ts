@@ -15,7 +15,8 @@ export const readHistory: ScatterGatherMethod<typeof ConsoleService.method.readH
     for (const name of series) checkSeries(name, access)
     const { history } = context.features.console
     const nowMs = wallMs()
-    // Allow two intervals of slack: a request for the whole fine-grained range ages in transit.
+    // Use the fine resolution if it covers the requested period. Allow two intervals of slack for the time that the
+    // request spent in transit.
     const steps = nowMs - Number(from) <= SHORT.stepMs * (SHORT.count + 2) ? SHORT : LONG
     const firstMs = Math.max(Number(from), nowMs - steps.stepMs * steps.count)
     return create(ReadHistoryResponseSchema, {
@@ -39,7 +40,10 @@ export const readHistory: ScatterGatherMethod<typeof ConsoleService.method.readH
   },
 }
 
-/** @param shift number of intervals by which `b` starts later than `a` */
+/**
+ * Merges two time series.
+ * @param shift number of intervals by which `b` starts later than `a`
+ */
 function combined(a: readonly number[], b: readonly number[], shift: number, byMax: boolean): number[] {
   const length = Math.max(a.length, b.length === 0 ? 0 : b.length + shift)
   return Array.from({ length }, (_, step) => {

@@ -144,7 +144,10 @@ function fieldTerm(path: string, operator: Operator, wanted: string): Term {
   }
 }
 
-/** @param number `wanted` parsed as a number, or NaN */
+/**
+ * Compares a JSON value with a search term's operand, numerically if both are numbers.
+ * @param number the operand parsed as a number, or NaN
+ */
 function compare(value: unknown, operator: Operator, wanted: string, number: number): boolean {
   const isNumeric = typeof value === 'number' && !Number.isNaN(number)
   const [a, b] = isNumeric ? [value, number] : [String(value), wanted]

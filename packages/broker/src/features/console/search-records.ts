@@ -110,8 +110,8 @@ function joined(answers: readonly SearchRecordsResponse[]): SearchRecordsRespons
   const sum = (read: (answer: SearchRecordsResponse) => bigint): bigint =>
     answers.reduce((total, answer) => total + read(answer), 0n)
   const ranges = answers.flatMap(answer => answer.ranges)
-  // Report the time reached only if every unfinished response has one. Ignore unavailable partitions, which would hide
-  // the others' results.
+  // Report how far back in time the search has got only if every node with unsearched ranges reports that. Ignore
+  // unavailable partitions, which would hide the other partitions' results.
   const unfinished = answers.filter(answer => answer.ranges.length > 0 && answer.partitionsMissing.length === 0)
   const times = unfinished.flatMap(({ time }) => time ?? [])
   const [time] = times.toSorted((a, b) => Number(b - a))

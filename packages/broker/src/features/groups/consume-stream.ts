@@ -135,9 +135,12 @@ async function* forward(
   }
 }
 
-/** Work on a member's stream is measured in offsets. This is the fixed cost of one list item or outgoing message. */
+/** Fixed cost of one list item or outgoing message on a member's stream, where processing one offset costs 1. */
 const MESSAGE_WORK = 32
-/** A member's request with up to this much work is processed without yielding, and so becomes one log entry. */
+/**
+ * A member's request that names up to about this many offsets is processed without yielding, and so becomes one log
+ * entry.
+ */
 const WORK_PER_STEP = 65_536
 /**
  * Backlog of unsent events, in offsets, above which the member's requests are paused. A few request bytes can name
@@ -147,8 +150,8 @@ const UNSENT_MAX = 131_072
 /** Maximum events per response, which is encoded synchronously. */
 const EVENTS_MAX = 4_096
 /**
- * How long committing the end of withheld records may block the stream's other partitions. After that, the member must
- * rejoin the partition.
+ * How long a member's stream, with all its partitions, waits for the commit that settles handed-out records which no
+ * longer exist. After that, the member must rejoin the affected partition.
  */
 const WITHHELD_WAIT_MS = 1_000
 /** A response is flushed once its handed-out records reach this size. */
@@ -197,9 +200,12 @@ class MemberStream {
   readonly #links = new Map<number, PartitionLink>()
   #queue: { readonly partition: number; readonly term: number; readonly message: Message }[] = []
   readonly #withdrawn: number[] = []
-  /** Records that the member still expects. This exceeds its remaining credit while hand-outs are in flight. */
+  /**
+   * Number of records that the member has requested and not yet been sent. Unlike its remaining credit, this includes
+   * hand-outs in flight.
+   */
   #expected = 0
-  /** Size of the send queue, in the units of {@link UNSENT_MAX}. */
+  /** Size of the send queue: the number of offsets in it, plus a fixed cost per message. */
   #unsent = 0
   #pong = 0n
   #hasLeft = false
@@ -268,8 +274,8 @@ class MemberStream {
   left(partition: number, error: MillraceError): void {
     const link = this.#links.get(partition)
     this.#links.delete(partition)
-    // Restore the credit of hand-outs planned in this partition, which will never arrive. The member returns any
-    // surplus records.
+    // Refund the member's credit for hand-outs planned in the partition it has left, since they will never arrive. If
+    // the refund is too large, the member returns the surplus records.
     if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
     this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
     this.#unsent += MESSAGE_WORK
@@ -331,8 +337,8 @@ class MemberStream {
   }
 
   #changeCredit({ withdraw, grant }: ConsumeRequest): void {
-    // Withdraw credit before granting: a member short of capacity may send both in one message if another node also has
-    // records.
+    // Apply a withdrawal of credit before a grant. A member that divides its capacity between several nodes may send
+    // both in one message.
     if (withdraw > 0) {
       const given = Math.min(withdraw, this.credit.left)
       this.credit.left -= given
@@ -511,8 +517,8 @@ function workOf(items: readonly { readonly offsets?: OffsetRuns | undefined }[])
 }
 
 /**
- * Orders settlements that span several entries: successes first, then failures newest first, because a failure takes
- * back its key's later unsettled records.
+ * Orders settlements that may be split over several entries: successes first, then failures newest first. A failure
+ * takes the later unsettled records of its key away from the member, so those must be settled before it.
  */
 function inSafeOrder(settlements: readonly SettledRecords[]): readonly SettledRecords[] {
   const isDone = ({ outcome }: SettledRecords): boolean => OUTCOMES[outcome] === 'done'

@@ -87,13 +87,14 @@ export const GROUPS: BrokerFeature<'groups'> = {
       'ConsumeRequest.begun': 65_536,
       'ConsumeRequest.reports': 1_024,
       'PartitionJoin.fences': 65_536,
-      // Two run values per record that can be open in a partition, plus slack for wide gaps.
+      // A run-length encoded offset list needs up to two numbers for each record that a consumer group can have open in
+      // a partition, plus slack for wide gaps.
       'OffsetRuns.runs': 65_536,
       'SettleRecordsRequest.settlements': 16_384,
       'SettledRecords.results': 'resultPartitionsMax',
       'ReceiptSettlement.results': 'resultPartitionsMax',
       'SeekGroupRequest.partitions': PARTITION_ITEMS_MAX,
-      // These offset limits are twice the number of records that can be open in a partition.
+      // A request may list twice as many offsets as a consumer group can have open records in one partition.
       'ReleaseParkedRequest.offsets': 32_768,
       'TakeBackRequest.offsets': 32_768,
       'RetryNowRequest.offsets': 32_768,
@@ -114,7 +115,8 @@ export const GROUPS: BrokerFeature<'groups'> = {
   metrics: addGroupMetrics,
   memoryBytes: 'only in its replicas',
   logBytes: {
-    // This size also includes the command entries of schedules and results: partitions do not count them separately.
+    // The log bytes of consumer groups include the command entries of schedules and results: partitions do not count
+    // them separately.
     entries: inAllReplicas('otherEntries'),
   },
   restore: reconcileGroups,

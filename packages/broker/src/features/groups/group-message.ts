@@ -40,7 +40,8 @@ export function changedSettings(
   change: GroupSettingsMessage | undefined,
 ): GroupSettings {
   const named = fieldsIn(NUMBERS, change ?? {})
-  // Durations are not range-checked and may be 0 here: only the SDK and the HTTP routes reject that.
+  // A consumer group's duration settings are not range-checked here: only the SDK and the HTTP routes reject a duration
+  // of 0.
   for (const [name, value] of Object.entries(named)) {
     const field: Field = NUMBERS[name as keyof typeof NUMBERS]
     if (field.kind === 'number') checkField(name, field, value)

@@ -70,8 +70,8 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
     else offsets.push(record!.offset)
     count++
   }
-  // Authorise once, before any release. A token error midway would make the client retry and release more than
-  // `recordsMax`.
+  // Authorise once, before releasing any parked record. After a token error midway, the client would retry and release
+  // more records in total than it asked for.
   access?.require(Permission.MANAGE, topic, group)
   let released = 0
   try {
@@ -101,7 +101,8 @@ async function* matching(
   options: CallOptions,
 ): AsyncGenerator<OpenRecord> {
   const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
-  // Filter again: the listing ignores numbers in error texts except for codes, and older leaders ignore all numbers.
+  // Match each record's error text again, more strictly: the listing ignores numbers other than status codes, and older
+  // leaders ignore all numbers.
   const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
   let after = {}
   for (;;) {

@@ -7,7 +7,10 @@ import { type OpenRecord, Permission } from '@millrace/proto'
 import type { Row } from '../../core/calls/row.ts'
 import type { AnswerOf } from '../../core/cluster/node-call.ts'
 
-/** Below this feature level, some nodes may not know progress notes and would forward them to any caller. */
+/**
+ * Below this feature level, some nodes may not know that handlers' progress notes need the read permission, and would
+ * pass them to any caller.
+ */
 const NOTES_LEVEL = 12
 
 /**

@@ -5,8 +5,8 @@ import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 /**
- * The Kafka consumers that this node coordinates. Each partition is listed for at most one, whatever they claim, which
- * bounds the response.
+ * The Kafka consumers that this node coordinates. To bound the response, each partition is listed under only one
+ * consumer, even if several claim it.
  */
 export function kafkaMembersOf({ topics }: BrokerContext, topic: TopicInfo, group: string): GroupMember[] {
   const free = new Set(topic.partitions.keys())

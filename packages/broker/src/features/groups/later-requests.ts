@@ -1,6 +1,7 @@
 /**
- * A member's requests after the first. If it loses a permission or its token expires, the stream ends as if the member
- * were stopping gracefully, so that its records are not blamed for a crash and parked.
+ * Iterates over a consumer group member's requests after the first. If the member loses a permission or its token
+ * expires, the stream ends as if the member were stopping gracefully. Otherwise its records would count as having
+ * crashed it, and could be parked.
  */
 import { create } from '@bufbuild/protobuf'
 import { type ConsumeRequest, ConsumeRequestSchema, type ConsumeResponse, Permission } from '@millrace/proto'
@@ -36,8 +37,8 @@ export class LaterRequests implements AsyncIterator<ConsumeRequest> {
   }
 
   /**
-   * Wraps the responses so that, if they are cut off because the caller is no longer authenticated, a `stopping`
-   * request is delivered first.
+   * Wraps a member's response stream. If that stream is cut off because the caller is no longer authenticated, the
+   * leader is first told that the member is stopping gracefully.
    */
   answeredBy(
     responses: AsyncGenerator<ConsumeResponse>,

@@ -24,7 +24,10 @@ export function memberInfo(given: MemberInfoMessage | undefined, { access, forwa
   return create(MemberInfoSchema, { name: (given?.name ?? '').slice(0, NAME_CHARACTERS_MAX), address, identity })
 }
 
-/** @param joinedMs wall-clock time */
+/**
+ * Builds a member's display information.
+ * @param joinedMs wall-clock time at which the member joined
+ */
 export function joinedMember({ name, address, identity }: MemberInfoMessage, joinedMs: number): MemberInfo {
   return { name, address, identity, joinedMs }
 }

@@ -40,7 +40,8 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
   handle: async (context, local, request) => {
     const { group } = await findGroup(context, request)
     const { partition, keys, from, times } = request
-    // An older node sends no ordering fields: it waits for all of a key's unsettled records in this partition.
+    // An older node does not send the times of its waiting records. Treat them as the latest, so that they wait for all
+    // unsettled records of their keys in this partition.
     const last = Number.POSITIVE_INFINITY
     const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
     const { first, later, isOver } = await local.groups.host.openKeys(group, question)
@@ -54,7 +55,8 @@ function orderedAnswer({ keys, later, over }: OpenKeysResponse): KeyAnswer {
 }
 
 /**
- * Interprets an older node's response, under which only higher partitions wait, and for all unsettled records of a key.
+ * Converts an older node's OpenKeys response. Older versions keep per-key order by making the higher-numbered partition
+ * wait for all unsettled records of the key in the lower one.
  */
 function olderAnswer({ keys, pending, over }: OpenKeysResponse, { partition, from, keys: all }: KeyQuery): KeyAnswer {
   if (partition > from) return { first: [], later: all, isOver: false }

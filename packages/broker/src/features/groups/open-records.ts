@@ -104,7 +104,10 @@ function reportMessage({ percent, note, timeMs }: RecordReport): MessageInitShap
 export class FailureReasons {
   readonly #byReason = new Map<string, { records: number; lastMs: number | undefined }>()
 
-  /** @param lastMs when the last of the records failed */
+  /**
+   * Counts records that failed with this error.
+   * @param lastMs when the last of them failed
+   */
   add(error: string, records: number, lastMs: number | undefined): void {
     if (error === '') return
     const reason = reasonOf(error)

@@ -38,7 +38,10 @@ export const appendAll: PartitionMethod<Method> = {
   join: ([answer]) => answer!,
 }
 
-/** Bounds the map of node-owned caller ids, whose keys come from requests. */
+/**
+ * Maximum partitions for which this node keeps an AppendAll caller id. A bound is needed because the partition names
+ * come from requests.
+ */
 const NODE_CALLERS_MAX = 4_096
 
 /**
@@ -61,7 +64,7 @@ export function withCaller(run: Run<Method>): Run<Method> {
 
 function callsOf(context: BrokerContext, partition: string): OpenCalls {
   const all = context.features.results.ownCalls
-  // Clearing is safe: calls in flight keep their caller id.
+  // Clearing the map of caller ids is safe: AppendAll calls in flight keep the id that they started with.
   if (all.size >= NODE_CALLERS_MAX && !all.has(partition)) all.clear()
   const calls = all.get(partition) ?? new OpenCalls()
   all.set(partition, calls)

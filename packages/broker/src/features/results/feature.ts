@@ -16,8 +16,8 @@ declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {
     readonly results: {
       /**
-       * Sequence state of the `appendAll` calls that this node numbers for clients without a caller id, by first
-       * partition.
+       * The caller id and call numbers with which this node deduplicates `appendAll` for clients that send no caller
+       * id. Keyed by the call's first partition.
        */
       readonly ownCalls: Map<string, OpenCalls>
     }
@@ -45,7 +45,7 @@ export const RESULTS: BrokerFeature<'results'> = {
       'AppendAllRequest.keyConditions': LIMITS.recordsPerSetMax,
       'AppendAllRequest.others': 'resultPartitionsMax',
       'StartFlowRequest.after': LIMITS.flowConditionsMax,
-      // A flow condition without a topic expands to one cancellation per topic.
+      // The list of cancellations can be long: a flow condition without a topic expands to one cancellation per topic.
       'EndFlowRequest.cancels': 4_096,
       'ListFlowsRequest.states': 4,
       'ReportJobsRequest.flows': 1_000,

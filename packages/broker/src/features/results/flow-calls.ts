@@ -136,15 +136,16 @@ export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>
 
 function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   const isKnown = (topic = ''): boolean => topic === '' || access?.may(Permission.KNOW_TOPIC, topic) !== false
-  // A started flow's conditions were chosen by its creator and are shown. Before the start they only reveal where its
-  // jobs are, so filter them.
+  // Show all conditions of a started flow, since its creator chose them. Before the start, conditions merely reflect
+  // where the flow's jobs are, so hide those of topics that the caller may not see.
   const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
   return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
 }
 
 /**
- * Lists the topics and consumer groups to cancel. A condition without a topic expands to the topics with known open
- * jobs, plus all that the caller may consume with that group, whose job reports may still be in flight.
+ * Lists the topics and consumer groups in which to cancel a flow's jobs. A condition without a topic expands to the
+ * topics with known open jobs, plus all topics that the caller may consume with that group, because their jobs may not
+ * have been reported to the flow yet.
  */
 async function cancelsOf(
   context: BrokerContext,

@@ -1,14 +1,17 @@
 /** Merges per-partition lists of scheduled records into one page, ordered by due time. */
 import type { ListScheduledResponse, ScheduledRecord } from '@millrace/proto'
 
-/** Pagination cursor, ordered by due time, partition and number. A record whose next due time is unknown has time 0. */
+/**
+ * Pagination cursor for scheduled records, ordered by due time, partition and sequence number. A record whose next due
+ * time is unknown has time 0.
+ */
 interface TimeCursor {
   readonly due: bigint
   readonly partition: number
   readonly number: bigint
 }
 
-/** Lists a partition's scheduled records after a given due time and number. */
+/** Lists a partition's scheduled records after a given due time and sequence number. */
 export type ListNext = (request: {
   readonly partition: number
   readonly afterDue: bigint

@@ -1,6 +1,6 @@
 /**
- * Metrics of scheduled records in the partitions that this node leads, and of partition state dropped after a
- * contradiction.
+ * Metrics of scheduled records in the partitions that this node leads, and of partition state that was dropped because
+ * a log entry contradicted it.
  */
 
 import type { ScheduleProgress } from '@millrace/topics'

@@ -1,8 +1,9 @@
 /**
- * One live read of a stream. While behind, it fetches pages from the leader. At the tail it takes records from the
- * partition's feed, and falls back to paging as soon as its reader lags. So it holds at most one page.
+ * One live read of a stream. While behind, it fetches pages from the leader. At the tail it takes records from the feed
+ * (this node's shared read of the partition), and falls back to paging as soon as its reader lags. So it holds at most
+ * one page.
  *
- * Invariant: a record is accepted from the feed only if its `previous` pointer is the last accepted record.
+ * Invariant: a record is accepted from the feed only if it names the last accepted record as its predecessor.
  */
 import { MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
@@ -41,11 +42,11 @@ export class LiveRead implements StreamFollower, FeedListener {
   /** The stream's state as of the last accepted record. Undefined before the first page. */
   #state: StreamState | undefined
   /**
-   * Offsets of the stream's newest record that was accepted or skipped, and of the newest that the feed has announced.
+   * Offsets of the stream's newest record that this read has accepted or skipped, and of the newest one known to exist.
    */
   #taken = -1
   #announced = -1
-  /** Whether the feed has skipped records since the last page request to the leader. */
+  /** Whether the node's shared read of the partition has skipped records since the last page request to the leader. */
   #hasMissed = false
   #chunks: StreamChunk[] = []
   #bytes = 0

@@ -1,4 +1,4 @@
-/** The live stream reads on this node. They share one feed per partition, and one timer. */
+/** The live stream reads on this node. They share one timer, and one underlying read (feed) per partition. */
 import { MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -8,12 +8,14 @@ import { StreamFeed } from './stream-feed.ts'
 import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 250
-/** How long a partition feed stays open after its last reader, since long-polling clients return. */
+/**
+ * How long the shared read of a partition stays open after its last reader has left, since long-polling clients return.
+ */
 const UNUSED_MS = 10_000
 
 export class LiveReads {
   readonly #context: BrokerContext
-  /** Partition feeds by Raft group id. */
+  /** The shared read of each partition, by Raft group id. */
   readonly #feeds = new Map<number, { readonly feed: StreamFeed; usedAtMs: number }>()
   /** Open live reads, each with the handle that counts it towards the node's read limit. */
   readonly #reads = new Map<LiveRead, Disposable>()

@@ -118,7 +118,7 @@ export class NodeStreams implements Streams {
 
   async append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream> {
     const { body, closes = false, producer, order, streamId } = request
-    // The content type of an empty body is not validated, so it must not be forwarded to another node.
+    // Drop the content type of an empty body: it is not validated, and so must not be forwarded to another node.
     const contentType = body.length === 0 ? '' : (request.contentType ?? '')
     const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order, streamId })
     const { state } = answer.stream!
@@ -234,8 +234,8 @@ function differenceOf(
   const isInherited = asked !== undefined && (ttlSeconds ?? expireTimeMs) === undefined
   if (!isInherited && (ttlSeconds !== state.ttlSeconds || expireTimeMs !== state.expireTimeMs))
     return 'with another time to live or expiry'
-  // With a lease, ignore the closed flag: the caller only asks whether it is the writer, and another writer may have
-  // finished.
+  // A create request with a writer lease may match a closed stream: the caller only wants to know whether it is the
+  // writer, and another writer may have finished already.
   if (leaseMs === undefined && isClosed !== state.isClosed)
     return state.isClosed ? 'and is closed' : 'and is not closed'
   return undefined

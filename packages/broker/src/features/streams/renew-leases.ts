@@ -24,7 +24,8 @@ export const renewLeases: Handler<typeof StreamService.method.renewLeases> = asy
   const answers: (readonly number[])[] = []
   const errors: unknown[] = []
   const renewals = partitions.map(async ({ partition, ids }) => {
-    // Leases in nonexistent partitions have ended: a deleted topic of this name may have had more partitions.
+    // Report leases in a nonexistent partition as ended: they may belong to a deleted topic of this name with more
+    // partitions.
     answers.push(partition < topic.partitions.length ? await streams.renew(topic, partition, ids) : decodeLeaseIds(ids))
   })
   await within(ANSWER_MS, Promise.all(renewals.map(renewal => renewal.catch(error => errors.push(error)))))

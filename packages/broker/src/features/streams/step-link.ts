@@ -27,7 +27,7 @@ export class StepLink {
   readonly #unanswered = new Map<number, ForwardedStep>()
   readonly #over = new AbortController()
   #lastNumber = 0
-  /** Sequence number of the last step written to the connection. */
+  /** Sequence number of the last stream operation written to the connection. */
   #lastSent = 0
 
   constructor(node: number, clients: PeerClients) {
@@ -44,7 +44,7 @@ export class StepLink {
   }
 
   /**
-   * Queues a step for sending.
+   * Queues a stream operation for sending.
    * @returns a function that cancels it: it is dropped if unsent, and its response is ignored
    */
   pass(passed: ForwardedStep): () => void {
@@ -75,7 +75,7 @@ export class StepLink {
       this.close()
     } catch (cause) {
       const error = toMillraceError(cause)
-      // Any error other than UNREACHABLE leaves the outcome of the sent steps unknown.
+      // Any error other than UNREACHABLE leaves the outcome of the operations already sent unknown.
       this.close(error.code === 'UNREACHABLE' ? error : this.#lost(error))
     }
   }
@@ -100,7 +100,7 @@ export class StepLink {
   }
 }
 
-/** Size of a step's potentially large fields. The message size limit has headroom for all other fields. */
+/** Size of a stream operation's potentially large fields. The message size limit has headroom for all other fields. */
 function bytesOf(step: StreamStep): number {
   if (step.type === 'renew') return step.ids.length
   if (step.type !== 'create') return step.type === 'append' ? step.body.length : 0

@@ -161,7 +161,7 @@ export class StepRouter {
   }
 }
 
-/** Whether a step is a write whose outcome matters to its caller. */
+/** Whether a stream operation is a write whose outcome matters to its caller. */
 function isWrite({ type }: StreamStep): boolean {
   return type === 'create' || type === 'append' || type === 'delete' || type === 'abandon'
 }
@@ -177,7 +177,10 @@ function refusalAfterUnknownOutcome(step: StreamStep, refusal: MillraceError): M
   return new MillraceError(code, `${message}; an earlier attempt of this call may have been stored`, options)
 }
 
-/** @param uncertain the error of an attempt that may have been stored */
+/**
+ * Chooses the error to report after a stream operation's last attempt.
+ * @param uncertain the error of an attempt that may have been stored
+ */
 function answerFor(step: StreamStep, last: MillraceError, uncertain: MillraceError | undefined): MillraceError {
   if (isWrite(step)) return uncertain ?? last
   return last.outcome === 'unknown' ? new MillraceError('NO_LEADER', last.message, { cause: last }) : last

@@ -29,7 +29,7 @@ export interface FeedListener {
   onRecord(record: FeedRecord): void
   /** Announces a new record's offset to a listener that is catching up. */
   onOffset(offset: number): void
-  /** Signals that the feed has skipped records. It delivers all that are committed from now on. */
+  /** Signals that the shared partition read has skipped records. It delivers all that are committed from now on. */
   missed(): void
   fail(error: unknown): void
 }
@@ -38,13 +38,13 @@ const BATCH_BYTES_MAX = 262_144
 /** Interval of the read barriers that check whether the local replica keeps up. */
 const CHECK_MS = 1_000
 /**
- * Consecutive checks after which the feed switches between the local replica and the leader. The replica may be
- * partitioned, lagging or out of disk space.
+ * Consecutive health checks after which the shared partition read switches between the local replica and the leader.
+ * The replica may be cut off, lagging or out of disk space.
  */
 const CONTRARY_CHECKS_MAX = 3
 
 export class StreamFeed {
-  /** Resolves when the feed is following the partition, or has failed. */
+  /** Resolves when the shared read is following the partition, or has failed. */
   readonly started: Promise<void>
   readonly #context: BrokerContext
   readonly #topic: TopicInfo
@@ -52,7 +52,7 @@ export class StreamFeed {
   /** Listeners by stream name. */
   readonly #listeners = new Map<string, Set<FeedListener>>()
   #isOver = false
-  /** Whether the feed prefers the local replica to the leader. */
+  /** Whether to read from the local replica rather than from the leader. */
   #readsOwn = true
   #reading = new AbortController()
   #checkAtMs = performance.now() + CHECK_MS
@@ -120,7 +120,8 @@ export class StreamFeed {
     this.#missed()
     started()
     for await (const event of read.events) {
-      // Compacted records mean that compaction has overtaken the feed, so listeners may have missed records.
+      // Receiving compacted records means that compaction has overtaken this read, so listeners may have missed
+      // records.
       if (event.type === 'records') this.#missed()
       if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#dispatch(frame)
     }
@@ -133,7 +134,8 @@ export class StreamFeed {
   async #checkReplica(): Promise<void> {
     const { topics } = this.#context
     const replica = topics.partition(this.#topic.name, this.#partition)
-    // Skip the check without a local replica, or if it is being moved away: the feed does not read it then.
+    // Skip the health check if there is no local replica, or if it is being moved away: records then come from the
+    // leader anyway.
     if (replica === undefined || !isPlacedHere(this.#context, replica)) return
     let keepsUp = true
     try {

@@ -19,7 +19,9 @@ export interface FoundChunks {
   readonly stream: StreamRef
   readonly view: StreamView
   readonly chunks: readonly StoredChunk[]
-  /** The stream part that contains the chunks. */
+  /**
+   * Identifies the part of the stream that contains the chunks: its own records, or those inherited from one source.
+   */
   readonly of: Omit<StreamPlace, 'offset'>
   /** The stream that stored the chunks; for inherited chunks, a source of the fork. */
   readonly owner: StreamRef

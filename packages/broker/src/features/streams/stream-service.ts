@@ -153,7 +153,10 @@ export async function* serveStreamRead(
   }
 }
 
-/** @returns undefined if the signal ends the search */
+/**
+ * Runs a search, yielding a keep-alive response after each step.
+ * @returns the result, or undefined if the signal has fired
+ */
 async function* withKeepAlives<T>(
   search: AsyncGenerator<void, T>,
   signal: AbortSignal,

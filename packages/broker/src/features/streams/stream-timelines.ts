@@ -7,14 +7,18 @@ import { MillraceError, timelineAt, timelineEnd, timelinesOf } from '@millrace/r
 import { foreignOffset, parseStreamOffset, type StreamPart, type StreamPlace, streamOffset } from '@millrace/topics'
 import type { StreamRef } from './streams.ts'
 
-/** @param owner the stream that has stored the record at `offset` */
+/**
+ * Converts a partition offset to a stream offset that includes the timeline.
+ * @param owner the stream that stored the record at `offset`
+ */
 export function offsetIn(owner: StreamRef, part: Pick<StreamPlace, 'generation' | 'id'>, offset: number): string {
   return streamOffset(part, offset, timelineAt(timelinesOf(owner.topic, owner.partition), offset + 1))
 }
 
 /**
+ * Checks that a stream position has survived all restores and recoveries.
  * @param name the stream that the caller reads
- * @throws MillraceError INVALID_ARGUMENT if a restore or recovery lost the record before `place`
+ * @throws MillraceError INVALID_ARGUMENT if the record before the position was lost
  */
 export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace): void {
   const { offset, timeline } = place
@@ -22,7 +26,10 @@ export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace
     throw foreignOffset(name, place)
 }
 
-/** Whether a restore or recovery has kept a fork, and lost records that it inherits. Other records may have their offsets now. */
+/**
+ * Whether a forked stream has survived a restore or recovery that lost records it inherits from its source. Other
+ * records may have those offsets now.
+ */
 export function isPartLost(fork: StreamRef, createdAt: number, owner: StreamRef, part: StreamPart): boolean {
   const timeline = timelineAt(timelinesOf(fork.topic, fork.partition), createdAt + 1)
   return part.end > part.created && part.end >= timelineEnd(timelinesOf(owner.topic, owner.partition), timeline)

@@ -49,7 +49,7 @@ export interface ForkPoint {
 }
 
 export interface NewStream {
-  /** Default: the source's content type for a fork, otherwise application/octet-stream. */
+  /** The stream's content type. Default: that of the source for a fork, otherwise application/octet-stream. */
   readonly contentType?: string | undefined
   /** Time to live; mutually exclusive with `expireTimeMs`. A fork with neither inherits its source's expiry. */
   readonly ttlSeconds?: number | undefined
@@ -75,7 +75,10 @@ export interface StreamAppend {
   readonly streamId?: number | undefined
   /** The body's content type. Required unless the body is empty. */
   readonly contentType?: string | undefined
-  /** In a JSON stream: one message, or an array of messages. Empty only with `closes`. */
+  /**
+   * The data to append; in a JSON stream, one message or an array of messages. May be empty only if the append closes
+   * the stream.
+   */
   readonly body: Uint8Array
   readonly closes?: boolean | undefined
   readonly producer?: { readonly id: string; readonly epoch: number; readonly sequence: number } | undefined

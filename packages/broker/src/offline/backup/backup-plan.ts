@@ -34,7 +34,7 @@ export function chosenTopics(
 
 /**
  * Lists the current partitions of the chosen topics in ascending order. A scheduled record only ever moves to a higher
- * partition, so it ends up in at least one of the two copies.
+ * partition, so one that moves during the backup is in the copy of its old partition, its new one, or both.
  *
  * @param topics topic ids in copy order
  */

@@ -87,7 +87,10 @@ export class RestorePlan {
     return [catalogue!, ...groups].every(places => places.every(({ node }) => this.#nodes.includes(node)))
   }
 
-  /** Whether the catalogue records data folders or a desired placement that do not apply to the restored cluster. */
+  /**
+   * Whether the backed-up catalogue holds membership data that does not apply to the restored cluster: the nodes' data
+   * folder ids, or the catalogue's own desired placement.
+   */
   #hasMembers(): boolean {
     return this.#catalogue.members.length > 0 || this.#catalogue.catalogue !== undefined
   }

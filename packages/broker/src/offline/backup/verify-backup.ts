@@ -33,11 +33,11 @@ import {
 } from './manifest.ts'
 
 export interface BackupReport {
-  /** Undefined if the manifest is damaged. */
+  /** The backup's manifest, or undefined if it is damaged. */
   readonly manifest: BackupManifest | undefined
   /** Checksum of the manifest file. Undamaged backups with the same checksum are identical. */
   readonly manifestSha256: string
-  /** Empty if the backup is complete and undamaged. */
+  /** The damage found. Empty if the backup is complete and undamaged. */
   readonly damage: readonly BackupDamage[]
   /** Files that do not belong to the backup. They do no harm. */
   readonly others: readonly string[]

@@ -66,7 +66,7 @@ export async function comparePartitions(
   const { commands, mismatches } = compareResults(catalogue, copies)
   const othersOf = otherCopies(catalogue, { moved: partitions.flatMap(({ moved }) => moved), results: commands })
   return {
-    // `dropped` and `flowWithoutJobs` concern topics omitted from a backup. A recovery reports lost partitions
+    // Omit the two kinds of mismatch that arise from topics left out of a backup. A recovery reports lost partitions
     // separately.
     mismatches: mismatches.filter(({ kind }) => kind !== 'dropped' && kind !== 'flowWithoutJobs'),
     lostForks: await findLostForks(catalogue, logs, storage),

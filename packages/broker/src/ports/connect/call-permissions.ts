@@ -11,8 +11,8 @@ import { CALLS } from '../../calls/call-table.ts'
 import { checkRequest, sizeOf } from '../../calls/check-request.ts'
 
 /**
- * Methods whose clients abandon a silent node. A consumer group member would then lose the records that it is
- * processing.
+ * Streaming methods that need heartbeats while throttled, because their clients abandon a silent node. A consumer group
+ * member would then lose the records that it is processing.
  */
 const NEED_HEARTBEATS: ReadonlySet<DescMethod> = new Set([GroupService.method.consume, StreamService.method.readStream])
 /** Heartbeat interval while a stream is being throttled. */

@@ -13,7 +13,10 @@ import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { RequestDecoder } from './request-decoder.ts'
 import { envelopeHead, replaceEnveloped, replaceWhole } from './request-messages.ts'
 
-/** Requests up to this size are decoded by connect-es. At two bytes or more per value, they hold few values. */
+/**
+ * Requests up to this size are decoded synchronously by connect-es. Each value takes at least two bytes, so they hold
+ * too few values to need a memory reservation.
+ */
 const SMALL_BYTES = 2 * FEW_VALUES
 /** Stream messages decoded between two yields to the event loop. */
 const SMALL_MESSAGES_PER_STEP = 16
@@ -34,8 +37,8 @@ export class LargeMessages {
   readonly #access: CallRights
   readonly #response: NodeResponse
   /**
-   * One slot per request still inside connect-es: the original bytes if it was replaced by a placeholder, else
-   * undefined.
+   * One slot per request message that connect-es has not delivered yet: the original bytes if a large message was
+   * replaced by an empty placeholder, else undefined.
    */
   readonly #requests: (Uint8Array | undefined)[] = []
   #decoder: RequestDecoder<DescMessage> | undefined

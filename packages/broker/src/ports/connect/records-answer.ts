@@ -77,7 +77,7 @@ export async function recordsAnswer(
   return { bytes: recordBytes + punctuation, chunks: chunks() }
 }
 
-/** Protobuf needs no punctuation: concatenated messages parse as one. */
+/** Binary protobuf needs no brackets or separators between records: concatenated messages parse as one. */
 const BINARY = { opening: '', separator: '', closing: '' }
 const JSON_RECORDS = { opening: '{"records":[', separator: ',', closing: '],"lines":[]}' }
 const JSON_LINES = { opening: '{"records":[],"lines":[', separator: ',', closing: ']}' }

@@ -126,7 +126,7 @@ async function parseObject(
     const text = recordDepth === undefined ? sent : await runSliced(quoteMembers(sent, 'value', recordDepth), signal)
     const values = await runSliced(countJsonValues(text), signal)
     if (values > BODY_VALUES_MAX) throw tooManyValues(list)
-    // Reserve threefold: each JSON value becomes several objects before it reaches the method.
+    // Reserve three times the usual memory: each JSON value becomes several objects before it reaches the RPC method.
     if (values > FEW_VALUES) await reserveForValues(access.held, 3 * values, signal)
     tree = await runSliced(parseJsonSliced(text), signal)
   } catch (error) {

@@ -35,7 +35,7 @@ export interface OriginFacts {
 }
 
 export type OriginVerdict =
-  /** `corsOrigin`: the answer carries CORS headers for this origin. */
+  /** An allowed request's `corsOrigin`, if set, is the origin for which the response carries CORS headers. */
   { readonly type: 'allowed'; readonly corsOrigin?: string } | { readonly type: 'refused'; readonly message: string }
 
 export function judgeOrigin(rules: OriginRules, facts: OriginFacts): OriginVerdict {
@@ -102,8 +102,8 @@ function refused(message: string): OriginVerdict {
 }
 
 /**
- * Headers of the answer to a refused origin. Its page cannot read them, but the browser quotes a header that does not
- * match in its console, where the developer of the page finds the advice.
+ * Response headers for a refused origin. The allowed-origin value is really advice: the browser quotes the mismatching
+ * value in its console, where the page's developer sees it.
  */
 export const REFUSED_ORIGIN_HEADERS: Readonly<Record<string, string>> = {
   'access-control-allow-origin': 'add-the-origin-to-http.allowedOrigins-or-start-millrace-dev-with--allow-origin',

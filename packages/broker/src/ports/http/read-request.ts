@@ -114,7 +114,8 @@ function fromVector(
   isEventId: boolean,
 ): (partition: number) => StartPosition {
   for (const partition of offsets.keys()) {
-    // A topic never loses partitions, so this event id belongs to another topic.
+    // A topic never loses partitions, so an event id that names a nonexistent partition belongs to an earlier topic of
+    // this name.
     if (isEventId && partition >= topic.partitions.length) throw topicReplaced(topic.name, { id: 0, now: topic.id })
     checkPartition(topic, partition)
   }

@@ -13,7 +13,7 @@ export interface RouteCall {
   /** Topic name from the URL path, or '' if the route has none. */
   readonly topic: string
   readonly group: string
-  /** The id of a scheduled record or a flow, or the name of a file or a stream. */
+  /** The resource named in the URL path: the id of a scheduled record or a flow, or the name of a file or a stream. */
   readonly id: string
   readonly query: string
   readonly request: NodeRequest

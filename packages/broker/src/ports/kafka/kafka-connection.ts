@@ -177,7 +177,8 @@ export class KafkaConnection {
     const received = { message, budget, ...readHead(message) }
     const { head, reader } = received
     if (!PIPELINED.has(head.apiKey)) {
-      // Release the memory before a potentially long wait: this is now the connection's one exempt small request.
+      // Stop charging a small request before this potentially long wait: one small request per connection is exempt
+      // from the memory budget.
       if (message.length <= SMALL_BYTES_MAX) budget.releaseReceived()
       await answers.untilEmpty()
     }
@@ -206,8 +207,8 @@ export class KafkaConnection {
   }
 
   /**
-   * Delays an OpenID account's Produce behind any request that could close the connection on token expiry and lose the
-   * Produce response.
+   * Delays an OpenID account's Produce until earlier requests are answered, if one of them could close the connection
+   * on token expiry. The Produce response would then be lost.
    */
   #beforeAppend({ caller }: CallAccess): Promise<unknown> | undefined {
     const waits = this.#mayLoseAnswers && caller.type === 'account'
@@ -265,8 +266,8 @@ export class KafkaConnection {
     const bytes = answerBytes + (api === APIS.produce ? 0 : requestBytes)
     if (NEVER_DELAYED.has(api.key)) access.count(bytes, 1)
     else await access.pace(bytes, 1)
-    // Keep a large response's request charged: it may mirror the request without a reservation, and unread responses
-    // must block further ones.
+    // If the response is large, keep the request's memory charged until it is sent. A response that echoes its request
+    // reserves no memory in advance, so this stops a client from piling up unread ones.
     if (answerBytes <= SMALL_ANSWER_BYTES) budget.releaseRequest()
     return parts
   }

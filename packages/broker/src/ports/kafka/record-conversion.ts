@@ -73,8 +73,9 @@ export function conversionBytes({ compression, length }: RecordBatch): number {
 }
 
 /**
- * @param nowMs for records without a time
- * @param notesCompression whether the feature level allows the set to say how the batch was compressed
+ * Converts a Kafka batch to a Millrace batch.
+ * @param nowMs the timestamp for records without one
+ * @param notesCompression whether the feature level allows storing how the Kafka batch was compressed
  * @param needsKeys whether the topic is compacted
  * @throws BatchError, KeylessRecords, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
  */

@@ -105,7 +105,10 @@ export class RequestBudget {
     }
   }
 
-  /** Exempts the response from rejection for lack of memory, because it is bounded otherwise or reports an effect. */
+  /**
+   * Exempts the response from rejection for lack of memory. Use it if the response's size is bounded in another way, or
+   * if the request has already had an effect.
+   */
   acceptAnswer(): void {
     this.#answerBytesMax = ANSWER_BYTES_MAX
   }

@@ -3,7 +3,9 @@ import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 
 /** Work between two yields, about half a millisecond. The unit is the time to convert one byte of records. */
 const FREE_BYTES = 65_536
-/** Work charged for looking up and authorising one topic name or partition. */
+/**
+ * CPU cost of looking up and authorising one topic name or partition. Counts towards the next yield to the event loop.
+ */
 export const ITEM_COST_BYTES = 1_024
 
 export class WorkMeter {

@@ -135,7 +135,7 @@ const NODE_COUNTERS: readonly (readonly [string, string, (sources: MetricSources
 
 type DiskMetric = readonly [string, string, (store: NonNullable<MetricSources['logStore']>) => number]
 
-/** Background checks of stored data; 0 if they are turned off. */
+/** Metrics of the background check of stored data. All are 0 if the check is disabled. */
 const STORED_DATA: readonly DiskMetric[] = [
   [
     'millrace_stored_data_checked_bytes',

@@ -18,13 +18,13 @@ const STALLED_CHECKS = 3
 const BODY_CHECKS = 10
 /** A read's initial memory reservation. A caller that cannot get this much counts as short of memory. */
 const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
-/** Bytes of a caller's memory budget per open call that it is allowed. */
+/** A caller is allowed one open call per this many bytes of its memory budget. */
 const SHARE_BYTES_PER_CALL = 16_384
 /** Headroom for other calls on top of the maximum number of reads or `take` calls. */
 const OTHER_CALLS_FACTOR = 1.25
 /**
- * Fraction of the open-call limit for one token prefix, so that one user of an application cannot exhaust its signer's
- * limit.
+ * Fraction of a signer's open-call limit that its signed tokens for one stream name prefix may use, so that one user of
+ * an application cannot exhaust the limit.
  */
 const PREFIX_SHARE = 1 / 4
 
@@ -107,7 +107,9 @@ export class OpenCalls {
   }
 }
 
-/** The key under which a signed token's calls are counted, in addition to its signer's. */
+/**
+ * The key for counting a signed token's open calls per stream name prefix. They also count towards the signer's total.
+ */
 function prefixOf({ caller }: CallAccess): string | undefined {
   return caller.type === 'signed' ? `prefix ${caller.signer} ${caller.topic}/${caller.prefix}` : undefined
 }

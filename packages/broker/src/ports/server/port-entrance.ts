@@ -32,8 +32,9 @@ export class PortEntrance {
   }
 
   /**
-   * @param answer called unless the client disconnects first. If `isKept` is false, the body was discarded and every
-   * permission check fails
+   * Authenticates a request.
+   * @param answer called with the result, unless the client disconnects first. If `isKept` is false, the request body
+   * was discarded and every permission check fails
    */
   enter(request: NodeRequest, response: NodeResponse, answer: (access: CallAccess, isKept: boolean) => void): void {
     let body: UnverifiedBody | undefined

@@ -28,7 +28,7 @@ export class FirstResults {
     return 'first'
   }
 
-  /** Must be called if the partition did not accept the receipt's first results. */
+  /** Forgets the results checksum of a receipt. Must be called if the partition did not accept those results. */
   forget(receipt: string): void {
     this.#newer.delete(receipt)
     this.#older.delete(receipt)

@@ -31,7 +31,10 @@ export async function returnRecords(
   )
 }
 
-/** Takes back all of a member's records, for a call whose lost response leaves them unknown. Never rejects. */
+/**
+ * Takes back all records leased to a member, when a lost TakeRecords response leaves it unknown which ones it got.
+ * Never rejects.
+ */
 export async function returnAllOf(context: BrokerContext, { topic, group }: GroupNames, member: number): Promise<void> {
   await untilDone(context, () =>
     context.call(GroupService.method.takeBack, { topic, group, member: BigInt(member) }, { signal: NEVER }),

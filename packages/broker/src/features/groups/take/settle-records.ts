@@ -72,8 +72,9 @@ export const settleRecords: PartitionMethod<Method> = {
 }
 
 /**
- * Retries a call with an unknown outcome if all its settlements have results, which the partition deduplicates.
- * Retrying any other settlement would report it as lost.
+ * Retries SettleRecords after an unknown outcome if all its settlements carry results, which the partition
+ * deduplicates. The retry of a settlement without results would wrongly report its lease as lost if the first attempt
+ * was stored.
  */
 export function withRetries(run: Run<Method>): Run<Method> {
   return (context, request, call) =>
@@ -117,7 +118,7 @@ async function settleFirstResults(
   const jobs = []
   for (const settlement of settlements.filter(hasResults)) {
     const checksum = await checksumOf(settlement.results)
-    // Key by term: results submitted in an earlier term may never have been committed.
+    // Include the Raft term in the cache key: results submitted in an earlier term may never have been committed.
     const key = [group.id, partition.term, canonicalReceipt(settlement)].join()
     jobs.push({ settlement, key, is: firstResults.compare(key, checksum) })
   }

@@ -68,7 +68,8 @@ export async function takeHere(
     const before = unreadable.size
     const records = await new LocalTake(context, target, { ...request, waitMs }, unreadable).run(over)
     if (records.length > 0 || unreadable.size === 0) return records
-    // Retry after each newly unreadable partition: it used up the credit, and the others may have records too.
+    // Retry whenever another partition turns out to be unreadable: its hand-out used up the call's credit, while other
+    // partitions may have readable records.
     if (unreadable.size === before) throw unreadable.values().next().value
   }
 }
@@ -91,7 +92,10 @@ class LocalTake {
   readonly #joined: JoinedPartition[] = []
   /** The joined partitions that this node still leads, by partition number. */
   readonly #open = new Map<number, JoinedPartition>()
-  /** Ends the long poll: records were handed out, the consumer group was deleted, or credit was lost. */
+  /**
+   * Ends the long poll when records were handed out, the consumer group was deleted, or a partition that may hold some
+   * of the call's credit lost its leadership.
+   */
   readonly #decided = new AbortController()
   #handedOut = 0
   #deleted: MillraceError | undefined
@@ -119,7 +123,8 @@ class LocalTake {
       await this.#finish()
       return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithinBudget()
     } finally {
-      // The caller gets no records from these partitions, so leave permanently instead of holding a lease.
+      // The caller gets no records from the partitions that are still joined, so leave them and free any leased records
+      // immediately.
       for (const link of this.#open.values()) this.#leave(link, true)
     }
   }
@@ -164,7 +169,8 @@ class LocalTake {
       end: reason => {
         this.#open.delete(partition.partition)
         if (reason.code === 'GROUP_DELETED') this.#deleted = reason
-        // Stop waiting if credit was spent: credit reserved in a lost partition is never returned.
+        // End the long poll if any of the call's credit is spent: a partition that this node no longer leads never
+        // refunds its part.
         if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
       },
     }

@@ -46,8 +46,8 @@ export async function placeRecords(
   given: readonly JsonRecord[],
   where: string,
 ): Promise<readonly PartitionRecords[]> {
-  // Advance the round-robin once per request. Advancing per topic would pin two 2-partition topics to the same
-  // partitions.
+  // Advance the round-robin counter once per request, not per topic. Otherwise requests for two topics with two
+  // partitions each would always pick the same partitions.
   const turn = route.roundRobin.next(Number.MAX_SAFE_INTEGER)
   const createTime = Date.now()
   const topics = new Map<string, TopicInfo>()
@@ -56,7 +56,8 @@ export async function placeRecords(
     const known = topics.get(name)
     const isCurrent = known !== undefined && partition < known.partitions.length
     const topic = isCurrent ? known : await topicToAppendTo(route, name, partition)
-    // Keep the first lookup, or one key could map to two partitions of a topic that has just grown.
+    // Keep using the topic's first lookup for the whole request. If the topic gained partitions meanwhile, one key
+    // could otherwise map to two of them.
     if (known === undefined) topics.set(name, topic)
     return topic
   }

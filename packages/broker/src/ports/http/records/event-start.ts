@@ -27,8 +27,8 @@ export function eventQuery(
   lastEventId: string | undefined,
   replaced: MillraceError | undefined,
 ): EventQuery {
-  // `max` spans reconnects, so the event id carries the remaining count. A request without `max` is a new, unlimited
-  // stream.
+  // The record limit `max` applies across reconnects, so the event id carries the remaining count. A request without
+  // `max` is unlimited, whatever its event id says.
   const left = parsePositions(lastEventId ?? '')?.left ?? Number.POSITIVE_INFINITY
   const beginning = (position: string | undefined, notices: readonly MillraceError[]): EventQuery => {
     const asked = readQuery(topic, query, position)

@@ -53,8 +53,8 @@ export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }
 }
 
 /**
- * Ends a read at an offset, excluding records appended after the newest N were determined. As in any read, a fold that
- * overtakes it extends that offset.
+ * Ends a `last=N` read at an offset, excluding records appended after the newest N were determined. If compaction
+ * removes unread records, the read extends to the records that supersede them.
  */
 export function endingAt(read: OpenRead, end: number): OpenRead {
   return { ...read, highWatermark: end, events: until(read, end) }
@@ -68,7 +68,7 @@ async function* until({ events, startOffset }: OpenRead, firstEnd: number): Asyn
       yield event
       continue
     }
-    // Do not extend an empty range: a partition with none of the newest records cannot lose any to a fold.
+    // Extend the read over records that supersede compacted ones, unless no record of this partition was wanted at all.
     if (startOffset < firstEnd) end = endAfter(event, end)
     const wanted = cutAt(event, end)
     if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted

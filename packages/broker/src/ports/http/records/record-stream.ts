@@ -202,7 +202,8 @@ function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
   for (const frame of event.frames) {
     const { baseOffset, timestamp } = frame.header
     const set = new RecordSetReader(framePayload(frame))
-    // A partition that was added has no position before its first record.
+    // Skip records below the reader's next offset. A partition that was added during the read has no such offset yet,
+    // and starts at 0.
     for (let i = Math.max(0, (positions.get(partition) ?? 0) - baseOffset); i < set.count && total < max; i++) {
       if (!withControl && set.isControl(i)) continue
       const offset = baseOffset + i
@@ -212,7 +213,7 @@ function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
       total++
       if (text.length < CHUNK_CHARS) continue
       const chunk = { bytes: Buffer.from(text), records }
-      // Drop the text before yielding, because the write blocks for as long as the client does not read.
+      // Free the rendered text before yielding, because the write blocks for as long as the client does not read.
       text = ''
       records = 0
       yield chunk

@@ -19,7 +19,9 @@ import { encodingNamed, toUtf8 } from '../../../base/text/utf8-input.ts'
 
 export interface RequestRecords {
   readonly records: readonly RecordInput[]
-  /** Whether the answer is a list. Depends on the content type only, not on the number of lines. */
+  /**
+   * Whether the append's response is a list. Depends only on the request's content type, not on its number of lines.
+   */
   readonly many: boolean
 }
 
@@ -102,8 +104,8 @@ function* jsonRecords(body: Uint8Array, contentType: string | undefined): Steps<
 }
 
 /**
- * Measures leading blank lines so that they can be skipped: the splitter would buffer them and then process all in one
- * step.
+ * Measures leading blank lines so that they can be skipped. The JSON splitter would buffer them and then process them
+ * all without yielding to the event loop.
  */
 function leadingBlankLines(text: Uint8Array): { readonly lines: number; readonly bytes: number } {
   const blank = { lines: 0, bytes: 0 }
@@ -115,7 +117,10 @@ function leadingBlankLines(text: Uint8Array): { readonly lines: number; readonly
   return blank
 }
 
-/** Converts CR line endings to LF up front: the splitter would buffer such a text and then process it in one step. */
+/**
+ * Converts CR line endings to LF. The line splitter would buffer a text without LF and then process it without yielding
+ * to the event loop.
+ */
 function withLf(text: Uint8Array): Uint8Array {
   if (text.includes(LF) || !text.includes(CR)) return text
   const copy = new Uint8Array(text)

@@ -74,7 +74,8 @@ async function endFlow(
   { call, topic, id, request, response }: RouteCall,
   how: { readonly finish: true } | { readonly cancelJobs: boolean },
 ): Promise<void> {
-  // Reject a body rather than ignore it: consumer group routes take options there, so callers may send {"jobs":true}.
+  // Reject a request body rather than ignore it. Consumer group routes take their options in the body, so callers may
+  // mistakenly send {"jobs":true} here too.
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   if (!['', '{}'].includes(Buffer.from(body).toString().trim()))
     throw new MillraceError('INVALID_ARGUMENT', 'body: this route takes none; its options are in the query')

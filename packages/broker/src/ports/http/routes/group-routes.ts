@@ -169,7 +169,10 @@ const parked = {
 }
 const parkedSchema = v.object(parked)
 
-/** @returns 0 for an empty offset list without calling `act`, which would treat it as all records */
+/**
+ * Runs an action on the records at these offsets, and returns how many it affected. Skips the action for an empty list,
+ * which the RPC would read as all records.
+ */
 async function countOf(
   offsets: readonly number[] | undefined,
   act: (offsets: bigint[]) => Promise<number>,

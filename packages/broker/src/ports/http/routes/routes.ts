@@ -44,7 +44,8 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
           signal: closedSignal(response),
           whenLost: lost => whenLost(response, lost),
         })
-        // Only GET routes may be rejected at this point: others may already have had their effect.
+        // Only the response of a GET route may still be rejected for lack of memory or permission: other routes may
+        // already have had their effect.
         return checkedAnswer(access, method, answer, route.method === 'GET')
       }
       const call = { context, roundRobin, access, topic, group, id, query, request, response, call: run }

@@ -18,7 +18,8 @@ const failureObject = v.object(
     receipt,
     delayMs: v.optional(v.pipe(numberOf('delayMs'), v.transform(Math.round))),
     reason: v.optional(v.string('must be text'), ''),
-    // Reject only `key: true`: callers may send back whole records, which have a non-boolean `key`.
+    // Reject the option `key: true`, which is valid only for a release. Tolerate other values: callers may send back
+    // whole records, including the record's `key`.
     key: v.optional(v.custom(key => key !== true, 'can be true only in the list "release"')),
   },
   'must be a receipt, or {"receipt":…,"delayMs":5000,"reason":"…"}',

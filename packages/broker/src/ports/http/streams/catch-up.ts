@@ -61,7 +61,8 @@ async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<A
 async function* bodyUpTo({ call, stream }: StreamRead, pages: Pages, first: StreamPage, end: string) {
   const isJson = isJsonType(first.contentType)
   for (let page = first; ; page = await pages.read(page.offset)) {
-    // Compare stream ids: a replacement fork of the same source would accept the inherited offsets too.
+    // Fail if the stream was deleted and recreated during the response. A new fork of the same source accepts the same
+    // offsets, so the body could otherwise mix two streams.
     if (page.id !== first.id) throw replaced(stream)
     // Durable Streams offsets compare lexicographically.
     const chunks = page.chunks.filter(({ offset }) => offset <= end)

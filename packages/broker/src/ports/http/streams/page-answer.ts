@@ -38,8 +38,9 @@ export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeader
 }
 
 /**
- * Caches must revalidate the tail of an open stream, and reads from the beginning, since the stream may have been
- * replaced. A stale long-poll response is harmless: its reader continues after it.
+ * Chooses Cache-Control for a stream read. Caches must revalidate a catch-up read of an open stream, which may have
+ * grown, and a read from the beginning, since the stream may have been replaced. A stale long-poll response is
+ * harmless: its reader continues after it.
  */
 function cacheControl({ call, from, live }: StreamRead, end: AnswerEnd): string {
   if (from === 'now') return 'no-store'

@@ -54,7 +54,8 @@ function statusOf({ code, retryable, details }: MillraceError, isProducer: boole
       return 403
     case 'PRODUCER_SEQUENCE_GAP':
       return 409
-    // To a producer 403 means that it is fenced, and one with `autoClaim` would try one epoch after the other.
+    // Deny a Durable Streams producer with 401: it takes 403 to mean that it is fenced, and may then retry with ever
+    // higher epochs.
     case 'PERMISSION_DENIED':
       return isProducer ? 401 : 403
     // UNSUPPORTED, such as for a topic without `keys`, is permanent and must not be retried.
@@ -73,8 +74,8 @@ function protocolHeaders({ code, details }: MillraceError, status: number, seque
   if (code === 'PRODUCER_SEQUENCE_GAP') return sequenceHeaders(String(details.expected), String(details.received))
   return {
     ...(code === 'STREAM_CLOSED' && { 'stream-closed': 'true', 'stream-next-offset': String(details.offset) }),
-    // The Durable Streams producer treats every 409 as a sequence gap, and resends immediately unless its own number is
-    // the expected one.
+    // Report the producer's own sequence number as the expected one. The Durable Streams client treats every 409 as a
+    // sequence gap, and would otherwise resend immediately.
     ...(status === 409 && sequence !== undefined && sequenceHeaders(sequence, sequence)),
   }
 }

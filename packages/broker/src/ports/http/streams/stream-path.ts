@@ -39,7 +39,8 @@ export function parseStreamPath(path: string): StreamPath {
 export function sourceName(topic: string, source: string): string {
   // Strip the query, which may contain a token.
   const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
-  // Treat `/v1/stream/…` as relative to the topic here: clients whose base URL is a topic send that form.
+  // Any path outside `/v1/streams/`, even the alias `/v1/stream/…`, is relative to the topic: clients whose base URL is
+  // a topic send that form.
   if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
   const found = parseStreamPath(path)
   if (found.topic === topic) return found.name

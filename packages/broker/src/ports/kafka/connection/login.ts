@@ -21,8 +21,9 @@ import { sessionLifetimeMs } from './session-lifetime.ts'
 /** SaslHandshake version from which SASL messages are sent as SaslAuthenticate requests instead of raw bytes. */
 const AUTHENTICATE_VERSION = 1
 /**
- * The SaslAuthenticate version that kafkajs uses. It gives up permanently if the connection closes before the response,
- * but reconnects if it closes afterwards. So a transient failure is acknowledged first.
+ * The SaslAuthenticate version that kafkajs uses. That client gives up permanently if the connection closes before the
+ * response, but reconnects if it closes afterwards. So on a transient failure, the node reports success and then closes
+ * the connection.
  */
 const KAFKAJS_VERSION = 1
 

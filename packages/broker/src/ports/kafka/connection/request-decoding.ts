@@ -22,19 +22,23 @@ const ITEM_BYTES = 200
 const FREE_ITEMS = 128
 /** Roughly the most list items that the request limits allow. */
 const ITEMS_MAX = 140_000
-/** Largest request whose raw bytes are recharged as decoded memory; more than a Fetch of all possible partitions. */
+/**
+ * Largest request whose raw bytes are moved from the memory budget's `request` stage to its `decoded` stage. Exceeds a
+ * Fetch of all possible partitions.
+ */
 const MOVED_BYTES_MAX = 4 * 1_048_576
 
 export interface Received {
   readonly message: Uint8Array
   readonly head: RequestHeader
-  /** Positioned after the request header. */
+  /** A reader of the request's bytes, positioned after the header. */
   readonly reader: Reader
   readonly budget: RequestBudget
 }
 
 /**
- * @returns undefined for a request that needs {@link decodeLong}
+ * Decodes a request synchronously.
+ * @returns undefined if it is too long for that or must wait for memory; then use {@link decodeLong}
  * @throws ProtocolError
  */
 export function decodeShort(api: Api, { message, head, reader, budget }: Received): object | undefined {
@@ -73,8 +77,8 @@ export async function decodeLong(api: Api, { message, budget }: Received, signal
 }
 
 /**
- * Raw request bytes to charge to the `decoded` stage instead of `request`: a long Fetch or JoinGroup would otherwise
- * block Produce requests.
+ * Raw request bytes to charge to the memory budget's `decoded` stage. Left in the `request` stage, the bytes of a
+ * long-waiting Fetch or JoinGroup would block Produce requests.
  */
 function movedBytes(api: Api, { length }: Uint8Array): number {
   return api === APIS.produce || length > MOVED_BYTES_MAX ? 0 : length

@@ -8,11 +8,11 @@ import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 const NEAR_END_MS = 15_000
 
 /**
- * A session lasts until the token expires, leaving the clock tolerance for requests in flight. A client that presents a
- * nearly expired token has a cache or a skewed clock, so its session includes the tolerance, to avoid a
- * re-authentication loop.
+ * Computes a SASL session's lifetime. It normally ends at the token's expiry time, so that the tolerance for clock skew
+ * covers requests in flight. A client that presents a nearly expired token has cached it or has a skewed clock; its
+ * session includes the tolerance, to avoid a re-authentication loop.
  *
- * @param token `endMs` includes the tolerance
+ * @param token `endMs` is the expiry time plus the tolerance
  * @returns whole milliseconds, at least 1 (0 would mean unlimited) and within a client's timer range
  */
 export function sessionLifetimeMs(

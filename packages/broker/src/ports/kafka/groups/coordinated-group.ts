@@ -34,8 +34,8 @@ interface KeptJoin extends KeptClaim {
 }
 
 /**
- * An identity with members in the consumer group. An account counts as several owners if its tokens grant different
- * topics.
+ * An identity that owns members of the consumer group. An OpenID account counts as several owners if its tokens grant
+ * different topics.
  */
 interface Owner {
   readonly access: CallRights
@@ -46,7 +46,7 @@ export class CoordinatedGroup {
   readonly name: string
   /** The rebalance state machine. Joins and syncs must go through `CoordinatedGroup`, not directly to it. */
   readonly classic: ClassicGroup
-  /** Retained joins by member id, including pending member ids. */
+  /** The caller, topics and memory charge of each member's last JoinGroup, by member id, including pending ids. */
   readonly #joins = new Map<string, KeptJoin>()
   #assignments: KeptClaim | undefined
   /** Reference count of each topic named in subscriptions and assignments. */
@@ -63,7 +63,10 @@ export class CoordinatedGroup {
     return [...this.#topics.keys()]
   }
 
-  /** Whether the caller's identity has a member whose permissions the caller fully covers. */
+  /**
+   * Whether the consumer group has a member with the caller's identity, such that the caller may consume everything
+   * that this member may.
+   */
   hasMemberOf(access: CallRights): boolean {
     if (this.#owners.has(ownerKey(access, this.name))) return true
     return [...this.#owners.values()].some(owner => standsFor(access, owner.access, this.name))
@@ -106,7 +109,8 @@ export class CoordinatedGroup {
   sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncResponse) => void): void {
     if (this.classic.takesAssignments(request)) {
       const kept = this.#keep(claim, this.#assignments, nowMs)
-      // Check again: if unauthorised members were just expelled, a new rebalance has begun.
+      // Check again that the group awaits assignments: authorising them may have expelled members and so begun a new
+      // rebalance.
       if (this.classic.takesAssignments(request)) this.#setAssignments(kept)
       else this.#release(kept)
     }
@@ -136,8 +140,8 @@ export class CoordinatedGroup {
   }
 
   /**
-   * Authorises and charges a join or assignment.
-   * @param before the one it replaces; only the growth needs capacity, so a caller at its limit can rejoin
+   * Authorises the topics of a JoinGroup or SyncGroup, and charges the state it retains to the caller's memory budget.
+   * @param before the state that it replaces; only growth needs capacity, so a caller at its limit can rejoin
    */
   #keep(claim: Claim, before: KeptClaim | undefined, nowMs: number): KeptClaim {
     const { access, topics, bytes } = claim

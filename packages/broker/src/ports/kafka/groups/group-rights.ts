@@ -72,7 +72,8 @@ export function forbiddenTopic(call: KafkaCall, need: Permission, group: Coordin
 }
 
 /**
- * Authorises a request that cannot be answered as if the consumer group did not exist.
+ * Requires permission for a consumer group's topics. Used for requests whose denial cannot be disguised as "no such
+ * group".
  * @throws MillraceError PERMISSION_DENIED
  */
 export function requireGroup(call: KafkaCall, need: Permission, group: CoordinatedGroup): void {

@@ -20,14 +20,17 @@ interface PartitionAnswer extends Partial<Found> {
 interface OffsetQuery {
   readonly timestamp: number
   readonly answer: PartitionAnswer
-  /** Resolves when the leadership is confirmed, or the answer has an error. */
+  /** Resolves when the partition's leadership is confirmed, or an error has been recorded in its response. */
   readonly confirmed: Promise<void>
 }
 
 const END = -1
 const BEGINNING = -2
 const MEMORY_WAIT_MS = 5_000
-/** Work charged per leadership confirmation, which scans all replicas of the node. */
+/**
+ * CPU cost of one leadership confirmation, which scans all replicas of the node. Counts towards the next yield to the
+ * event loop.
+ */
 const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
 const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
 /** Rejects special timestamps such as -3 (max timestamp), as Kafka does in the API versions served here. */

@@ -76,7 +76,8 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
   const { protocolType, protocolName: protocol } = request
   const syncing = { memberId, instanceId, generation, protocolType, protocol, assignments }
   try {
-    // Reading the protocol type early is safe: it is fixed per generation, and the request is valid only in its own.
+    // The group's protocol type may be read before the await: it is fixed within a generation, and a SyncGroup of
+    // another generation is rejected.
     const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
     const claim = await claimOfSync(call.access, classic.protocolType, syncing)
     const answer = await askGroup<SyncResponse>(call, groupId, respond =>
@@ -92,8 +93,8 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
 }
 
 /**
- * Charges a large response that a small request can trigger repeatedly. Uses the overdraft, so that fetches cannot
- * block a rebalance.
+ * Charges a large JoinGroup or SyncGroup response to the memory budget, since small requests can trigger it repeatedly.
+ * It may overdraw the budget, so that fetches cannot block a rebalance.
  */
 function chargeAnswer({ access, budget }: KafkaCall, bytes: number): boolean {
   if (bytes <= SMALL_ANSWER_BYTES) return true

@@ -25,7 +25,7 @@ export class PartitionFetch {
   /** Whether more records exist than fit in the response, so that waiting is pointless. */
   isFull = false
 
-  /** @param partition if undefined, the caller must then call {@link fail} with the reason */
+  /** @param partition the local replica. If there is none, the caller must report the reason with {@link fail} */
   constructor(wanted: Wanted, partition: Partition | undefined) {
     this.#wanted = wanted
     this.#partition = partition

@@ -23,7 +23,10 @@ const TIMEOUT_MS = 30_000
 const MESSAGES_MAX = 100
 /** Estimated memory of an append awaiting its commit, excluding its records. */
 const APPEND_BYTES = 1_024
-/** Work charged for a rejected batch, which may have been decompressed first. */
+/**
+ * CPU cost of a rejected batch, which may have been decompressed first. Counts towards the next yield to the event
+ * loop.
+ */
 const UNPACK_COST_BYTES = 65_536
 
 /** The batches of a connection are unpacked and proposed one after the other, and wait for their commits together. */
@@ -97,7 +100,10 @@ class Appends {
     return this.#unanswered === 0 ? undefined : this.#changed.until(() => this.#unanswered === 0)
   }
 
-  /** With acks=0, wait until the node stops: the client never retries, and may already have disconnected. */
+  /**
+   * Bounds how long a Produce waits for rate limits or memory. With acks=0, only a node shutdown ends the wait: the
+   * client never retries, and may already have disconnected.
+   */
   get #waitLimits(): { readonly ms?: number; readonly signal: AbortSignal } {
     const { node, signal } = this.#call
     if (this.#request.acks === 0) return { signal: node.context.stopping }

@@ -2,7 +2,10 @@
 import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { ConnectionEnd, type KafkaCall } from '../kafka-call.ts'
 
-/** Items still processed after the client has disconnected, since it may send a request and close immediately. */
+/**
+ * Number of a request's list items that are processed even if the client has disconnected, since a client may send a
+ * request and close immediately.
+ */
 const UNATTENDED_ITEMS_MAX = 1_024
 
 /**

@@ -16,15 +16,21 @@ type Log = Pick<Partition, 'read' | 'offsetAtTime' | 'logBytes' | 'logStartOffse
 
 /** Bytes that a timestamp search reads at a time. */
 export const SEARCH_PIECE_BYTES = 1_048_576
-/** Scan limit, after which the current record is returned: an offset that is too early is safer than one too late. */
+/**
+ * Maximum bytes that a timestamp search scans. It then returns the record it has reached: an offset that is too early
+ * is safer than one too late.
+ */
 export const SEARCH_BYTES_MAX: number = 64 * 1_048_576
-/** Lead of a producer's clock that is always assumed, even if no sample shows it. */
+/**
+ * A timestamp search always assumes that producers' clocks may be this far ahead, even if no sampled record shows it.
+ */
 const AHEAD_MS = 60_000
 const SAMPLED_MS = 2_048 * AHEAD_MS
 const SAMPLE_BYTES = 65_536
 const RECORD_COST_BYTES = 8
 
 /**
+ * Finds the first record with a producer timestamp at or after `timeMs`.
  * @param shortBytes logs up to this size are scanned from their start
  * @returns offset and timestamp -1 if no record matches
  */
@@ -36,7 +42,8 @@ export async function firstSince(log: Log, timeMs: number, shortBytes: number, w
     return await searchFrom(log, from, timeMs, work)
   } catch (error) {
     if (!(error instanceof MillraceError && error.code === 'RANGE_DAMAGED')) throw error
-    // Retry close to the target time: damage long before it must not stop a reader from seeking past the damage.
+    // The search hit a damaged range. Restart it close to the target time, so that much older damage does not stop a
+    // reader from seeking past it.
     return await searchFrom(log, await offsetBefore(0), timeMs, work)
   }
 }
@@ -77,7 +84,8 @@ async function sampledLeadMs(log: Log, timeMs: number, work: WorkMeter): Promise
       const records = new FrameRecords(frame)
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
       const aheadMs = largestLeadIn(records)
-      // A sample represents only leads from half to twice its distance from the target time.
+      // A sample appended D before the target time only speaks for that part of the log. So ignore a producer clock
+      // that was less than D/2 ahead, and cap a larger lead at 2D.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
       await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }

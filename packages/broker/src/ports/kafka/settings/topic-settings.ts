@@ -40,7 +40,7 @@ export function changesOf(topic: string, config: Judged, settings: readonly Name
     Object.assign(changes, verdict)
   }
   const { cleanupPolicy = 'delete', ...limits } = changes
-  // Omit an unchanged cleanup policy: an older node may lead the catalogue.
+  // Omit an unchanged cleanup policy: the catalogue leader may run an older version that lacks this setting.
   if (cleanupPolicy === (config.cleanupPolicy ?? 'delete')) return limits
   if (config.untilConsumed !== true || (limits.retentionMs ?? limits.retentionBytes) !== undefined) return changes
   const reason = 'the topic keeps records until they are consumed; name retention.ms as well to end that'
