@@ -79,9 +79,9 @@ test('a client that reads only after it has sent everything sees the refusal', a
   expect((await socket.toArray()).join('')).toContain('401 Unauthorized')
 })
 
-test('a stranger is not asked to send its body', async () => {
+test.each(['/v1/topics/orders/records', DESCRIBE])('%s is refused without waiting for its body', async path => {
   const socket = openSocket()
-  socket.write('POST /v1/topics/orders/records HTTP/1.1\r\nHost: localhost\r\n')
+  socket.write(`POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n`)
   socket.write('Expect: 100-continue\r\nContent-Length: 5\r\n\r\n')
   expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 401/)
   socket.destroy()

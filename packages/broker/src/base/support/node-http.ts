@@ -80,7 +80,7 @@ function isSent(response: NodeResponse): boolean {
 }
 
 /** Splits a buffer into slices small enough for a connection to queue one per stream. */
-export function* piecesOf(chunk: Uint8Array): Generator<Uint8Array> {
+function* piecesOf(chunk: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at === 0 || at < chunk.length; at += PIECE_BYTES) yield chunk.subarray(at, at + PIECE_BYTES)
 }
 

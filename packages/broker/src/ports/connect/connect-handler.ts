@@ -1,5 +1,5 @@
 /**
- * Serves Connect, gRPC and gRPC-Web on Node's request handler. Replaces `connectNodeAdapter` of connect-node 2.2, which
+ * Serves Connect, gRPC and gRPC-Web on Node's request handler. Replaces `connectNodeAdapter` of connect-node, which
  * prints errors of handlers to the console; here they go to the node's log. Messages are not compressed, since record
  * sets are.
  */
@@ -13,9 +13,8 @@ import {
   type HandlerContext,
   type Interceptor,
 } from '@connectrpc/connect'
-import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
-import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node'
-import { PIECE_BYTES } from '@millrace/connect-stream'
+import type { Compression } from '@connectrpc/connect/protocol'
+import { universalRequestFromNodeRequest } from '@connectrpc/connect-node'
 import {
   ClusterService,
   ConsoleService,
@@ -27,10 +26,9 @@ import {
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../access/call-access.ts'
-import type { CallHolds } from '../../access/call-holds.ts'
 import { JSON_OPTIONS } from '../../base/slicing/encode-sliced.ts'
 import { handlerError, toConnectError } from '../../base/support/connect-error.ts'
-import { header, type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../../base/support/node-http.ts'
+import { header, isClosed, type NodeRequest, type NodeResponse, whenLost } from '../../base/support/node-http.ts'
 import { CALLS } from '../../calls/call-table.ts'
 import type { RoundRobin } from '../../core/append/plain-append.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -49,6 +47,7 @@ import { append, appendStream, isForwarded, read } from './log-service.ts'
 import { recordsAnswer } from './records-answer.ts'
 import { checkedAnswer } from './unary-answer.ts'
 import { withErrorDetail } from './unary-error.ts'
+import { writeResponse } from './write-response.ts'
 
 const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
 
@@ -99,10 +98,10 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     handler(large.forConnect(call, MESSAGE_BYTES_MAX))
       .then(withErrorDetail)
       .then(answer => large.forClient(answer))
-      .then(answer => universalResponseToNodeResponse(withSplitBody(answer, access, body), response))
+      .then(answer => writeResponse(answer, response, access.holds, body))
       .catch((reason: unknown) => {
         const code = ConnectError.from(reason).code
-        if (code === Code.Aborted || code === Code.Canceled) return
+        if (code === Code.Aborted || code === Code.Canceled || isClosed(response)) return
         context.log.debug({ method: path, reason: String(reason) }, 'a call ended early')
         if (!response.headersSent) response.writeHead(500)
         response.end()
@@ -117,35 +116,6 @@ async function* forConnect(body: IncomingBody): AsyncGenerator<Uint8Array> {
   } catch (error) {
     throw toConnectError(error)
   }
-}
-
-/** Splits the response body into slices, since a connection buffers whatever its streams wrote and could not send. */
-function withSplitBody(
-  answer: UniversalServerResponse,
-  { holds }: CallAccess,
-  request: IncomingBody,
-): UniversalServerResponse {
-  const { body = [] } = answer
-  return { ...answer, body: cut(body, holds, request) }
-}
-
-async function* cut(
-  body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  holds: CallHolds,
-  request: IncomingBody,
-): AsyncGenerator<Uint8Array> {
-  const unsent = holds.count('answer', 0)
-  let lastBytes = 0
-  for await (const chunk of body) {
-    unsent.resize(chunk.length)
-    holds.prepare(0)
-    yield* piecesOf(chunk)
-    unsent.resize(0)
-    lastBytes = Math.min(chunk.length, PIECE_BYTES)
-  }
-  request.discard()
-  // The last slice is written without backpressure, so it stays charged until the client reads it.
-  holds.answered(lastBytes)
 }
 
 function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: RoundRobin): void {
