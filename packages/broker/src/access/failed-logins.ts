@@ -46,5 +46,5 @@ export function networkOf(address: string): string {
     .split('::')
     .map(part => part.split(':').filter(group => group !== ''))
   const omitted = Array.from({ length: 8 - head.length - tail.length }, () => '0')
-  return [...head, ...omitted, ...tail].slice(0, 4).join(':')
+  return `${[...head, ...omitted, ...tail].slice(0, 4).join(':')}::/64`
 }

@@ -97,9 +97,9 @@ const SCHEDULE_OPTIONS = ['delayMs', 'at', 'cron', 'everyMs', 'after']
 
 /** @throws INVALID_ARGUMENT if `options` has an option that only `topic.schedule()` accepts */
 export function refuseScheduling(call: string, options: unknown, advice = ''): void {
-  const name = Object.keys(options ?? {}).find(
-    key => SCHEDULE_OPTIONS.includes(key) && Object(options)[key] !== undefined,
-  )
+  // Arrays have a method `at`.
+  if (typeof options !== 'object' || options === null || Array.isArray(options)) return
+  const name = SCHEDULE_OPTIONS.find(key => Reflect.get(options, key) !== undefined)
   if (name === undefined) return
   const condition = name === 'after' ? '; for a condition, use expect: { after }' : ''
   const remedy = `to append later, use topic.schedule({ value, ${name} })${advice}${condition}`

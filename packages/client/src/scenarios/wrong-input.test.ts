@@ -167,6 +167,7 @@ test.each(['delayMs', 'at', 'cron', 'everyMs', 'after'])('%s in an append points
     () => topic.appendMany([later], { atomic: true }),
     () => topic.appendMany([plain], { [name]: 0 }),
     () => topic.record(later),
+    () => topic.record(Object.create(later)),
   ])
     expect(await message(call)).toContain(`topic.schedule({ value, ${name} })`)
   await topic.append({ ...plain, [name]: undefined })

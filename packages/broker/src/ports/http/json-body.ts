@@ -131,9 +131,10 @@ async function parseObject(
     tree = await runSliced(parseJsonSliced(text), signal)
   } catch (error) {
     if (error instanceof MillraceError) throw error
+    const fault = await runSliced(findJsonFault(sent), signal)
     // Valid JSON fails too if it exceeds a limit of the parser, which the error names.
-    const fault = (await runSliced(findJsonFault(sent), signal)) ?? (error as Error).message
-    throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON: ${fault}; send ${example}`, { cause: error })
+    const problem = fault === undefined ? (error as Error).message : `is not JSON: ${fault}`
+    throw new MillraceError('INVALID_ARGUMENT', `body: ${problem}; send ${example}`, { cause: error })
   }
   if (typeof tree === 'object' && tree !== null && !Array.isArray(tree)) return tree
   throw new MillraceError('INVALID_ARGUMENT', `body: must be an object such as ${example}`)
