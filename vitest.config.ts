@@ -10,7 +10,12 @@ process.env.MILLRACE_LOGIN_DIR = join(tmpdir(), `millrace-no-logins-${process.pi
 // Tests run the sources, as everything else in development does.
 const conditions = ['millrace-source', 'node', 'import', 'default']
 
-const END_TO_END_TESTS = ['test/end-to-end/**/*.test.ts', 'test/console/**/*.test.ts', 'test/meetings/table.test.ts']
+const END_TO_END_TESTS = [
+  'test/end-to-end/**/*.test.ts',
+  'test/console/**/*.test.ts',
+  'test/meetings/table.test.ts',
+  'test/docs/commands.test.ts',
+]
 const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']
 /** All other test files, so that a file in a new folder cannot be left out. */
 const UNIT_TESTS = globSync('**/*.test.ts', {
@@ -63,6 +68,7 @@ const LONG = [
   'meetings/table',
   'end-to-end/install',
   'end-to-end/production',
+  'docs/commands',
   'console/scale',
   'end-to-end/growing-cluster',
   'end-to-end/jobs',

@@ -1,0 +1,369 @@
+/**
+ * Runs the shell blocks of docs/start.md, docs/concepts, docs/operate and docs/reference against nodes on loopback.
+ * Each command runs here or is listed in one of the two tables. Commands inside sentences and tables are not covered.
+ */
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isExhaustive } from '@millrace/log-store/testing'
+import { TestProvider } from '@millrace/test-provider'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { compileCacheFolder } from '../../packages/cli/src/process/compilation.ts'
+import {
+  appendOne,
+  ClusterUser,
+  createTopic,
+  freePortRow,
+  hasProgram,
+  readAll,
+  startCluster,
+  type TestCluster,
+  temporaryFolder,
+} from '../end-to-end/testkit.ts'
+import { COMMANDS, type Command, CommandRunner, commandsIn } from './shell-commands.ts'
+
+/** Prefixes of command ids, by the test that runs them. */
+const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
+  // With stand-ins for ssh, scp, npm and systemd.
+  'test/end-to-end/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes: sh copy.sh'],
+  // Without sudo.
+  'test/end-to-end/three-machines.test.ts': [
+    'operate/cluster.md#3. Found the cluster: sudo -u millrace millrace init',
+    'operate/cluster.md#3. Found the cluster: millrace cluster status',
+  ],
+  'test/keycloak/keycloak.test.ts': [
+    'operate/sign-in.md#Prepare Keycloak',
+    'operate/sign-in.md#Log in with the command',
+    'operate/sign-in.md#Sign in from programs',
+    'operate/sign-in.md#Lock somebody out',
+  ],
+  // This test has a copy of the command, and does not read the page.
+  'test/deploy/monitoring.test.ts': ['operate/monitoring.md#Alerts: promtool test rules millrace.rules.test.yaml'],
+  // These four translate the page's commands into calls, without a shell or curl.
+  'packages/cli/src/commands/keys.test.ts': ['reference/cli.md#Conditions'],
+  'packages/cli/src/commands/results.test.ts': ['reference/cli.md#Results', 'reference/cli.md#millrace flows'],
+  'packages/broker/src/ports/http/routes/key-routes.test.ts': ['reference/http.md#Keys'],
+  'packages/broker/src/ports/http/routes/result-routes.test.ts': [
+    'reference/http.md#All or none',
+    'reference/http.md#Results',
+    'reference/http.md#Flows',
+  ],
+}
+
+/** Prefixes of the ids of commands that no test runs, by what they need. */
+const NOT_RUN: Readonly<Record<string, readonly string[]>> = {
+  Docker: ['operate/cluster.md#Containers: docker', 'operate/kubernetes.md#1. Make the image: docker'],
+  'kubectl and a Kubernetes cluster': [
+    'operate/kubernetes.md#2. Make the certificates: kubectl',
+    'operate/kubernetes.md#3. Start the cluster: kubectl',
+    'operate/kubernetes.md#From outside of Kubernetes: kubectl',
+    'operate/kubernetes.md#A volume is lost: kubectl',
+  ],
+  'root on a machine with systemd': [
+    'operate/cluster.md#3. Found the cluster: sudo useradd',
+    'operate/cluster.md#3. Found the cluster: sudo install',
+    'operate/cluster.md#3. Found the cluster: sudo systemctl',
+    'operate/nodes.md#May a node stop?: millrace cluster may-stop 2 --wait && systemctl',
+  ],
+  'an identity provider that three machines can reach': ['operate/sign-in.md#Tell the nodes: sh restart.sh'],
+  // test/contracts/halted-partition.test.ts runs both forms of the command, for an entry that cannot be applied.
+  'a range that is damaged on every replica': ['operate/backup.md#Records that no replica can read'],
+}
+
+/** `dev` uses four rows of three ports, ten apart. */
+const DEV_PORTS = 33
+
+const select = (prefix: string): Command[] => COMMANDS.filter(({ id }) => id.startsWith(prefix))
+const listedPrefixes = [RUN_ELSEWHERE, NOT_RUN].flatMap(table => Object.values(table).flat())
+const listed = listedPrefixes.flatMap(select)
+const runHere: Command[] = []
+
+/** These groups start nodes for each test and would double the file's CPU time, so they need `TEST_ALL=1`. */
+const describeNightly = describe.runIf(isExhaustive())
+
+const folder = temporaryFolder('manual')
+afterAll(() => folder[Symbol.dispose]())
+
+/** Defines a test of the unlisted commands with these prefixes. Those that `steps` does not reach run afterwards. */
+function follow(prefixes: readonly string[], steps?: (page: CommandRunner) => Promise<unknown>): void {
+  const commands = prefixes.flatMap(select).filter(command => !listed.includes(command))
+  const home = join(folder.path, String(runHere.length))
+  runHere.push(...commands)
+  test(prefixes.join(', '), async ({ skip }) => {
+    for (const program of ['curl', 'openssl'])
+      if (commands.some(({ text }) => text.startsWith(program)) && !hasProgram(program)) skip(`needs ${program}`)
+    expect(prefixes.filter(prefix => select(prefix).length === 0)).toEqual([])
+    const page = new CommandRunner(home, commands)
+    // Each test has its own home folder, where it would otherwise compile the program again.
+    await page.export({ NODE_COMPILE_CACHE: compileCacheFolder(process.env) ?? '' })
+    await steps?.(page)
+    await page.runRemaining()
+  })
+}
+
+/** Directs the commands to a cluster. */
+async function useCluster(page: CommandRunner, cluster: ClusterUser): Promise<void> {
+  await page.export(cluster.env)
+  for (const [at, url] of cluster.urls.entries())
+    page.replace({ [`localhost:${7070 + at}`]: new URL(url).host, [`http://10.0.0.${at + 1}:7070`]: url })
+}
+
+/** Gives free ports to the nodes that the commands start, and directs the other commands to them. */
+async function useFreePorts(page: CommandRunner, command: 'dev' | 'serve', nodes: number): Promise<ClusterUser> {
+  const port = await freePortRow(DEV_PORTS)
+  const user = new ClusterUser(Array.from({ length: nodes }, (_, at) => `http://127.0.0.1:${port + at}`))
+  await useCluster(page, user)
+  if (command === 'dev') page.replace({ 'millrace dev': `millrace dev --port ${port}` })
+  else
+    await page.export({
+      MILLRACE_LISTEN_CLIENT: `127.0.0.1:${port}`,
+      MILLRACE_LISTEN_PEER: `127.0.0.1:${port + 10}`,
+      MILLRACE_LISTEN_ADMIN: `127.0.0.1:${port + 20}`,
+    })
+  return user
+}
+
+async function waitUntilHealthy(page: CommandRunner): Promise<void> {
+  await page.terminal.run('millrace cluster status --wait')
+}
+
+async function expectOriginAllowed(user: ClusterUser, origin: string): Promise<void> {
+  const { headers } = await user.fetch('/v1/topics', { headers: { origin } })
+  expect(headers.get('access-control-allow-origin')).toBe(origin)
+}
+
+async function post(user: ClusterUser, path: string, body: object = {}): Promise<string> {
+  const response = await user.fetch(path, { method: 'POST', body: JSON.stringify(body) })
+  const text = await response.text()
+  expect(response.ok, text).toBe(true)
+  return text
+}
+
+const receiptIn = (answer: string): string => JSON.parse(answer).records[0].receipt
+
+describe('the first steps', () => {
+  follow(
+    ['start.md#Start', 'start.md#Append and read', 'start.md#Work on records', 'start.md#Stop a node'],
+    async page => {
+      const user = await useFreePorts(page, 'dev', 3)
+      const dev = await page.start('millrace dev')
+      await dev.printed(/Ctrl-C/)
+      expect(await page.runThrough('tail demo')).toMatch(/^1000$/m)
+      const printed = (await page.start('curl -N')).printed(/"ann"/)
+      // A live read begins at the end of the log, so it misses the appends before it has connected.
+      do await appendOne(user, 'demo', 'ann')
+      while (!(await Promise.race([printed, sleep(100)])))
+      await (await page.start('consume')).printed(/mail to \w+/)
+      await waitUntilHealthy(page)
+      await page.runThrough('kill -9')
+      await dev.printed(/node 2 .*SIGKILL/)
+      // The exit code of the last `cluster status` depends on whether the node is back.
+      await waitUntilHealthy(page)
+    },
+  )
+
+  follow(['start.md#Run one node'], async page => {
+    await useFreePorts(page, 'serve', 1)
+    await page.start('millrace serve')
+    await waitUntilHealthy(page)
+  })
+})
+
+describeNightly('without a running cluster', () => {
+  follow(['concepts/guarantees.md', 'operate/kubernetes.md#2. Make the certificates'])
+
+  follow(['operate/cluster.md#Several nodes on one machine'], async page => {
+    await useFreePorts(page, 'serve', 2)
+    page.terminal.save([['node.yaml', 'dataDir: data']])
+    page.replace({ '/etc/millrace/': '' })
+    await page.start('millrace serve')
+    await waitUntilHealthy(page)
+  })
+
+  follow(['concepts/browser.md#Allow the page'], async page => {
+    const dev = await useFreePorts(page, 'dev', 3)
+    await (await page.start('millrace dev')).printed(/Ctrl-C/)
+    await expectOriginAllowed(dev, 'http://localhost:5173')
+    const node = await useFreePorts(page, 'serve', 1)
+    page.terminal.save([['node.yaml', 'dataDir: data']])
+    await page.terminal.run('millrace init --config node.yaml')
+    await page.start('millrace serve')
+    await waitUntilHealthy(page)
+    await expectOriginAllowed(node, 'https://app.example')
+  })
+})
+
+describe('with three nodes', () => {
+  let cluster: TestCluster
+  beforeAll(async () => {
+    cluster = await startCluster({ secure: false })
+    return () => cluster[Symbol.asyncDispose]()
+  })
+
+  /** Gives the test an empty topic, and deletes all topics afterwards. */
+  async function useTopic(page: CommandRunner, topic: string): Promise<void> {
+    await useCluster(page, cluster)
+    await createTopic(cluster, topic)
+    onTestFinished(async () => {
+      await using client = cluster.connect()
+      for (const { name } of await client.topics.list()) await client.topics.delete(name)
+    })
+  }
+
+  follow(['reference/http.md'], async page => {
+    await useTopic(page, 'demo')
+    expect(await page.runThrough('-X DELETE')).toContain('"cancelled":true')
+    page.replace({ '2-hp9n8r8baw-0': receiptIn(await page.runThrough('/take')) })
+    expect(await page.runThrough('/settle')).toContain('"settled":1')
+  })
+
+  follow(['reference/streams-http.md'], async page => {
+    await useTopic(page, 'demo')
+    await (await page.start('curl -N')).printed(/"text":"hello"/)
+  })
+
+  follow(['reference/cli.md#millrace streams', 'reference/cli.md#millrace consume'], async page => {
+    await useTopic(page, 'orders')
+    expect(await page.runThrough('streams tail')).toContain('Hello')
+    await appendOne(cluster, 'orders', 'a mill')
+    page.terminal.save([['charge.sh', '#!/bin/sh\necho "charged $(cat)"']])
+    await page.terminal.run('chmod +x charge.sh')
+    await (await page.start('consume')).printed(/charged a mill/)
+  })
+
+  // A topic that has got more partitions cannot get an index, so these sections need separate topics.
+  follow(['operate/topics.md#Change a topic'], page => useTopic(page, 'orders'))
+
+  follow(
+    ['operate/topics.md#An index by key', 'operate/topics.md#Trim by hand', 'operate/topics.md#Delete a topic'],
+    async page => {
+      await useTopic(page, 'orders')
+      for (const value of ['old', 'new']) await appendOne(cluster, 'orders', value, 0)
+      page.replace({ '1200000': '1' })
+    },
+  )
+
+  follow(['operate/consumer-groups.md'], async page => {
+    await useTopic(page, 'jobs')
+    const group = '/v1/topics/jobs/groups/billing'
+    const take = async () => receiptIn(await post(cluster, `${group}/take?max=1&waitMs=20s`))
+    const park = async () =>
+      post(cluster, `${group}/settle`, { park: [{ receipt: await take(), reason: 'no such customer' }] })
+    for (const value of ['first', 'second']) {
+      await appendOne(cluster, 'jobs', value, 2)
+      await park()
+    }
+    await appendOne(cluster, 'jobs', 'held', 1)
+    await post(cluster, `${group}/take?waitMs=20s&name=web-2:4693`)
+    expect(await page.runThrough('describe')).toContain('web-2:4693')
+    await page.runThrough('take-back')
+    await post(cluster, `${group}/settle`, { ack: [await take()] })
+    expect(await page.runThrough('tail')).toContain('second')
+    await page.runThrough('retry')
+    // The page offers `drop` as an alternative, so the record has to be parked again.
+    await park()
+  })
+
+  follow(['operate/permissions.md#Administrators', 'operate/nodes.md'], async page => {
+    await useTopic(page, 'orders')
+    const { url, layout } = cluster.nodes[1]!
+    page.replace({ 'http://10.0.0.9:7070': url, '10.0.0.9:7080': `127.0.0.1:${layout.ports.peer}` })
+    await page.runThrough('--undo')
+    await waitUntilHealthy(page)
+  })
+})
+
+describeNightly('with TLS and authentication', () => {
+  let provider: TestProvider
+  beforeAll(async () => {
+    provider = await TestProvider.start()
+    return () => provider.close()
+  })
+
+  async function useSecureNode(page: CommandRunner): Promise<TestCluster> {
+    const permissions = [{ when: { sub: 'ann' }, allow: ['monitor'] }]
+    const settings = { 'auth.openid': { issuer: provider.issuer, audience: 'millrace', permissions } }
+    const cluster = await startCluster({ nodes: 1, secure: true, settings })
+    onTestFinished(() => cluster[Symbol.asyncDispose]())
+    await useCluster(page, cluster)
+    return cluster
+  }
+
+  follow(
+    [
+      'operate/permissions.md#Identities and permissions',
+      'operate/permissions.md#Signers',
+      'operate/permissions.md#Expiry and revocation',
+    ],
+    useSecureNode,
+  )
+
+  follow(
+    [
+      'concepts/browser.md#Streams behind a login',
+      'operate/console.md',
+      'operate/sign-in.md#When access ends',
+      'operate/kubernetes.md#From outside of Kubernetes',
+      'reference/cli.md#millrace tokens',
+    ],
+    async page => {
+      const { env } = await useSecureNode(page)
+      page.terminal.save([['alice.token', env.MILLRACE_TOKEN!]])
+      page.replace({ 'https://login.example.com/realms/company': provider.issuer, 'certs/ca.crt': env.MILLRACE_CA! })
+      await waitUntilHealthy(page)
+    },
+  )
+})
+
+describeNightly('after a disaster', () => {
+  async function useClusterWithRecord(page: CommandRunner): Promise<TestCluster> {
+    const cluster = await startCluster({ nodes: 2, secure: false })
+    onTestFinished(() => cluster[Symbol.asyncDispose]())
+    await useCluster(page, cluster)
+    await createTopic(cluster, 'orders')
+    await appendOne(cluster, 'orders', 'kept')
+    return cluster
+  }
+
+  follow(['operate/backup.md#Create and verify a backup', 'operate/backup.md#Restore'], async page => {
+    const cluster = await useClusterWithRecord(page)
+    const [first, second] = cluster.nodes
+    page.replace({ '/backups/': '', 'node.yaml': first!.layout.configFile })
+    await page.runThrough('backup verify')
+    await cluster.processes.crash()
+    for (const { layout } of cluster.nodes) rmSync(layout.dataDir, { recursive: true })
+    const [idOption] = /--cluster-id \S+/.exec(await page.runThrough('backup restore'))!
+    page.replace({ '--cluster-id ID': idOption, 'node.yaml': second!.layout.configFile })
+    await page.start('millrace serve')
+    await first!.restart()
+    await waitUntilHealthy(page)
+    expect(await readAll(cluster, 'orders')).toMatchObject([{ value: 'kept' }])
+  })
+
+  follow(['operate/troubleshooting.md', 'operate/backup.md#Recover from a lost majority'], async page => {
+    const cluster = await useClusterWithRecord(page)
+    await cluster.processes.crash()
+    const { dataDir } = cluster.nodes[0]!.layout
+    page.replace({ DIR: dataDir, '/var/lib/millrace': dataDir })
+    expect(await page.runThrough('cluster recover', 2)).toContain('--accept-data-loss')
+  })
+})
+
+for (const [need, prefixes] of Object.entries(NOT_RUN))
+  test.skip(`not run, needs ${need}: ${prefixes.join(', ')}`, () => undefined)
+
+test('every command runs here or is listed in a table, exactly once', () => {
+  const ids = (commands: readonly Command[]): string[] => commands.map(({ id }) => id).toSorted()
+  expect(ids([...runHere, ...listed])).toEqual(ids(COMMANDS))
+})
+
+test('the tables name only commands and tests that exist', () => {
+  expect(listedPrefixes.filter(prefix => select(prefix).length === 0)).toEqual([])
+  expect(Object.keys(RUN_ELSEWHERE).filter(file => !existsSync(join(import.meta.dirname, '../..', file)))).toEqual([])
+})
+
+test('commands are found in indented and fenced blocks, without their output', () => {
+  const page =
+    '# A\n\n    a \\\n      b\n    {"c":1}\n\n    d\n\n## B\n\n```sh\ne\n```\n\n```ts\n    f\n```\n\nOr:\n\n    $ g\n    h\n'
+  expect(commandsIn('p', page).map(({ id }) => id)).toEqual(['p#A: a \\\n  b', 'p#A: d', 'p#B: e', 'p#B: g'])
+})
