@@ -39,6 +39,8 @@ const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   ],
   // This test has a copy of the command, and does not read the page.
   'test/deploy/monitoring.test.ts': ['operate/monitoring.md#Alerts: promtool test rules millrace.rules.test.yaml'],
+  // This test has copies of both commands, and runs them on an entry that cannot be applied.
+  'test/contracts/halted-partition.test.ts': ['operate/backup.md#Records that no replica can read'],
   // These four translate the page's commands into calls, without a shell or curl.
   'packages/cli/src/commands/keys.test.ts': ['reference/cli.md#Conditions'],
   'packages/cli/src/commands/results.test.ts': ['reference/cli.md#Results', 'reference/cli.md#millrace flows'],
@@ -66,8 +68,6 @@ const NOT_RUN: Readonly<Record<string, readonly string[]>> = {
     'operate/nodes.md#May a node stop?: millrace cluster may-stop 2 --wait && systemctl',
   ],
   'an identity provider that three machines can reach': ['operate/sign-in.md#Tell the nodes: sh restart.sh'],
-  // test/contracts/halted-partition.test.ts runs both forms of the command, for an entry that cannot be applied.
-  'a range that is damaged on every replica': ['operate/backup.md#Records that no replica can read'],
 }
 
 /** `dev` uses four rows of three ports, ten apart. */
@@ -348,9 +348,6 @@ describeNightly('after a disaster', () => {
     expect(await page.runThrough('cluster recover', 2)).toContain('--accept-data-loss')
   })
 })
-
-for (const [need, prefixes] of Object.entries(NOT_RUN))
-  test.skip(`not run, needs ${need}: ${prefixes.join(', ')}`, () => undefined)
 
 test('every command runs here or is listed in a table, exactly once', () => {
   const ids = (commands: readonly Command[]): string[] => commands.map(({ id }) => id).toSorted()
