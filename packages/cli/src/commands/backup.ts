@@ -136,7 +136,7 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
     if (config.tls.cert !== '') terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
       terminal.note(
-        `on each of the other nodes: millrace backup restore ${dir} --cluster-id ${clusterId}; then serve on all`,
+        `before you start the nodes, run on each of the other nodes: millrace backup restore ${dir} --cluster-id ${clusterId}`,
       )
   } finally {
     progress.end()

@@ -16,7 +16,7 @@ export type LogErrorCode =
 
 /** Advice appended to errors about a replica that cannot be repaired on its own node. */
 export const REPLACE_NODE_ADVICE =
-  'replace this node with one that has an empty data folder: millrace cluster replace-node, with the number of this node, prints the steps'
+  'replace this node with one that has an empty data folder: stop it, and millrace cluster replace-node, with the number of this node, prints the steps'
 
 /** An error of the store with a code. Its message says which file is affected, what is wrong, and what to do. */
 export class LogError extends Error {

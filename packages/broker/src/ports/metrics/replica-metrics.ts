@@ -26,7 +26,7 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
   [
     'millrace_halted_replicas',
-    'Replicas on this node that have halted: they cannot apply an entry, or have found damage.',
+    'Replicas on this node that have halted while running. Excludes replicas that could not be opened.',
     all => sum(all, ({ status }) => Number(status.halted !== undefined || status.applyFailure !== undefined)),
   ],
   [

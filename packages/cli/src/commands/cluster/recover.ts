@@ -125,6 +125,6 @@ function nextSteps({ nodeId, clusterId, record, otherNodes }: Recovery): string[
     `Done: node ${nodeId} is alone in the new cluster ${clusterId ?? ''}; ${record ?? ''} in the folder says what was done.`,
     `1. In its config file leave only node ${nodeId} in cluster.nodes. If it has tls.cert, ${newCertificates(clusterId ?? '')}. Then millrace serve.`,
     `2. Never start ${otherNodes.length === 0 ? 'a copy of this folder' : `nodes ${otherNodes.join(', ')}`} with old data where clients can connect: that is a separate cluster now.`,
-    '3. Make a backup now: this node holds the only copy. Restore it onto several nodes to regain replication.',
+    '3. Make a backup now: this node holds the only copy. Then add nodes to regain replication.',
   ]
 }
