@@ -83,7 +83,7 @@ function sendFromStorage<P>(s: GroupState<P>, to: ReplicaId, progress: Progress)
   return false
 }
 
-/** Sends entries that were read from storage, and more if the window allows. */
+/** Sends entries that were read from storage, and more if the peer's in-flight window allows. */
 export function sendFetched<P>(s: GroupState<P>, to: ReplicaId, from: LogIndex, entries: readonly Entry<P>[]): void {
   const progress = s.tracker.progress.get(to)!
   const wanted = progress.state === 'replicate' && !progress.paused && progress.next === from
@@ -106,7 +106,7 @@ export function fitsLog<P>(s: GroupState<P>, from: LogIndex, entries: readonly E
 /** Sends entries until the window of the peer is full. Sends no empty message. */
 export function sendAll<P>(s: GroupState<P>, to: ReplicaId): void {
   while (sendAppend(s, to, false)) {
-    // Each call sends one message and advances the window.
+    // Each call sends one append message and advances the peer's in-flight window.
   }
 }
 

@@ -121,7 +121,7 @@ export function describeApplyTask(task: ApplyTask): string {
   return `apply ${describeEntries(task.entries)}${part('then ', task.responses.map(describeMessage))}`
 }
 
-/** One line for each part of the output. */
+/** Formats the Raft core's output, one line per message, task or other element. */
 export function describeOutput(output: Output): string {
   const lines = [
     ...(output.soft ? [describeSoftState(output.soft)] : []),

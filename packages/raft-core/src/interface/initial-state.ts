@@ -1,7 +1,7 @@
 /** Rejects an inconsistent initial state, because a replica that started from it could violate Raft's safety. */
 import type { InitialState } from './config.ts'
 
-/** @throws RangeError naming the contradiction */
+/** @throws RangeError if the replica's initial state is inconsistent */
 export function checkInitialState(initial: InitialState): void {
   const { hardState, base, lastIndex, terms, applied, entries = [], holes = [], electedAtCreation } = initial
   const refuse = (problem: string): never => {

@@ -37,7 +37,7 @@ export interface GroupStatus {
   /** The current leader, or 0 if unknown. */
   readonly leader: ReplicaId
   readonly commit: LogIndex
-  /** Last entry that was part of an apply task. */
+  /** Index of the last entry handed to the state machine for applying. */
   readonly applying: LogIndex
   readonly applied: LogIndex
   /** The log has the entries (baseIndex, lastIndex]. */

@@ -5,23 +5,23 @@
 import type { Entry, LogIndex } from '../interface/entry.ts'
 
 export class EntryWindow<P> {
-  /** The window starts at `#head`; the elements before it are empty. */
+  /** The in-memory log entries start at array index `#head`; the elements before it are empty. */
   #items: (Entry<P> | undefined)[] = []
   #head = 0
   #first: LogIndex
   #bytes = 0
 
-  /** @param first index of the first entry that will be in the window */
+  /** @param first log index of the first entry that will be appended */
   constructor(first: LogIndex) {
     this.#first = first
   }
 
-  /** Index of the first entry in the window, or of the next one to be appended when it is empty. */
+  /** Index of the first in-memory log entry, or of the next one to be appended if there is none. */
   get first(): LogIndex {
     return this.#first
   }
 
-  /** Index after the last entry. */
+  /** Index after the last in-memory log entry. */
   get end(): LogIndex {
     return this.#first + this.#items.length - this.#head
   }
@@ -34,7 +34,7 @@ export class EntryWindow<P> {
     return index < this.#first ? undefined : this.#items[this.#head + index - this.#first]
   }
 
-  /** Appends entries, which must directly follow the window's last entry. */
+  /** Appends log entries, which must directly follow the last one in memory. */
   append(entries: readonly Entry<P>[], from = 0): void {
     for (let i = from; i < entries.length; i++) {
       this.#items.push(entries[i]!)
@@ -42,7 +42,7 @@ export class EntryWindow<P> {
     }
   }
 
-  /** Removes everything at or above `index`. If that is below the window, the window restarts at `index`. */
+  /** Drops the in-memory log entries at or above `index`. If that drops all, the next entry will have index `index`. */
   truncateFrom(index: LogIndex): void {
     if (index <= this.#first) {
       this.restart(index)
@@ -51,7 +51,7 @@ export class EntryWindow<P> {
     while (this.end > index) this.#bytes -= this.#items.pop()!.size
   }
 
-  /** Empties the window; the next entry will have index `first`. */
+  /** Drops all in-memory log entries; the next entry will have index `first`. */
   restart(first: LogIndex): void {
     this.#items = []
     this.#head = 0
@@ -59,7 +59,7 @@ export class EntryWindow<P> {
     this.#bytes = 0
   }
 
-  /** Removes everything at or below `index`. */
+  /** Drops the in-memory log entries at or below `index`. */
   dropTo(index: LogIndex): void {
     if (index + 1 >= this.end) {
       if (index >= this.#first) this.restart(index + 1)
@@ -69,15 +69,15 @@ export class EntryWindow<P> {
     this.#shrink()
   }
 
-  /** Removes old entries, at or below `durable`, until the window has at most `bytesMax`. */
+  /** Evicts old log entries, at or below `durable`, until at most `bytesMax` remain in memory. */
   evict(durable: LogIndex, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#first <= durable && this.#head < this.#items.length) this.#dropFirst()
     this.#shrink()
   }
 
   /**
-   * Entries [from, to), at most `bytesMax` together, but at least one. `from` must be in the window. The result ends
-   * where the window ends.
+   * The in-memory log entries in [from, to): at most `bytesMax` together, but at least one. The entry at `from` must be
+   * in memory.
    */
   slice(from: LogIndex, to: LogIndex, bytesMax: number): Entry<P>[] {
     const start = this.#head + from - this.#first

@@ -11,9 +11,9 @@ import type { HoleRange, LogIndex } from '../interface/entry.ts'
 
 export class LogHoles {
   #ranges: readonly HoleRange[]
-  /** Ranges of entries with unknown terms. */
+  /** Log ranges whose entries have unknown terms. */
   #unknownTerms: readonly HoleRange[]
-  /** Ranges that may have a configuration entry that this replica has not read. */
+  /** Log ranges that may contain a configuration entry that this replica has not read. */
   #unread: readonly HoleRange[]
 
   constructor(initial: readonly InitialHole[]) {
@@ -63,7 +63,7 @@ export class LogHoles {
     return all.some(range => range.first <= last && first <= range.last)
   }
 
-  /** Replaces the unreadable ranges. Terms and configurations that were read before stay known. */
+  /** Replaces the list of log holes. Terms and configurations that were read before stay known. */
   found(ranges: readonly HoleRange[]): void {
     this.#ranges = ranges.map(({ first, last }) => ({ first, last }))
   }
@@ -73,12 +73,12 @@ export class LogHoles {
     this.#cut(range => without(range, first, last))
   }
 
-  /** Entries from `index` on were removed. */
+  /** Forgets the holes from `index` on, after those log entries were removed. */
   truncateFrom(index: LogIndex): void {
     this.filled(index, Number.POSITIVE_INFINITY)
   }
 
-  /** Entries up to `index` were removed. */
+  /** Forgets the holes up to `index`, after those log entries were removed. */
   dropTo(index: LogIndex): void {
     this.filled(0, index)
   }

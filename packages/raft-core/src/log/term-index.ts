@@ -13,7 +13,7 @@ export class TermIndex {
     this.#runs = runs.map(run => ({ first: run.first, term: run.term }))
   }
 
-  /** Exposed for tests. */
+  /** The runs of entries with the same term. Exposed for tests. */
   get runs(): readonly TermRun[] {
     return this.#runs
   }
@@ -24,9 +24,9 @@ export class TermIndex {
   }
 
   /**
-   * The highest covered index at or below `index` whose term is at or below `term`.
+   * The highest log index at or below `index` whose term is at or below `term`.
    *
-   * @returns undefined when every covered entry up to `index` has a higher term
+   * @returns undefined when every entry up to `index` has a higher term
    */
   highestWithTermAtMost(index: LogIndex, term: Term): { index: LogIndex; term: Term } | undefined {
     let run = this.#runOf(index)
@@ -62,12 +62,12 @@ export class TermIndex {
     }
   }
 
-  /** Drops everything at or above `index`. */
+  /** Drops the terms of entries at or above `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.#runs.length > 0 && this.#runs[this.#runs.length - 1]!.first >= index) this.#runs.pop()
   }
 
-  /** Drops everything at or below `index`, which is not below the base; `last` is the end of the log. */
+  /** Drops the terms of entries at or below `index`, which is not below the base; `last` is the end of the log. */
   dropTo(index: LogIndex, last: LogIndex): void {
     if (index >= last) {
       this.#runs.length = 0
@@ -77,7 +77,7 @@ export class TermIndex {
     this.#runs[0]!.first = Math.max(this.#runs[0]!.first, index + 1)
   }
 
-  /** Position of the run that covers `index`; −1 when `index` is below the first run. */
+  /** Position of the run of same-term entries that covers `index`; −1 when `index` is below the first run. */
   #runOf(index: LogIndex): number {
     const runs = this.#runs
     let low = 0

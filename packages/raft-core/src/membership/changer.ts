@@ -43,8 +43,8 @@ export function changeSimply(current: Configuration, steps: readonly ConfigChang
 }
 
 /**
- * Enters a joint configuration, with any number of steps. Until it is left, decisions need both the old and the new
- * voters.
+ * Enters a joint configuration with any number of membership changes. Until it is left, decisions need both the old and
+ * the new voters.
  */
 export function enterJoint(
   current: Configuration,
@@ -97,7 +97,7 @@ class Draft {
     this.autoLeave = from.autoLeave
   }
 
-  /** @returns why the steps are impossible; undefined when they are possible */
+  /** @returns why the membership changes are impossible; undefined if they are possible */
   run(steps: readonly ConfigChangeStep[]): string | undefined {
     for (const step of steps) {
       if (step.id === NONE) continue

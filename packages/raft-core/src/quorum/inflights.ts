@@ -8,7 +8,8 @@ export class Inflights {
   readonly #messagesMax: number
   readonly #bytesMax: number
   /**
-   * Last indexes of the messages in order, and their sizes. A queue with a moving head, so that removing needs no copy.
+   * The last log index and the size of each in-flight append message. A queue with a moving head, so that removing
+   * needs no copy.
    */
   #lasts: LogIndex[] = []
   #sizes: number[] = []
@@ -44,7 +45,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** Removes all messages whose last entry is at or below `index`. */
+  /** Frees the in-flight append messages whose last entry is at or below `index`. */
   freeTo(index: LogIndex): void {
     while (this.#head < this.#lasts.length && this.#lasts[this.#head]! <= index) {
       this.#bytes -= this.#sizes[this.#head]!

@@ -10,7 +10,7 @@ import { MillraceError } from '@millrace/record'
 export interface RevokedAccount {
   /** The account name, `ISSUER#SUB`. */
   readonly name: string
-  /** Milliseconds since 1970. */
+  /** When the account was revoked, in milliseconds since 1970. */
   readonly revokeTimeMs: number
 }
 
@@ -33,7 +33,7 @@ export function isIssuer(issuer: string): boolean {
   return ISSUER.test(issuer)
 }
 
-/** The arguments must have passed {@link isIssuer} and {@link isSubject}. */
+/** Builds an account name. The arguments must have passed {@link isIssuer} and {@link isSubject}. */
 export function accountName(issuer: string, subject: string): string {
   return `${issuer}#${subject}`
 }

@@ -10,7 +10,7 @@ import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 /** The feature level that a node supports. */
 export interface NodeLevel {
   readonly node: number
-  /** 0 if the local node has not heard from that node since startup. */
+  /** The node's supported feature level; 0 if the local node has not heard from it since startup. */
   readonly known: number
   /** Whether the node's configuration pins the cluster to the current feature level. */
   readonly holds: boolean

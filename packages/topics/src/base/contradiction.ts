@@ -40,7 +40,7 @@ const CONSEQUENCES: Readonly<Record<PartitionPart, string>> = {
   erasures: 'the replicas ignore this entry; erase the key again',
 }
 
-/** Describes the contradiction and its consequences for operators. */
+/** Describes, for operators, an entry that is inconsistent with the partition's state, and the consequences. */
 export function describeContradiction({ part, index, reason }: Contradiction): string {
   return `entry ${index} contradicts what the partition knows (${reason}): ${CONSEQUENCES[part]}`
 }

@@ -25,24 +25,24 @@ export interface GrantInfo {
 }
 
 export interface IdentityInfo {
-  /** Ids are never reused. */
+  /** Identity ids are never reused. */
   readonly id: number
   readonly name: string
   readonly grants: readonly GrantInfo[]
-  /** Each node enforces these limits separately. 0 means no limit. */
+  /** The identity's quotas, which each node enforces separately. 0 means no limit. */
   readonly limits: {
-    /** Counts the bytes of both appended and read records. */
+    /** This rate limit counts the bytes of both appended and read records. */
     readonly bytesPerSecond: number
     readonly requestsPerSecond: number
     readonly connections: number
-    /** Open reads and members of consumer groups. */
+    /** Limit on the identity's open reads and consumer group members. */
     readonly reads: number
   }
   /** Identified by a client certificate with this name, instead of a token. */
   readonly usesCertificate: boolean
   /** The public Ed25519 key of a signer, in hexadecimal digits. A signer has no token: it signs tokens for streams. */
   readonly signerKey?: string
-  /** Milliseconds since 1970. */
+  /** When the identity was created, in milliseconds since 1970. */
   readonly createTimeMs: number
   /** The identity is refused from this time on, in milliseconds since 1970. Absent if it never expires. */
   readonly expireTimeMs?: number

@@ -22,8 +22,8 @@ const RESERVE_PER_LIMIT = 1 / 4
 /** Requests that may overdraw the memory account can exceed its limit by this fraction in total. */
 const OVERDRAFT_PER_LIMIT = 1 / 2
 /**
- * The last request may exceed the limit by this fraction. Otherwise a node would refuse just below its limit and never
- * report that it is full.
+ * The last accepted request may exceed the memory limit by this fraction. Otherwise a node would refuse just below its
+ * limit and never report that it is full.
  */
 const EXCESS_PER_LIMIT = 1 / 16
 const SHARE_PER_LIMIT = 1 / 8
@@ -64,12 +64,12 @@ export class MemoryAccount {
   readonly #measures = new Map<string, () => number>()
   readonly #byKind = new Map<string, number>()
   #measuredMs = Number.NEGATIVE_INFINITY
-  /** The last measured total, plus the reservations that have ended since. */
+  /** The last measured memory use, plus the reservations that have ended since. */
   #keptBytes = 0
   /** Bytes reserved for entries that are not applied yet, and so are not measured. */
   #pendingBytes = 0
 
-  /** @param bytesMax default: no limit */
+  /** @param bytesMax the memory limit; by default there is none */
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
     bytesMax: number = Number.POSITIVE_INFINITY,
@@ -80,12 +80,15 @@ export class MemoryAccount {
     this.#peers = peers
   }
 
-  /** Adds a kind of data. @param measure returns its bytes on this node, without visiting each item */
+  /**
+   * Adds a kind of state to the memory account.
+   * @param measure returns its bytes on this node, without iterating over it
+   */
   count(kind: string, measure: () => number): void {
     this.#measures.set(kind, measure)
   }
 
-  /** The present bytes of each kind. */
+  /** The current memory use of each kind of state, in bytes. */
   measure(): ReadonlyMap<string, number> {
     this.#keptBytes = 0
     for (const [kind, measure] of this.#measures) {

@@ -1,6 +1,7 @@
 /**
- * The bytes of heap and external memory that one item takes, without its names and records. They include what a leader keeps for
- * the item, because any replica may become the leader. `test/end-to-end/memory-sizes.test.ts` compares them with a real node.
+ * Bytes of heap and external memory per unit of feature state, such as a flow, excluding its names and records. They
+ * include what only a leader keeps, because any replica may become the leader. `test/end-to-end/memory-sizes.test.ts`
+ * compares them with a real node.
  */
 export const MEMORY_SIZES = {
   scheduledRecord: 150,
@@ -20,7 +21,7 @@ export const MEMORY_SIZES = {
   groupOfSource: 300,
   addedJobs: 200,
   waitingFlow: 750,
-  /** Bytes per ended flow, excluding its encoded row. */
+  /** Bytes of memory per ended flow, excluding its encoded state. */
   endedFlow: 100,
   /** Bytes per cancelled flow, in each partition that refuses its jobs. */
   cancelledFlow: 600,

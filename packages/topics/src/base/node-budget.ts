@@ -1,4 +1,4 @@
-/** Limits the in-memory rows of one kind across all replicas of a node. The rows are recounted periodically. */
+/** Limits a total across all replicas of a node, such as outbox bytes. The total is recounted periodically. */
 import type { Clock } from '@millrace/raft-node'
 
 export class NodeBudget {
@@ -18,7 +18,7 @@ export class NodeBudget {
   }
 
   /**
-   * Reserves capacity for `rows` more rows.
+   * Reserves `rows` units of the node-wide budget.
    * @returns false if that would exceed the limit
    */
   take(rows: number): boolean {

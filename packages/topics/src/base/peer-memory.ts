@@ -48,7 +48,7 @@ export class PeerMemory {
     for (const { timer } of this.#peers.values()) timer?.cancel()
   }
 
-  /** Never rejects. */
+  /** Polls a peer's memory level. Never rejects. */
   async #poll(node: number, peer: Peer): Promise<void> {
     peer.isWanted = false
     peer.level = await this.#ask(node).catch((): MemoryLevel => 'free')

@@ -20,9 +20,9 @@ import {
 export interface TopicConfig {
   readonly partitions: number
   readonly replication: number
-  /** 0: never remove by age. */
+  /** Age limit for retention; 0 means no limit. */
   readonly retentionMs: number
-  /** 0: no limit. */
+  /** Size limit for retention; 0 means no limit. */
   readonly retentionBytes: number
   /** Remove a record only once every consumer group has processed it. `retentionMs` and `retentionBytes` are then 0. */
   readonly untilConsumed?: boolean

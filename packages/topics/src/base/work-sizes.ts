@@ -36,7 +36,7 @@ export const WORK_SIZES = {
   repeatedRecords: 64,
   /** Scheduled records whose ids one call compares with a prefix. */
   comparedRecords: 2_048,
-  /** Pages of scheduled records per entry. */
+  /** Pages of the schedule table per log entry in a resync. */
   pagesPerEntry: 256,
   /**
    * The in-memory key index is flushed to a table at this many entries. The margin below 65,536 usually keeps the last

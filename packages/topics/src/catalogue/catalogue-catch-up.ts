@@ -5,7 +5,7 @@
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 
 const RETRY_MS = 50
-/** Delay before a warning; longer than an election takes. */
+/** A warning is logged if catching up with the catalogue takes this long. Longer than an election takes. */
 const WARN_AFTER_MS = 10_000
 
 export class CatalogueCatchUp {

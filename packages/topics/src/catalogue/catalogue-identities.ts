@@ -17,7 +17,7 @@ export interface CatalogueIdentityEntry {
 }
 
 export interface CatalogueRevocationEntry {
-  /** Ids are never reused. */
+  /** Revocation ids are never reused. */
   readonly id: number
   readonly account: RevokedAccount
 }
@@ -89,7 +89,7 @@ export class CatalogueIdentities {
     return this.#byId.values()
   }
 
-  /** Sorted by name. */
+  /** The identities, sorted by name. */
   list(): readonly IdentityInfo[] {
     return [...this.#byName.values()].sort(byName)
   }
@@ -106,7 +106,7 @@ export class CatalogueIdentities {
     return this.#revocationsByName.get(name)?.account
   }
 
-  /** Sorted by name. */
+  /** The revoked accounts, sorted by name. */
   revokedAccounts(): readonly RevokedAccount[] {
     return Array.from(this.revocations(), ({ account }) => account).sort(byName)
   }

@@ -51,12 +51,12 @@ export class CatalogueMembers {
     return this.#catalogue
   }
 
-  /** Undefined for a node from the founding of the cluster, and for an unknown one. */
+  /** A node's membership record. Undefined for a node from the founding of the cluster, and for an unknown one. */
   get(node: number): CatalogueMember | undefined {
     return this.#members.get(node)
   }
 
-  /** Sorted by node id. */
+  /** The nodes' membership records, sorted by node id. */
   list(): readonly CatalogueMember[] {
     return [...this.#members.values()].sort((a, b) => a.node - b.node)
   }

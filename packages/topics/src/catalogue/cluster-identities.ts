@@ -63,11 +63,11 @@ export interface Identities {
   withCertificate(name: string): IdentityInfo | undefined
   named(name: string): IdentityInfo | undefined
   isEmpty(): boolean
-  /** Sorted by name. */
+  /** The identities, sorted by name. */
   list(): readonly IdentityInfo[]
   /** Undefined unless the account is revoked. Called for every message, so it is a single map lookup. */
   revokedAccount(name: string): RevokedAccount | undefined
-  /** Sorted by name. */
+  /** The revoked accounts, sorted by name. */
   revokedAccounts(): readonly RevokedAccount[]
 }
 

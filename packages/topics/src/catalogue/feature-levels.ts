@@ -13,7 +13,7 @@ import { InvariantError } from '../base/invariant-error.ts'
 
 export interface FeatureLevelsOptions {
   readonly clock: Pick<Clock, 'setTimer'>
-  /** Undefined when this node has not heard from the other one yet. */
+  /** The feature level that another node supports; undefined until this node has heard from it. */
   readonly levelOf: (node: number) => KnownLevel | undefined
   /** Nodes of the cluster according to the catalogue. */
   readonly nodes: () => readonly number[]

@@ -4,7 +4,7 @@ import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 
 /** One addition of partitions to a topic. */
 export interface Growth {
-  /** The partition count before the addition. */
+  /** The topic's partition count before these partitions were added. */
   readonly partitions: number
   readonly timestamp: number
 }
@@ -17,7 +17,7 @@ export class PartitionHistory {
   readonly #counts: readonly number[]
   readonly #switchMs: number
 
-  /** @param growths at least one, oldest first */
+  /** @param growths each addition of partitions to the topic, oldest first; at least one */
   constructor(partitions: number, growths: readonly Growth[], switchMs: number = TOPIC_LIMITS.newPartitionsKnownMs) {
     this.#growths = growths
     this.#counts = [...growths.map(growth => growth.partitions), partitions]

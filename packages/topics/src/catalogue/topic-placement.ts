@@ -122,7 +122,10 @@ export function withPlacement(
   return places.size === 0 ? topic : { ...topic, info: { ...topic.info, partitions }, originalReplicas }
 }
 
-/** @returns the same object when nothing changes */
+/**
+ * Applies `change` to the desired replicas of each partition.
+ * @returns `topic` itself if nothing changes
+ */
 function withMembers(
   topic: CatalogueTopicEntry,
   change: (partition: PartitionInfo, desired: DesiredMembers) => DesiredMembers | undefined,

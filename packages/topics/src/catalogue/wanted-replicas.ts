@@ -25,7 +25,7 @@ export interface ReplicaPlan {
  * replica ids belong to another folder.
  */
 export class WantedReplicas {
-  /** The plans by Raft group, computed in the constructor. */
+  /** The replicas that belong on this node, by Raft group. */
   readonly plans: ReadonlyMap<number, ReplicaPlan>
   /**
    * The next Raft group id that the catalogue will assign. 0 until this data folder has joined the cluster, since the

@@ -13,18 +13,18 @@ import { crc32 } from '@millrace/record'
 import type { Checkpoint, StateEntry, StoredState } from './state-store.ts'
 import { StateStoreError } from './state-store.ts'
 
-/** Version of the format. A store with a newer one is refused. */
+/** Version of the checkpoint format. A store with a newer one is refused. */
 const CHECKPOINT_FORMAT = 1
 
 export const CHECKSUM_BYTES = 4
 const META_KEY = new Uint8Array(0)
 
-/** One transaction on the values of a Raft group. It copies its arguments and returns views. */
+/** One transaction on a Raft group's checkpoint entries. It copies its arguments, but not the bytes that it returns. */
 export interface GroupValues {
   get(key: Uint8Array): Uint8Array | undefined
   put(key: Uint8Array, value: Buffer): void
   remove(key: Uint8Array): void
-  /** All entries of the group in key order, including the one with the empty key. */
+  /** All checkpoint entries of the Raft group in key order, including the one with the empty key. */
   all(): Iterable<StateEntry>
 }
 
@@ -87,7 +87,7 @@ export function readCheckpoint(values: GroupValues, group: number): StoredState 
   return applied === undefined ? undefined : { applied, entries }
 }
 
-/** Verifies the stored values of one group one by one, then as a whole. Keeps no reference to them. */
+/** Verifies the values of a Raft group's checkpoint one by one, then as a whole. Keeps no reference to them. */
 export class CheckpointCheck {
   readonly #group: number
   #meta: CheckpointMeta | undefined
@@ -98,7 +98,7 @@ export class CheckpointCheck {
     this.#group = group
   }
 
-  /** @throws StateStoreError CORRUPT, FORMAT_VERSION where this value is not what was written */
+  /** @throws StateStoreError CORRUPT, FORMAT_VERSION if this checkpoint entry is not what was written */
   add(key: Uint8Array, stored: Uint8Array): void {
     if (key.length === 0) {
       this.#meta = decodeMeta(this.#group, stored)
@@ -112,9 +112,9 @@ export class CheckpointCheck {
   }
 
   /**
-   * Must be called after the last value.
+   * Ends the verification of a checkpoint, after its last value.
    *
-   * @returns the applied position of the state; undefined when nothing is stored
+   * @returns the checkpoint's applied position; undefined when nothing is stored
    * @throws StateStoreError CORRUPT when an entry is missing, stale or unexpected
    */
   end(): AppliedPosition | undefined {
@@ -164,7 +164,10 @@ function checksumIn(group: number, stored: Uint8Array): number {
   return (stored[0]! | (stored[1]! << 8) | (stored[2]! << 16) | (stored[3]! << 24)) >>> 0
 }
 
-/** Allocated from Node's pool, because thousands are made at a time and none outlives the transaction. */
+/**
+ * Prefixes a checkpoint value with its checksum. Uses Node's buffer pool, because thousands are made at a time and none
+ * outlives the transaction.
+ */
 function withChecksum(checksum: number, value: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(CHECKSUM_BYTES + value.length)
   bytes.writeUInt32LE(checksum, 0)

@@ -40,7 +40,8 @@ export class CheckpointWriter {
   }
 
   /**
-   * @returns the position that is durable now
+   * Writes a checkpoint.
+   * @returns the applied position that is durable now
    * @throws StateStoreError
    */
   write(): Promise<AppliedPosition> {

@@ -77,7 +77,7 @@ export abstract class CheckpointedMachine implements StateMachine {
   /** The whole state, as in a full checkpoint. The entries do not change afterwards. */
   abstract stateEntries(): readonly StateEntry[]
 
-  /** Returns what has changed since the last call. */
+  /** Returns the checkpoint entries that have changed since the last call. */
   protected abstract takeChanges(): Omit<StateChanges, 'applied'>
 
   /** @returns the result for the frame's proposer */

@@ -22,9 +22,9 @@ import { COPY_FOLDER, DATA_FILE, DROP_MARKER, dropMarkerOf, LOCK_FILE, openWithL
 
 export type Values = RootDatabase<Buffer, Buffer>
 
-/** File descriptors that an environment needs at most: data, locks, and another one to write the meta pages. */
+/** File descriptors that an LMDB environment needs at most: data, locks, and another one to write the meta pages. */
 const LMDB_FILES = 4
-/** One transaction of a copy blocks the process for about 10 ms. */
+/** Limits per transaction when the LMDB file is copied. Each blocks the process for about 10 ms. */
 const STEP = { bytes: 1_048_576, entries: 2_000 }
 
 export class LmdbEnvironment {
@@ -58,7 +58,10 @@ export class LmdbEnvironment {
     flushFolder(this.folder)
   }
 
-  /** The first use after a rewrite opens the new file. So a lack of file descriptors fails only that use. */
+  /**
+   * The LMDB database. It is reopened lazily after its file was rewritten, so a lack of file descriptors fails only one
+   * access.
+   */
   get values(): Values {
     if (this.#isClosed) throw new Error('the store is closed')
     this.#values ??= openValues(this.folder)
@@ -107,7 +110,10 @@ async function copyEntries(from: Values, to: Values): Promise<void> {
   } while (start !== undefined)
 }
 
-/** @returns the first key not yet copied */
+/**
+ * Copies one batch of LMDB entries.
+ * @returns the first key not yet copied
+ */
 function copyStep(from: Values, to: Values, start: Buffer | undefined): Buffer | undefined {
   const copied = { bytes: 0, entries: 0 }
   for (const { key, value } of from.getRange({ start: start ?? Buffer.alloc(1) })) {

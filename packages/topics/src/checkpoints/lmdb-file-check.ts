@@ -14,7 +14,7 @@ import {
   TREE_DEPTH_MAX,
 } from './lmdb-layout.ts'
 
-/** @returns what is wrong with the file; undefined when nothing is, or when there is no file yet */
+/** @returns what is wrong with the LMDB file; undefined if it is intact or does not exist yet */
 export function faultOfLmdbFile(path: string): string | undefined {
   let file: number
   try {

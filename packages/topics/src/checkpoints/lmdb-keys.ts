@@ -3,7 +3,7 @@
 /** Size of the Raft group prefix of a key. */
 export const GROUP_BYTES = 8
 
-/** Big-endian, so that the entries of a group are adjacent. */
+/** Prefixes an LMDB key with its Raft group, big-endian, so that a group's entries are adjacent. */
 export function fullKey(group: number, key: Uint8Array): Buffer {
   const full = Buffer.allocUnsafe(GROUP_BYTES + key.length)
   full.writeUInt32BE(Math.floor(group / 0x1_0000_0000), 0)

@@ -9,10 +9,10 @@
 /** Size of the header of every page. Offsets in a page count from the end of the header. */
 export const PAGE_HEADER_BYTES = 24
 export const META_PAGES = 2
-/** Size of the part of a meta page that is in use. */
+/** Bytes in use in an LMDB meta page. */
 export const META_BYTES: number = PAGE_HEADER_BYTES + 144
 export const TREE_DEPTH_MAX = 32
-/** The root of an empty tree. */
+/** The root page number of an empty LMDB tree. */
 export const NO_PAGE = 0xffff_ffff_ffff_ffffn
 
 export const LMDB_MAGIC = 0xbeef_c0de
@@ -23,14 +23,14 @@ export const NodeFlag = { overflow: 0x01 } as const
 
 export interface LmdbPageHeader {
   readonly page: bigint
-  /** The transaction that wrote the page. */
+  /** The LMDB transaction that wrote the page. */
   readonly transaction: bigint
   readonly pad: number
   readonly flags: number
   /** The free space of an LMDB page lies between the offsets `lower` and `upper`. */
   readonly lower: number
   readonly upper: number
-  /** Number of pages that an overflow page spans. Stored in place of `lower` and `upper`. */
+  /** Number of pages that an LMDB overflow page spans. Stored in place of the header's free space bounds. */
   readonly pages: number
 }
 
@@ -42,7 +42,7 @@ export interface LmdbTree {
   readonly leafPages: bigint
   readonly overflowPages: bigint
   readonly entries: bigint
-  /** {@link NO_PAGE} when the tree is empty. */
+  /** The LMDB tree's root page; {@link NO_PAGE} if it is empty. */
   readonly root: bigint
 }
 
@@ -58,7 +58,7 @@ export interface LmdbMeta {
   readonly transaction: bigint
 }
 
-/** @param bytes at least {@link PAGE_HEADER_BYTES} */
+/** Decodes an LMDB page header from at least {@link PAGE_HEADER_BYTES} bytes. */
 export function decodePageHeader(bytes: Buffer): LmdbPageHeader {
   return {
     page: bytes.readBigUInt64LE(0),
@@ -71,7 +71,7 @@ export function decodePageHeader(bytes: Buffer): LmdbPageHeader {
   }
 }
 
-/** @param bytes at least {@link META_BYTES}, from the start of the page */
+/** Decodes an LMDB meta page from at least its first {@link META_BYTES} bytes. */
 export function decodeMeta(bytes: Buffer): LmdbMeta {
   const meta = bytes.subarray(PAGE_HEADER_BYTES)
   return {

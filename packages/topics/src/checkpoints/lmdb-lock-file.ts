@@ -12,16 +12,17 @@ export const DATA_FILE = 'data.mdb'
 export const LOCK_FILE = 'lock.mdb'
 /** Holds the new data file during a purge. */
 export const COPY_FOLDER = 'copy'
-/** The empty file `dropped-<group>` says that freed pages may have entries of that group. */
+/** The empty file `dropped-<group>` says that freed LMDB pages may hold entries of that Raft group. */
 export const DROP_MARKER: RegExp = /^dropped-(\d+)$/
 export const dropMarkerOf = (group: number): string => `dropped-${group}`
 
 const SHARED_MEMORY = '/dev/shm'
-/** More than LMDB needs for its default of 126 readers. */
+/** A lock file size above what LMDB needs for its default of 126 readers. */
 const LOCK_FILE_BYTES = 16_384
 
 /**
- * @param open opens the environment at the given path. It gets `folder` itself on systems without usable shared memory
+ * @param open opens the LMDB environment at the given path. It gets `folder` itself on systems without usable shared
+ * memory
  * @returns what `open` returns
  */
 export function openWithLockInMemory<T>(folder: string, open: (path: string) => T): T {
@@ -40,7 +41,7 @@ function folderInMemory(folder: string): string | undefined {
   let path: string | undefined
   try {
     path = mkdtempSync(join(SHARED_MEMORY, 'millrace-lmdb-'))
-    // Allocates the pages now, so that a lack of shared memory is an error here and no signal later.
+    // Allocate the lock file's memory now, so that a lack of shared memory is an error here instead of a signal later.
     writeFileSync(join(path, LOCK_FILE), new Uint8Array(LOCK_FILE_BYTES))
     symlinkSync(resolve(folder, DATA_FILE), join(path, DATA_FILE))
     return path

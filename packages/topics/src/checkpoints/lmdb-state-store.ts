@@ -19,10 +19,10 @@ import type { Checkpoint, StateEntry, StateStore, StoredState } from './state-st
 import { StateStoreError } from './state-store.ts'
 
 /**
- * Opens the environment in `folder`, or creates it.
+ * Opens or creates the LMDB environment in `folder`.
  *
  * @throws StateStoreError UNREADABLE with the folder and what to do; the system's EMFILE or ENFILE when there are too
- *   few file descriptors: then nothing was opened and the caller may try again
+ * few file descriptors: then nothing was opened and the caller may try again
  */
 export function openLmdbStateStore(folder: string): StateStore {
   try {
@@ -35,19 +35,19 @@ export function openLmdbStateStore(folder: string): StateStore {
   }
 }
 
-/** A change of one group's entries. */
+/** A pending change of one Raft group's checkpoint entries. */
 interface Change {
   readonly group: number
-  /** Approximate number of entries that the change writes or removes. */
+  /** Approximate number of checkpoint entries to write or remove. */
   readonly entries: number
   readonly isDrop?: true
-  /** Runs within a transaction, and a second time in another one if the first failed. */
+  /** Runs within an LMDB transaction, and a second time in another one if the first failed. */
   readonly apply: (values: GroupValues) => void
   readonly done: () => void
   readonly failed: (error: StateStoreError) => void
 }
 
-/** Entries per transaction, unless a single change has more: about 10 ms of work. */
+/** Entries per LMDB transaction, unless a single checkpoint has more: about 10 ms of work. */
 const ENTRIES_TOGETHER = 2_000
 
 class LmdbStateStore implements StateStore {
@@ -77,7 +77,7 @@ class LmdbStateStore implements StateStore {
 
   drop(group: number): Promise<void> {
     const isWaiting = this.#waiting.some(change => change.group === group)
-    // Every new replica calls this, and most have nothing to remove.
+    // Avoid a transaction: every new replica drops its checkpoint, and most have none.
     if (!isWaiting && isEmpty(groupValues(this.#environment.values, group).all())) return Promise.resolve()
     const apply = (values: GroupValues): void => {
       for (const { key } of [...values.all()]) values.remove(key)
@@ -124,7 +124,8 @@ class LmdbStateStore implements StateStore {
   }
 
   /**
-   * Commits waiting changes in one transaction. If it fails, each change gets its own, so that only the bad one fails.
+   * Commits the waiting checkpoint writes in one LMDB transaction. If it fails, each gets its own, so that only the bad
+   * one fails.
    */
   #commitWaiting(): void {
     if (this.#isPurging) return
@@ -144,7 +145,8 @@ class LmdbStateStore implements StateStore {
   }
 
   /**
-   * Commits all changes or none. @returns false when several changes failed together; their callers have no answer yet
+   * Commits all checkpoint writes or none.
+   * @returns false if several failed together; their callers have no response yet
    */
   #commit(changes: readonly Change[]): boolean {
     try {

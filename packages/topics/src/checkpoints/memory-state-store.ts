@@ -11,7 +11,7 @@ type Values = Map<string, Uint8Array>
 
 interface Commit {
   readonly group: number
-  /** The group's values after the commit. */
+  /** The Raft group's checkpoint entries after the commit. */
   readonly values: Values
 }
 

@@ -1,4 +1,6 @@
-/** A map that tracks its changes for checkpoints. A stored row key is the table's letter followed by the map key. */
+/**
+ * A map that tracks its changes for checkpoints. Each key is stored with a one-letter prefix that identifies the map.
+ */
 
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import type { StateEntry } from './state-store.ts'
@@ -13,7 +15,7 @@ export interface RowCodec<V> {
 export interface RowChanges {
   readonly puts: readonly Row[]
   readonly deletes: readonly string[]
-  /** Marks the rows as changed again after a failed checkpoint. */
+  /** Marks the entries as changed again after a failed checkpoint. */
   retain(): void
 }
 
@@ -33,7 +35,7 @@ export function rowOfEntry({ key, value }: StateEntry): Row {
   return [Buffer.from(key).toString(), value]
 }
 
-/** The codec for tables whose values are protobuf messages. */
+/** The codec for checkpoint values that are protobuf messages. */
 export function messageCodec<Desc extends DescMessage>(schema: Desc): RowCodec<MessageShape<Desc>> {
   return { encode: value => toBinary(schema, value), decode: bytes => fromBinary(schema, new Uint8Array(bytes)) }
 }
@@ -42,22 +44,22 @@ export class RowTable<V> {
   readonly letter: string
   readonly #codec: RowCodec<V>
   readonly #values = new Map<string, V>()
-  /** Keys changed since the last checkpoint, mapped to whether that checkpoint may contain the row. */
+  /** Keys changed since the last checkpoint, mapped to whether that checkpoint may contain them. */
   #changed = new Map<string, boolean>()
 
-  /** @param rows the stored rows of all tables */
+  /** @param rows checkpoint entries; only those whose key starts with `letter` are loaded */
   constructor(letter: string, codec: RowCodec<V>, rows: readonly Row[]) {
     this.letter = letter
     this.#codec = codec
     for (const [rowKey, bytes] of rows) {
       if (rowKey[0] !== letter) continue
-      // A slice would keep the longer string alive.
+      // Copy the key: a string slice would keep the longer string alive.
       const key = Buffer.from(rowKey).toString('utf8', 1)
       this.#values.set(key, codec.decode(bytes, key))
     }
   }
 
-  /** The iteration order differs between replicas. */
+  /** The map's iteration order differs between replicas. */
   get all(): ReadonlyMap<string, V> {
     return this.#values
   }
@@ -66,7 +68,7 @@ export class RowTable<V> {
     return this.#values.get(key)
   }
 
-  /** Must also be called after mutating a value in place. */
+  /** Sets a value and marks it for the next checkpoint. Must also be called after mutating a value in place. */
   set(key: string, value: V): void {
     if (!this.#changed.has(key)) this.#changed.set(key, this.#values.has(key))
     this.#values.set(key, value)
@@ -74,7 +76,7 @@ export class RowTable<V> {
 
   delete(key: string): void {
     if (!this.#values.delete(key)) return
-    // Most rows are created and deleted between two checkpoints, and need no stored delete.
+    // Most keys are created and deleted between two checkpoints, and need no stored delete.
     if (this.#changed.get(key) === false) this.#changed.delete(key)
     else this.#changed.set(key, true)
   }

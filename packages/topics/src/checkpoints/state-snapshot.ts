@@ -9,10 +9,13 @@ import type { StateEntry, StoredState } from './state-store.ts'
 const FORMAT = 1
 const HEAD_BYTES = 24
 const ENTRY_HEAD_BYTES = 8
-/** Entries are collected into chunks of about this size. */
+/** A snapshot's entries are collected into chunks of about this size. */
 const CHUNK_BYTES = 64 * 1024
 
-/** The content in chunks. `entries` must not change, because they are read while the machine continues to apply. */
+/**
+ * Encodes a snapshot in chunks. `entries` must not change, because they are read while the state machine continues to
+ * apply.
+ */
 export async function* encodeStateSnapshot(
   applied: AppliedPosition,
   entries: readonly StateEntry[],

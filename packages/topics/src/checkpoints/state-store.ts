@@ -7,7 +7,7 @@
  */
 import type { AppliedPosition } from '@millrace/raft-node'
 
-/** Keys are 1 to 1,024 bytes. */
+/** A key-value pair of a checkpoint. Keys are 1 to 1,024 bytes. */
 export interface StateEntry {
   readonly key: Uint8Array
   readonly value: Uint8Array
@@ -15,7 +15,7 @@ export interface StateEntry {
 
 export interface StoredState {
   readonly applied: AppliedPosition
-  /** The entries in key order, owned by the caller. */
+  /** The checkpoint's entries in key order, owned by the caller. */
   readonly entries: readonly StateEntry[]
 }
 
@@ -55,7 +55,7 @@ export interface StateStore {
    * @throws StateStoreError IO
    */
   purge?(): Promise<void>
-  /** The groups that were dropped since the last purge, also before a restart. */
+  /** The Raft groups whose checkpoints were dropped since the last purge. Survives restarts. */
   unpurgedGroups?(): ReadonlySet<number>
   close(): Promise<void>
 }

@@ -2,7 +2,10 @@
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { AppendDone } from '../partition/partition.ts'
 
-/** Methods take the producer's map key. Batches without a producer use '', and are not kept in order. */
+/**
+ * Keeps a producer's batches in order while one of them waits. Batches without a producer use the key '', and are not
+ * kept in order.
+ */
 export class HeldBatches {
   /** The callbacks that append the later batches of each blocked producer. */
   readonly #queues = new Map<string, (() => void)[]>()
@@ -46,7 +49,10 @@ export class HeldBatches {
     else this.holdUntil(producer, check, done, resume)
   }
 
-  /** Queues a batch behind the waiting one, or refuses it with THROTTLED. Only while {@link has} is true. */
+  /**
+   * Queues a batch behind the producer's waiting batch, or refuses it with THROTTLED. Call only while {@link has} is
+   * true.
+   */
   enqueue(producer: string, done: AppendDone, again: () => void): void {
     const queue = this.#queues.get(producer)!
     if (queue.length < LIMITS.producerRememberedBatches) queue.push(again)

@@ -5,7 +5,7 @@ import { itemTimeMs } from './results/state/outbox.ts'
 
 /**
  * @param doneBefore the offset below which all consumer groups have settled every record
- * @returns undefined if the log holds no copies, or the topic has no consumer group yet
+ * @returns undefined if the log holds no copies of outbox or flow records, or the topic has no consumer group yet
  */
 export function logCopiesOf(
   { machine, handle }: PartitionReplica,

@@ -52,7 +52,7 @@ export interface NodeFeaturesOptions {
   readonly replicas: () => readonly HostedReplica[]
   /** False while this node refuses appends for lack of disk space. */
   readonly hasSpace: () => boolean
-  /** Default: an account without a limit. */
+  /** Defaults to a memory account without a limit. */
   readonly memory?: MemoryAccount
   readonly retention: Pick<RetentionOptions, 'timing' | 'peerSkewsMs' | 'groups'>
   /** Scheduled records that this node may hold, in all replicas. Default 1,500,000. */
@@ -151,7 +151,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     })
   }
 
-  /** Starts the periodic work. */
+  /** Starts periodic retention, compaction and purging. */
   start(): void {
     this.retention.start()
     this.compaction.start()

@@ -2,7 +2,10 @@
 import { MEMORY_SIZES } from '../base/memory-sizes.ts'
 import type { HostedReplica } from './hosted-replica.ts'
 
-/** @returns bytes. Runs several times a second for each replica, so it must not visit each item */
+/**
+ * Returns a replica's memory use for one kind of state, in bytes. Runs several times a second, so it must not iterate
+ * over that state.
+ */
 type Measure = (replica: HostedReplica) => number
 
 export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {

@@ -12,7 +12,7 @@ export class LmdbFile {
     this.bytes = fstatSync(this.#file).size
   }
 
-  /** Both meta pages and the page size according to the first one; or, as text, why they cannot be read. */
+  /** Both LMDB meta pages and the page size according to the first one; or, as text, why they cannot be read. */
   metas(): { readonly pageBytes: number; readonly metas: readonly [LmdbMeta, LmdbMeta] } | string {
     const first = this.read(0, META_BYTES)
     if (first === null) return `it has only ${this.bytes} bytes`

@@ -22,17 +22,17 @@ const OVERFLOW_REFERENCE_BYTES = 24
 export interface WalkContext {
   readonly file: LmdbFile
   readonly pageBytes: number
-  /** The transaction of the meta page. No page in the tree can be newer. */
+  /** The transaction id in the LMDB meta page. No page in the tree can be newer. */
   readonly transaction: bigint
   readonly owners: PageOwners
   damaged(position: number, what: string): void
 }
 
 export interface TreeVisitor {
-  /** `free pages` or `values`, for messages. */
+  /** The LMDB tree's name in error messages: `free pages` or `values`. */
   readonly name: string
   compare(a: Buffer, b: Buffer): number
-  /** Called in key order. The visitor may keep both buffers. */
+  /** Called for each LMDB entry in key order. The visitor may keep both buffers. */
   entry(key: Buffer, value: Buffer, position: number): void
 }
 
@@ -45,13 +45,13 @@ interface Node {
    * the high bits.
    */
   readonly low: number
-  /** The bytes after the key. */
+  /** The bytes after the LMDB node's key. */
   readonly rest: Buffer
 }
 
 interface Range {
   readonly from: Buffer | null
-  /** Exclusive upper bound. */
+  /** Exclusive upper bound of the LMDB keys. */
   readonly to: Buffer | null
 }
 
@@ -71,7 +71,7 @@ export class TreeWalk {
     this.#visitor = visitor
   }
 
-  /** @param metaPosition position of the meta page with the tree's counts */
+  /** @param metaPosition byte position of the LMDB meta page that has the tree's page and entry counts */
   run(metaPosition: number): void {
     const { root, depth } = this.#tree
     if (root !== NO_PAGE) this.#page(root, Number(depth), { from: null, to: null })
@@ -172,7 +172,7 @@ export class TreeWalk {
 
   #faultOfOrder(nodes: readonly Node[], isLeaf: boolean, { from, to }: Range): string | undefined {
     const { compare } = this.#visitor
-    // The first key of a branch is empty: it covers everything below the second one.
+    // The first key of an LMDB branch page is empty: it covers everything below the second one.
     const keys = nodes.slice(isLeaf ? 0 : 1).map(node => node.key)
     if (keys.some((key, at) => at > 0 && compare(keys[at - 1]!, key) >= 0)) return 'its keys are out of order'
     const [first, last] = [keys[0], keys.at(-1)]

@@ -5,7 +5,7 @@
 import { META_PAGES } from '../checkpoints/lmdb-layout.ts'
 
 export class PageOwners {
-  /** The owner of each page: its index in `#names` plus 1, or 0 for none. */
+  /** The owner of each LMDB page: its index in `#names` plus 1, or 0 for none. */
   readonly #owners: Uint8Array
   readonly #names: string[] = []
   readonly #lastPage: bigint
@@ -19,7 +19,7 @@ export class PageOwners {
     this.#owners = new Uint8Array(filePages)
   }
 
-  /** @returns why these pages cannot belong to `name`; undefined when they can */
+  /** @returns why these LMDB pages cannot belong to the owner `name`; undefined if they can */
   claim(first: bigint, count: bigint, name: string): string | undefined {
     const end = first + count
     if (count < 1n || first < META_PAGES || end > this.#lastPage + 1n)

@@ -12,7 +12,7 @@ import { needsKeptFiles } from '../features/compaction/fold-state.ts'
 export interface SurvivingKept {
   /** The log has the records from this offset on. */
   readonly endOffset: number
-  /** The records in intact files. */
+  /** Number of records in intact kept files. */
   readonly records: number
   /** The ranges of offsets, each from the first to the last, whose files are damaged or missing. */
   readonly damaged: readonly (readonly [number, number])[]
@@ -52,7 +52,7 @@ export async function survivingKept(
   return { endOffset: Math.max(end, base.nextOffset), records, damaged }
 }
 
-/** The frames of each intact file. */
+/** The frames of each intact kept file. */
 export async function* keptFrames(store: KeptStore, group: number): AsyncGenerator<readonly Frame[]> {
   for (const file of store.manifest(group).files) yield (await intactFrames(store, group, file)) ?? []
 }

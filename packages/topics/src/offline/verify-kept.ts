@@ -11,7 +11,7 @@ import type { StateDamage, StateReport } from './verify-state.ts'
 
 const ADVICE = 'the running node repairs it if an intact copy exists; otherwise restore a backup'
 
-/** `file` is relative to the data folder. */
+/** A kept file, or damage that was found. `file` is relative to the data folder. */
 export type KeptItem =
   | ({ readonly type: 'kept'; readonly file: string; readonly group: number } & Pick<
       KeptFile,
@@ -59,7 +59,7 @@ export async function verifyKept(
   return { damage, notes: [], notChecked }
 }
 
-/** @param only default: all groups */
+/** @param only the Raft group to dump; default: all */
 export async function* dumpKept(dataFolder: string, only?: number): AsyncGenerator<KeptItem> {
   const store = new DiskKeptStore(nodeDisk, dataFolder)
   for (const group of only === undefined ? (await store.groups()).toSorted((a, b) => a - b) : [only])

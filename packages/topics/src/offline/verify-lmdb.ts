@@ -11,7 +11,7 @@ import { LmdbFile } from './lmdb-file.ts'
 import { TreeWalk, type WalkContext } from './lmdb-walk.ts'
 import { PageOwners } from './page-owners.ts'
 
-/** Flags of the two trees. The keys of the free pages are integers. */
+/** Flags of LMDB's trees of free pages and of values. The former has integer keys. */
 const FREE_FLAGS = 0x08
 const VALUES_FLAGS = 0
 /** Address space that a process has for memory maps. */
@@ -76,7 +76,7 @@ function faultsOfMeta(meta: LmdbMeta, at: number, pageBytes: number, fileBytes: 
 interface Snapshot {
   readonly pageBytes: number
   readonly meta: LmdbMeta
-  /** Position of the meta page. */
+  /** Byte position of the LMDB meta page. */
   readonly position: number
 }
 
@@ -107,8 +107,8 @@ function walk(file: LmdbFile, { pageBytes, meta, position }: Snapshot, visitor: 
 }
 
 /**
- * A transaction rewrites all pages up to a root, so one of the roots must have the transaction id of the meta page.
- * This also holds for the older meta page, because a transaction never overwrites pages of the previous one.
+ * An LMDB transaction rewrites all pages up to a root, so one of the roots must have the transaction id of the meta
+ * page. This also holds for the older meta page, because a transaction never overwrites pages of the previous one.
  */
 function faultOfRoots(file: LmdbFile, { transaction, free, values }: LmdbMeta, pageBytes: number): string | undefined {
   const roots = [free, values].map(({ root }) => root).filter(root => root !== NO_PAGE)

@@ -28,7 +28,7 @@ export interface LogExtent {
 
 /** Data that has changed since it was written, or that contradicts the rest of the folder. */
 export interface StateDamage {
-  /** Relative to the data folder. */
+  /** The damaged file, relative to the data folder. */
   readonly file: string
   /** Position of the damaged structure in the file, in bytes; 0 for the file as a whole. */
   readonly position: number
@@ -123,7 +123,7 @@ class StateVerification {
     this.#damaged(position, fault, this.#adviceForGroup(group))
   }
 
-  /** Must be called after the last value of a group. */
+  /** Ends the verification of a Raft group's checkpoint, after its last value. */
   #endGroup(): void {
     const current = this.#current
     this.#current = undefined

@@ -25,7 +25,7 @@ export type AppendDecision =
 export interface Refusal {
   readonly type: 'refuse'
   readonly error: MillraceError
-  /** The refusal is valid only if this batch is committed. */
+  /** An in-flight batch on which the refusal depends: the refusal is valid only if that batch commits. */
   readonly cause?: PendingAppend
   /**
    * The refusal claims that something is *not* stored, but a newer leader may have stored it. It is valid only if this
@@ -34,7 +34,7 @@ export interface Refusal {
   readonly confirm?: true
 }
 
-/** The state that a decision depends on. */
+/** The state on which the leader's decision to accept a batch depends. */
 export interface DecisionState {
   readonly producers: ProducerTable
   readonly pending: PendingAppends

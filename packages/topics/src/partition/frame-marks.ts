@@ -6,7 +6,10 @@ import type { FrameHeader } from '@millrace/record'
 
 export type FrameMark = Pick<FrameHeader, 'producerId' | 'producerEpoch' | 'sequence'>
 
-/** The first half of a marked frame's producer id. The second half is the sending Raft group. */
+/**
+ * The first half of the producer id that marks a frame as a transfer, an `appendAll` call or an erasure. The second
+ * half is the sending Raft group.
+ */
 const PREFIX = 'mr-from:'
 const HALF = 2 ** 32
 
@@ -40,7 +43,10 @@ export function readMark({ producerId, producerEpoch, sequence }: FrameMark): { 
 
 const ERASURE_LEVEL = 20
 
-/** Marks a frame with one tombstone. @param timeMs when the erasure was called, above 0 */
+/**
+ * Marks a frame with one tombstone as an erasure.
+ * @param timeMs when the erasure was requested; above 0
+ */
 export function erasureMark(timeMs: number): FrameMark {
   return transferMark(0, timeMs)
 }

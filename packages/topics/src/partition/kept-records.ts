@@ -17,7 +17,10 @@ export interface KeptRecords {
   readonly bytes: number
   /** The units in which retention removes the records, oldest first. */
   extents(): readonly SegmentExtent[]
-  /** At least one frame, which covers `offset`. @throws MillraceError REPLICA_BEHIND, RANGE_DAMAGED */
+  /**
+   * Reads at least one frame; the first covers `offset`.
+   * @throws MillraceError REPLICA_BEHIND, RANGE_DAMAGED
+   */
   read(offset: number, bytesMax: number): Promise<readonly Frame[]>
   /** Offset of the first record appended at or after `timeMs`, or `endOffset`. Throws like {@link read}. */
   offsetAtTime(timeMs: number): Promise<number>

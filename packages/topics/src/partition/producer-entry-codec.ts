@@ -28,7 +28,7 @@ export function encodeProducerEntry({ epoch, lastIndex, batches }: ProducerEntry
   return bytes
 }
 
-/** @throws InvariantError when the length is wrong */
+/** @throws InvariantError if the producer's checkpoint entry has the wrong length */
 export function decodeProducerEntry(value: Uint8Array): ProducerEntry {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
   const count = bytes.length < HEAD_BYTES ? 0 : bytes.readUInt32LE(4)

@@ -21,7 +21,10 @@ export function isKafkaProducer(id: Uint8Array): boolean {
   return true
 }
 
-/** @param key from `producerKey` */
+/**
+ * Whether the producer's sequence numbers count records, as in Kafka.
+ * @param key its id as a string, from `producerKey`
+ */
 export function countsRecords(key: string): boolean {
   return key.startsWith(KAFKA_PREFIX)
 }

@@ -26,12 +26,14 @@ export interface StoredBatch {
   readonly timestamp: number
 }
 
-/** Immutable, because a checkpoint may still use it while the table changes. */
+/**
+ * A producer's deduplication state. Immutable, because a checkpoint may still use it while later batches are applied.
+ */
 export interface ProducerEntry {
   readonly epoch: number
   /** The last batches of `epoch`, without gaps in sequence, newest last; 1 to `LIMITS.producerRememberedBatches`. */
   readonly batches: readonly StoredBatch[]
-  /** Raft index of the last batch. */
+  /** Raft index of the producer's last batch. */
   readonly lastIndex: number
 }
 
@@ -77,7 +79,7 @@ export class ProducerTable {
     return this.#entries.get(key)
   }
 
-  /** Least recently used first. */
+  /** The producers, least recently used first. */
   entries(): IterableIterator<[string, ProducerEntry]> {
     return this.#entries.entries()
   }
@@ -105,14 +107,14 @@ export class ProducerTable {
     if (this.#entries.size > this.#producersMax) this.#forgetOldest()
   }
 
-  /** Keys that have changed since the last call. A key without an entry belongs to a forgotten producer. */
+  /** The map keys of the producers that have changed or were forgotten since the last call. */
   takeChanges(): Set<string> {
     const changed = this.#changed
     this.#changed = new Set()
     return changed
   }
 
-  /** Returns keys from `takeChanges` that could not be stored. */
+  /** Marks producers as changed again after their checkpoint could not be stored. */
   returnChanges(keys: Iterable<string>): void {
     for (const key of keys) this.#changed.add(key)
   }
@@ -126,7 +128,7 @@ export class ProducerTable {
   }
 }
 
-/** The remembered batches after `batch` was added. */
+/** A producer's remembered batches after `batch` was added. */
 function successors(
   key: string,
   known: ProducerEntry,

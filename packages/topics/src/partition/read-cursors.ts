@@ -14,7 +14,7 @@ export class ReadCursors {
     return this.#indexes.get(offset)
   }
 
-  /** Keeps the most recent positions. */
+  /** Caches the log index for a reader's offset, evicting the oldest one at the limit. */
   remember(offset: number, index: number): void {
     this.#indexes.delete(offset)
     this.#indexes.set(offset, index)

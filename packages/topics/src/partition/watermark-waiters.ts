@@ -36,7 +36,7 @@ export class WatermarkWaiters {
     return { cancel: () => this.#waiters.delete(waiter) }
   }
 
-  /** Must be called once per batch of applied entries. */
+  /** Wakes the readers that wait below the new high watermark. Must be called once per batch of applied entries. */
   advance(highWatermark: number): void {
     this.#highWatermark = highWatermark
     if (highWatermark > this.#lowest) this.#schedule()
@@ -67,7 +67,8 @@ export class WatermarkWaiters {
       if (waiter.offset < this.#highWatermark) due.push(waiter)
       else this.#lowest = Math.min(this.#lowest, waiter.offset)
     }
-    // Remove all due waiters before the first callback: a reader that immediately waits again belongs to the next pass.
+    // Remove all due waiters before the first callback: a reader that immediately waits again belongs to the next
+    // wake-up.
     for (const waiter of due) this.#waiters.delete(waiter)
     for (const waiter of due) waiter.wake()
   }

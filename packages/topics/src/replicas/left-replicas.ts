@@ -13,7 +13,7 @@ const INTERVAL_MS = 1_000
 /** A Raft group's final membership. Replica ids up to `highest` that are not in `replicas` were removed permanently. */
 export interface FinalMembers {
   readonly replicas: ReadonlySet<number>
-  /** The highest id that the group ever had. An outdated leader does not know of later ones. */
+  /** The highest replica id that the Raft group ever had. An outdated leader does not know of later ones. */
   readonly highest: number
 }
 

@@ -34,7 +34,7 @@ interface Round {
 }
 
 const INTERVAL_MS = 200
-/** A replica has caught up when it needed no longer than this for a round (Raft thesis, section 4.2.1). */
+/** A learner has caught up when a catch-up round took no longer than this (Raft thesis, section 4.2.1). */
 const LAST_ROUND_MS = 1_000
 const HAND_OVER_RETRY_MS = 2_000
 
@@ -173,7 +173,7 @@ export class MemberReconciler {
         work.pending = false
         this.#log('info', group, what)
       },
-      // The next check sees in the configuration whether the change was made.
+      // The next check sees in the Raft configuration whether the membership change was made.
       failed: () => {
         work.pending = false
       },

@@ -93,7 +93,7 @@ function blockingRemoval(
   return keepsMajority(old, view) ? removalOf(old, view) : { type: 'wait' }
 }
 
-/** The highest id that the group ever had. */
+/** The highest replica id that the Raft group ever had. */
 function highestOf({ configuration: { lastReplica = 0, places } }: GroupSituation): number {
   return Math.max(lastReplica, ...places.map(place => place.replica))
 }

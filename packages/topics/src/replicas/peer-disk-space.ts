@@ -36,7 +36,7 @@ export class PeerDiskSpace {
     return false
   }
 
-  /** Never rejects. */
+  /** Asks a node whether it has free disk space. Never rejects. */
   async #learn(node: number): Promise<void> {
     if (this.#asked.has(node)) return
     this.#asked.add(node)

@@ -8,17 +8,17 @@
 export interface ArrivalMark {
   /** Every record below this offset had arrived by `atMs`. */
   readonly offset: number
-  /** Wall-clock time. */
+  /** The wall-clock time by which the records had arrived. */
   readonly atMs: number
 }
 
-/** Maximum arrival marks per partition. Beyond it every second mark is dropped, which only costs precision. */
+/** Maximum recorded arrival times per partition. Beyond it every second one is dropped, which only costs precision. */
 const MARKS_MAX = 256
 
 export class ArrivalMarks {
   readonly #marks: ArrivalMark[]
 
-  /** @param marks rising in offset and time */
+  /** @param marks recorded arrival times, ascending in offset and time */
   constructor(marks: readonly ArrivalMark[] = []) {
     this.#marks = [...marks]
   }
@@ -27,7 +27,10 @@ export class ArrivalMarks {
     return this.#marks
   }
 
-  /** Records that the log reaches up to `offset` now. @returns whether a mark was added */
+  /**
+   * Records that the log reaches up to `offset` now.
+   * @returns whether an arrival time was added
+   */
   note(offset: number, nowMs: number): boolean {
     // Drop arrival times in the future: a clock that was ahead recorded them, and their records have certainly arrived
     // by now.
@@ -41,13 +44,13 @@ export class ArrivalMarks {
     return true
   }
 
-  /** Drops the arrival marks of removed records below `offset`. */
+  /** Drops the arrival times of removed records below `offset`. */
   forgetBelow(offset: number): void {
     const gone = this.#marks.findIndex(mark => mark.offset > offset)
     this.#marks.splice(0, gone < 0 ? this.#marks.length : gone)
   }
 
-  /** The latest time at which all records below `offset` had arrived; undefined when there is no mark. */
+  /** A time by which all records below `offset` had arrived; undefined if none was recorded. */
   arrivedBy(offset: number): number | undefined {
     return this.#marks.find(mark => mark.offset >= offset)?.atMs
   }

@@ -10,13 +10,15 @@
  */
 import { isNear } from './cluster-time.ts'
 
-/** A range of the time of day that was skipped between two readings. */
+/** A range of wall-clock time that was skipped between two clock readings. */
 export interface Gap {
   readonly fromMs: number
   readonly toMs: number
 }
 
-/** Above this number the two oldest gaps are merged into one, together with the time between them. */
+/**
+ * Above this number of recorded clock jumps, the two oldest are merged into one, together with the time between them.
+ */
 const GAPS_MAX = 64
 
 export class ObservedTime {
@@ -26,7 +28,7 @@ export class ObservedTime {
   /** Wall clock and uptime at the moment when they last diverged. */
   #wallMs: number
   #uptimeMs: number
-  /** Time of day of the last reading. */
+  /** The last reading of the wall clock. */
   #latestMs: number
 
   /**
@@ -43,7 +45,7 @@ export class ObservedTime {
     this.pass(wallMs, uptimeMs, false)
   }
 
-  /** The state to continue with after a restart. */
+  /** The last clock reading and the clock jumps, to continue with after a restart. */
   get saved(): { readonly wallMs: number; readonly gaps: readonly Gap[] } {
     return { wallMs: this.#latestMs, gaps: this.#gaps }
   }
@@ -86,7 +88,10 @@ export class ObservedTime {
     this.#gaps.unshift({ fromMs: first!.fromMs, toMs: second!.toMs })
   }
 
-  /** Shrinks the most recent gaps after the clock was set back, because it had been running ahead. */
+  /**
+   * Shrinks the most recently recorded forward jumps of the clock after it was set back, because it had been running
+   * ahead.
+   */
   #setBack(byMs: number): void {
     let remainingMs = byMs
     while (remainingMs > 0) {

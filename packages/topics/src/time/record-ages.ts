@@ -3,7 +3,7 @@
  * older than it is. Combines the time that was observed to pass ({@link ObservedTime}) with the arrival times of
  * records whose timestamps lie in the future ({@link ArrivalMarks}).
  *
- * The notes are saved beside the log and survive a restart. When they are lost, records are kept for longer.
+ * Both are saved beside the log and survive a restart. When they are lost, records are kept for longer.
  */
 import type { SegmentExtent } from '@millrace/log-store'
 import type { NodeEvent } from '@millrace/raft-node'
@@ -24,7 +24,7 @@ interface Notes {
   readonly arrivals: Readonly<Record<string, readonly ArrivalMark[]>>
 }
 
-/** Without changes the file is only written this often, to record that the node still runs. */
+/** Unchanged clock jumps and arrival times are saved only this often, to record that the node still runs. */
 const SAVE_EVERY_MS = 600_000
 
 export class RecordAges {
@@ -32,7 +32,7 @@ export class RecordAges {
   readonly #startedMs: { readonly wallMs: number; readonly uptimeMs: number }
   readonly #file: NotesFile | undefined
   readonly #log: (event: NodeEvent) => void
-  /** Arrival marks by Raft group. */
+  /** Arrival times of records with future timestamps, by Raft group. */
   readonly #arrivals = new Map<number, ArrivalMarks>()
   #time: ObservedTime | undefined
   #wallMs = 0
@@ -106,7 +106,7 @@ export class RecordAges {
     if (isDue) await this.#save()
   }
 
-  /** Saves at shutdown, so that the time until now counts towards the age of records. */
+  /** Saves the observed time at shutdown, so that the time until now counts towards the age of records. */
   async close(): Promise<void> {
     if (this.#time !== undefined) await this.#save()
   }
@@ -172,7 +172,7 @@ export class RecordAges {
   }
 }
 
-/** @throws TypeError when the value is not in the expected form */
+/** @throws TypeError if the saved clock jumps and arrival times are malformed */
 function notesOf(value: unknown): Notes {
   const { wallMs, gaps, arrivals } = value as Partial<Notes>
   const areMarks = Object.values(arrivals ?? {}).every(marks =>

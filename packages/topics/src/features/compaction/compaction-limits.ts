@@ -21,7 +21,10 @@ export const COMPACTION_LIMITS = {
   readBytes: 262_144,
   /** Bytes per message of a file transfer or a backup. */
   chunkBytes: 1_048_576,
-  /** A replica keeps its files for this long after a peer or a backup has read them. It exceeds the timeout of one chunk. */
+  /**
+   * A replica retains its kept files for this long after a peer or a backup has read them. Exceeds the timeout for
+   * copying one chunk.
+   */
   leaseMs: 12_000,
   /** The total time for which peers and backups that read the old kept files may delay the installation of new ones. */
   leaseMsMax: 1_800_000,

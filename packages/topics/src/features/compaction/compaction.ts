@@ -46,14 +46,14 @@ export interface CompactionOptions
 
 /** The kept files of one replica. */
 export interface CompactionStatus {
-  /** The files cover the offsets below this one. */
+  /** The kept files cover the offsets below this one. */
   readonly endOffset: number
   readonly records: number
   readonly bytes: number
   readonly isFolding: boolean
   readonly progress: string | undefined
   readonly problem: string | undefined
-  /** The offsets [first, end) whose files wait for a repair. */
+  /** The offsets [first, end) whose kept files wait for a repair. */
   readonly damagedRanges: readonly { readonly first: number; readonly end: number }[]
 }
 
@@ -136,7 +136,7 @@ export class Compaction {
     return this.#replicas.get(group)?.compactor.source.backup()
   }
 
-  /** Undefined unless the group runs here and has begun a fold. */
+  /** A replica's compaction status. Undefined unless the replica runs here and has begun a fold. */
   status(group: number): CompactionStatus | undefined {
     const found = this.#replicas.get(group)
     if (found?.replica.kept.isActive !== true) return undefined

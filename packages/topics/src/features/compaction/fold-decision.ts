@@ -55,7 +55,7 @@ export function nextFold(
   const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
   const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
   const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
-  // Backups and new replicas need intact files, so a damaged first file is rewritten without its trimmed part.
+  // Backups and new replicas need intact kept files, so a damaged first one is rewritten without its trimmed records.
   const isCut =
     partition.isFirstFileDamaged && manifest.files[0]!.first < logStartOffset && logStartOffset < manifest.end
   const purgedBelow = isCut ? logStartOffset : rule.purgedBelow

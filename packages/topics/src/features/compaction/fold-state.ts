@@ -1,4 +1,7 @@
-/** The replicated state of compaction: the rule of the newest fold. Each replica builds its own files from that rule. */
+/**
+ * The replicated state of compaction: the parameters of the newest fold. Each replica builds its own kept files from
+ * them.
+ */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { type Fold, FoldSchema } from '@millrace/proto'
@@ -9,7 +12,7 @@ import { decodePartition } from '../../partition/partition-checkpoint.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
 import { type FoldBounds, NOT_FOLDED, satisfies } from './files/manifest.ts'
 
-/** The tombstones below an offset have been aging since a time. */
+/** The tombstones below the offset `below` have been aging towards removal since `sinceMs`. */
 export interface Aging {
   readonly below: number
   readonly sinceMs: number

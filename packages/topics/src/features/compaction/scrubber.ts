@@ -7,8 +7,8 @@ import type { Compactor } from './replica/compactor.ts'
 
 const ROUND_MS = 86_400_000
 /**
- * Delay before a new file's first check. Busy partitions replace their files sooner, and each fold verifies what it
- * reads.
+ * Delay before a new kept file is first verified. Busy partitions replace their files sooner, and each fold verifies
+ * what it reads.
  */
 const FIRST_CHECK_MS = 60_000
 
@@ -19,7 +19,7 @@ export class Scrubber {
   readonly #dueMs = new WeakMap<KeptFile, number>()
   #idleUntilMs = 0
 
-  /** @param bytesPerSecondMax 0 turns the check off */
+  /** @param bytesPerSecondMax 0 turns the verification of kept files off */
   constructor(clock: Pick<Clock, 'monotonicMs'>, bytesPerSecondMax: number, log: (event: NodeEvent) => void) {
     this.#clock = clock
     this.#bytesPerSecondMax = bytesPerSecondMax

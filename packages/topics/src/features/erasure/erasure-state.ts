@@ -34,7 +34,7 @@ export class ErasureState implements StatePart {
    */
   recentPurges: readonly PurgeRow[]
   readonly #keys: RowTable<ErasureRow>
-  /** The last purge; at most one row. */
+  /** Stores only the last purge. */
   readonly #purge: RowTable<PurgeRow>
 
   /** @param entries from a checkpoint */

@@ -88,7 +88,10 @@ export class DuplicateJobs {
     return flows
   }
 
-  /** @returns the offsets that `flows` still lacks */
+  /**
+   * Looks up the records' flows in memory.
+   * @returns the offsets whose flows are still unknown
+   */
   #addTracked(offsets: readonly number[], flows: FlowsByOffset): readonly number[] {
     for (const offset of offsets) {
       const flow = this.#options.trackedFlowOf(offset)
@@ -97,7 +100,7 @@ export class DuplicateJobs {
     return offsets.filter(offset => !flows.has(offset))
   }
 
-  /** Reads each frame once. */
+  /** Looks up the records' flows in the log, reading each frame once. */
   async #addFromLog(offsets: readonly number[], flows: FlowsByOffset): Promise<void> {
     let records: FrameRecords | undefined
     let names: ReturnType<typeof recordSetFlows>

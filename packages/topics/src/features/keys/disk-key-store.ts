@@ -17,7 +17,10 @@ interface OpenFile {
   readers: number
 }
 
-/** Never rejects: if the hash seed is unreadable, a new one is generated and the tables are rebuilt. */
+/**
+ * Opens the key index store. Never rejects: if the hash seed is unreadable, a new one is generated and the indexes are
+ * rebuilt.
+ */
 export async function openDiskKeyStore(folder: string): Promise<KeyStore> {
   const stored = await readFile(join(folder, 'seed')).catch(() => undefined)
   const isStored = stored?.length === SEED_BYTES
@@ -77,7 +80,7 @@ class DiskKeyStore implements KeyStore {
     if (!this.#isSeedStored) await writeFile(join(this.#folder, 'seed'), this.#seedBytes, { mode: 0o600 })
     this.#isSeedStored = true
     try {
-      // The trailer comes last, so a table that a crash has interrupted is not valid.
+      // The trailer comes last, so a key index table whose write a crash has interrupted is not valid.
       await writeFile(this.#path(group, name), parts, { mode: 0o600 })
       return (await stat(this.#path(group, name))).size
     } catch (error) {

@@ -5,7 +5,7 @@
 export class HashFilter {
   words: Uint32Array<ArrayBuffer>
 
-  /** @param hashesMax upper bound on the distinct hashes */
+  /** @param hashesMax upper bound on the distinct hashes in the Bloom filter */
   constructor(hashesMax: number) {
     this.words = new Uint32Array(wordsFor(hashesMax))
   }

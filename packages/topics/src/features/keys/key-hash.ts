@@ -22,7 +22,7 @@ export function halfSipHash(bytes: Uint8Array, from: number, to: number, seed: H
   let v3 = 0x74656462 ^ k1
   const length = to - from
   const whole = from + (length & ~3)
-  // One round for each whole word, one for the rest with the length, and three to finish.
+  // One SipHash round for each whole word, one for the remaining bytes with the length, and three to finish.
   for (let i = from, rounds = (length >>> 2) + 4; rounds > 0; rounds--, i += 4) {
     let word = 0
     if (i < whole) word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24)

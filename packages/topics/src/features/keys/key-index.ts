@@ -18,10 +18,10 @@ const WRITE_RETRY_MS = 5_000
 
 export interface KeyIndexOptions {
   readonly seed: HashSeed
-  /** Entry count at which the memtable is flushed to a table. */
+  /** Entry count at which the key index flushes its memtable. */
   readonly memtableEntriesMax: () => number
   readonly nowMs: () => number
-  /** Called when a table could not be written. Its entries stay in memory, and the write is retried. */
+  /** Called when a key index table could not be written. Its entries stay in memory, and the write is retried. */
   readonly onProblem: (error: unknown) => void
 }
 
@@ -34,7 +34,7 @@ interface Sealed {
 }
 
 export class KeyIndex {
-  /** The number of tables that were filled since the index was opened. */
+  /** Number of memtables that were filled since the key index was opened. */
   filledTables = 0
   readonly #tables: KeyTables
   readonly #options: KeyIndexOptions
@@ -47,7 +47,7 @@ export class KeyIndex {
   #writing: Promise<void> | undefined
   #writeNotBeforeMs = Number.NEGATIVE_INFINITY
 
-  /** @param logFirst where the index begins if there are no tables */
+  /** @param logFirst the offset at which the key index begins if it has no tables yet */
   constructor(tables: KeyTables, logFirst: number, options: KeyIndexOptions) {
     this.#tables = tables
     this.#options = options
@@ -81,7 +81,7 @@ export class KeyIndex {
       if (set.count === count)
         set.eachKey((i, from, to) => memtable.add(keyHashOf(set.keys, from, to, seed), first + i))
     } catch (error) {
-      // A set that no reader can open has no keys. It must not stop the replica.
+      // An undecodable record set has no keys to index. It must not stop the replica.
       if (!(error instanceof MillraceError)) throw error
     }
     this.#next += count
@@ -121,12 +121,15 @@ export class KeyIndex {
     return this.#newestInMemory(hash, from, below) >= 0 || this.#tablesWith(hash, from, below).length > 0
   }
 
-  /** Whether the record at `offset` is recent and has the hash. Reads nothing. */
+  /** Whether the in-memory key index has the record at `offset` under this hash. */
   hasInMemory(hash: number, offset: number): boolean {
     return this.#newestInMemory(hash, offset, offset + 1) >= 0
   }
 
-  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none. @throws DamagedTable */
+  /**
+   * @returns the newest offset in [from, below) with this key hash, or −1
+   * @throws DamagedTable
+   */
   newest(hash: number, from: number, below: number): Promise<number> {
     return this.#search(async () => {
       const memtable = this.#newestInMemory(hash, from, below)
@@ -139,13 +142,16 @@ export class KeyIndex {
     })
   }
 
-  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max`. @throws DamagedTable */
+  /**
+   * @returns the first `max` offsets in [from, below) with this key hash, ascending
+   * @throws DamagedTable
+   */
   oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
     return this.#search(async () => {
-      // Search memory before the first await, because it may be flushed meanwhile.
+      // Search the memtables before the first await, because they may be flushed meanwhile.
       const memtable = [this.#sealed?.keys, this.#memtable].flatMap(keys => keys?.oldest(hash, from, below, max) ?? [])
       const found: number[] = []
-      // A merged table may overlap the range that is in memory.
+      // A merged key index table may overlap the offsets that the memtables cover.
       const end = Math.min(below, this.#memoryFirst)
       for (const table of this.#tablesWith(hash, from, end)) {
         if (found.length < max) found.push(...(await table.oldest(hash, from, end, max - found.length)))
@@ -154,7 +160,7 @@ export class KeyIndex {
     })
   }
 
-  /** Must be called when the log was trimmed. */
+  /** Removes obsolete key index tables. Must be called when the log was trimmed. */
   tidy(): void {
     this.#tables.tidy()
   }
@@ -176,14 +182,16 @@ export class KeyIndex {
     return memtable >= 0 ? memtable : (this.#sealed?.keys.newest(hash, from, below) ?? -1)
   }
 
-  /** The tables that may have the hash in a range and that memory does not cover, oldest first. */
+  /**
+   * The key index tables that may have the hash in an offset range and that the memtables do not cover, oldest first.
+   */
   #tablesWith(hash: number, from: number, below: number): readonly KeyTable[] {
     const end = Math.min(below, this.#memoryFirst)
     if (from >= end) return []
     return this.#tables.all.filter(table => table.end > from && table.first < end && table.mayHave(hash))
   }
 
-  /** Retries a search that failed because a merge removed a table meanwhile. */
+  /** Retries a search that failed because a merge removed a key index table meanwhile. */
   async #search<T>(search: () => Promise<T>): Promise<T> {
     for (;;) {
       const tables = this.#tables.all

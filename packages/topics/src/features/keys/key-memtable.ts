@@ -5,13 +5,13 @@
 export class KeyMemtable {
   /** The first offset that this memtable covers. */
   readonly first: number
-  /** Log bytes that a restart would reread to rebuild these entries. */
+  /** Log bytes that a restart would reread to rebuild the memtable. */
   logBytes = 0
   #count = 0
   #hashes: Uint32Array<ArrayBuffer>
-  /** Record offsets, relative to `first`. */
+  /** Record offsets, relative to the memtable's first offset. */
   #offsets: Uint32Array<ArrayBuffer>
-  /** Index of the next older entry in the same bucket, or −1. */
+  /** Index of the next older memtable entry in the same hash bucket, or −1. */
   #older: Int32Array<ArrayBuffer>
   #buckets: Int32Array<ArrayBuffer>
 
@@ -42,7 +42,7 @@ export class KeyMemtable {
     this.#buckets[bucket] = at
   }
 
-  /** Removes the entries from `offset` on. */
+  /** Removes the memtable entries from `offset` on. */
   truncate(offset: number): void {
     while (this.#count > 0 && this.first + this.#offsets[this.#count - 1]! >= offset) {
       const at = --this.#count
@@ -50,7 +50,7 @@ export class KeyMemtable {
     }
   }
 
-  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
+  /** @returns the newest offset in [from, below) with this key hash, or −1 */
   newest(hash: number, from: number, below: number): number {
     for (let at = this.#lastInBucket(hash, below); at >= 0; at = this.#older[at]!) {
       const offset = this.first + this.#offsets[at]!
@@ -60,7 +60,7 @@ export class KeyMemtable {
     return -1
   }
 
-  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max` */
+  /** @returns the first `max` offsets in [from, below) with this key hash, ascending */
   oldest(hash: number, from: number, below: number, max: number): readonly number[] {
     const found: number[] = []
     for (let at = this.#buckets[hash & (this.#buckets.length - 1)]!; at >= 0; at = this.#older[at]!) {
@@ -80,7 +80,7 @@ export class KeyMemtable {
     }
   }
 
-  /** Sorted by hash, then offset. A radix sort, whose time does not depend on which hashes there are. */
+  /** The memtable's entries by hash, then offset. Uses a radix sort, whose time does not depend on the hash values. */
   sorted(): Entries {
     const count = this.#count
     let entries: Entries = { hashes: this.#hashes.subarray(0, count), offsets: this.#offsets.subarray(0, count) }
@@ -89,9 +89,9 @@ export class KeyMemtable {
   }
 
   /**
-   * The newest entry of the hash's bucket below an offset, or −1. Walks the bucket's list from its head and scans all
-   * entries backwards from the offset in lockstep, until either succeeds. This keeps iterating over a frequent key
-   * linear.
+   * The newest memtable entry of the hash's bucket below an offset, or −1. Walks the bucket's list from its head and
+   * scans all entries backwards from the offset in lockstep, until either succeeds. This keeps iterating over a
+   * frequent key linear.
    */
   #lastInBucket(hash: number, below: number): number {
     const mask = this.#buckets.length - 1
@@ -103,7 +103,7 @@ export class KeyMemtable {
     return at
   }
 
-  /** Index of the first entry at or above `offset`. */
+  /** Position of the first memtable entry at or above `offset`. */
   #indexOf(offset: number): number {
     let low = 0
     let high = this.#count

@@ -1,6 +1,6 @@
 /**
- * Searches one key table. Its fence pointers and Bloom filter are in memory; pages are read on demand and verified each
- * time.
+ * Searches one key index table. Its fence pointers and Bloom filter are in memory; pages are read on demand and
+ * verified each time.
  */
 import { firstWhere } from '@millrace/record'
 import { HashFilter } from './hash-filter.ts'
@@ -20,7 +20,7 @@ import {
   tableTag,
 } from './table-format.ts'
 
-/** The table does not hold what was written. Only the log can replace it. */
+/** A key index table is corrupt, and must be rebuilt from the log. */
 export class DamagedTable extends Error {}
 
 /** Transient resource errors, which do not indicate a damaged file. */
@@ -31,7 +31,7 @@ export interface TableFile extends TableRange {
   readonly group: number
 }
 
-/** The position of a table entry. `at` may be the end of the page. */
+/** The position of an entry in a key index table. `at` may be the end of the page. */
 interface EntryPosition {
   readonly page: number
   readonly words: Uint32Array
@@ -44,7 +44,7 @@ export class KeyTable implements TableRange {
   readonly trailer: Trailer
   readonly #file: TableFile
   readonly #tag: number
-  /** Hash of the first entry of each page. */
+  /** Hash of the first entry in each page of the key index table. */
   readonly #fences: Uint32Array
   readonly #filter: HashFilter
 
@@ -58,7 +58,7 @@ export class KeyTable implements TableRange {
     this.#filter = HashFilter.of(lists.slice(trailer.pages))
   }
 
-  /** @throws DamagedTable if the table is corrupt or was written with another hash seed */
+  /** @throws DamagedTable if the key index table is corrupt or was written with another hash seed */
   static async open(file: TableFile, bytes: number): Promise<KeyTable> {
     const tag = tableTag(file.store.seed, file.group, file)
     const listsEnd = bytes / 4 - TRAILER_WORDS
@@ -75,21 +75,22 @@ export class KeyTable implements TableRange {
     return this.#fences.byteLength + this.#filter.words.byteLength
   }
 
-  /** Returns false only if no record in the table has the hash. */
+  /** Returns false only if no record in the key index table has the hash. */
   mayHave(hash: number): boolean {
     return this.trailer.pages > 0 && this.#filter.has(hash)
   }
 
-  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
+  /** @returns the newest offset in [from, below) with this key hash, or −1 */
   async newest(hash: number, from: number, below: number): Promise<number> {
-    // If an entry precedes the searched position, it is on the page that `#seek` returns, so no earlier page is read.
+    // If a key index entry precedes the searched position, it is on the page that `#seek` returns, so no earlier page
+    // is read.
     const { words, at } = await this.#seek(hash, Math.min(below, this.end) - this.first)
     if (at === 0 || words[at * 2 - 2] !== hash) return -1
     const offset = this.first + words[at * 2 - 1]!
     return offset >= from ? offset : -1
   }
 
-  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max` */
+  /** @returns the first `max` offsets in [from, below) with this key hash, ascending */
   async oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
     const found: number[] = []
     let { page, words, at } = await this.#seek(hash, from - this.first)
@@ -104,7 +105,10 @@ export class KeyTable implements TableRange {
     }
   }
 
-  /** All entries in order, without those below `start`. No run is empty, and each is valid until the next one is asked for. */
+  /**
+   * Yields the key index table's entries in order, except those below offset `start`. No chunk is empty, and each is
+   * valid until the next one is requested.
+   */
   async *runs(start: number): AsyncGenerator<EntryRun, undefined> {
     const size = pageWords()
     const hashes = new Uint32Array((RUN_PAGES * size) / 2)
@@ -124,11 +128,13 @@ export class KeyTable implements TableRange {
     }
   }
 
-  /** The position of the first entry at or after (hash, offset), within the last page that starts before it. */
+  /**
+   * The position of the first key index entry at or after (hash, offset), within the last page that starts before it.
+   */
   async #seek(hash: number, offset: number): Promise<EntryPosition> {
     const isBefore = (words: Uint32Array, at: number): boolean =>
       words[at * 2]! < hash || (words[at * 2] === hash && words[at * 2 + 1]! < offset)
-    // The page before the first one that starts with the hash may contain the hash too.
+    // The key index page before the first one that starts with the hash may contain the hash too.
     let low = Math.max(0, firstWhere(0, this.#fences.length, page => this.#fences[page]! >= hash) - 1)
     let high = firstWhere(0, this.#fences.length, page => this.#fences[page]! > hash)
     while (high - low > 1) {
@@ -140,7 +146,7 @@ export class KeyTable implements TableRange {
     return { page: low, words, at: firstWhere(0, entriesIn(words), at => !isBefore(words, at)) }
   }
 
-  /** @throws DamagedTable if a page fails its checksum */
+  /** @throws DamagedTable if a page of the key index table fails its checksum */
   async #pages(first: number, count: number): Promise<Uint32Array> {
     const size = pageWords()
     const words = await readWords(this.#file, first * size, count * size)
@@ -152,7 +158,10 @@ export class KeyTable implements TableRange {
   }
 }
 
-/** @throws DamagedTable, unless another attempt may succeed */
+/**
+ * Reads from a key index table.
+ * @throws DamagedTable, unless the error is transient
+ */
 async function readWords(file: TableFile, at: number, count: number): Promise<Uint32Array> {
   try {
     const bytes = await file.store.read(file.group, tableName(file), at * 4, count * 4)

@@ -14,7 +14,7 @@ export interface KeyTablesOptions {
   readonly group: number
   /** The first offset that the log has on this node. It never goes back, not even with a restart. */
   readonly logFirst: () => number
-  /** Called when a table could not be written, merged or removed. The operation is retried later. */
+  /** Called when a key index table could not be written, merged or removed. The operation is retried later. */
   readonly onProblem: (error: unknown) => void
 }
 
@@ -30,7 +30,7 @@ export class KeyTables {
   }
 
   /**
-   * Loads the contiguous tables and deletes all other files.
+   * Loads the contiguous key index tables and deletes all other files.
    *
    * @param isOfLog whether the log has the table's last frame, whose chain value covers all earlier frames
    */
@@ -58,19 +58,19 @@ export class KeyTables {
     return new KeyTables(options, tables)
   }
 
-  /** The tables, oldest first. Each change replaces the array. */
+  /** The key index tables, oldest first. The array is replaced, never mutated. */
   get all(): readonly KeyTable[] {
     return this.#all
   }
 
-  /** Writes the table that follows the last one. One call at a time. */
+  /** Writes the next key index table. Calls must not overlap. */
   async add(table: NewTable, entries: EntryRun): Promise<void> {
     const added = await this.#write(table, [entries])
     this.#all = [...this.#all, added]
     this.tidy()
   }
 
-  /** Starts any due removals and merges of tables. New tables may be added meanwhile. */
+  /** Starts any due removals and merges of key index tables. New tables may be added meanwhile. */
   tidy(): void {
     if (this.#isClosed) return
     this.#tidying ??= this.#tidy()
@@ -82,7 +82,7 @@ export class KeyTables {
       })
   }
 
-  /** Aborts a running merge and prevents new ones. */
+  /** Aborts a running merge of key index tables and prevents new ones. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#tidying
@@ -118,7 +118,8 @@ export class KeyTables {
     const parts = encodeTable(table, tableTag(store.seed, group, table), runs)
     const bytes = await store.write(group, tableName(table), parts)
     return await KeyTable.open({ store, group, first: table.first, end: table.end }, bytes).catch((cause: Error) => {
-      // Do not report this as damage: the index is complete without the new table, and a rebuild would fail here again.
+      // Do not report this as damage: the key index is complete without the new file, and a rebuild would fail here
+      // again.
       throw new Error(`${cause.message}, just after it was written`, { cause })
     })
   }

@@ -5,7 +5,7 @@
 import { queueMicrotask } from '@millrace/record/real-timers'
 
 export interface KeyWait {
-  /** Whether `wake` was called, or is about to be. */
+  /** Whether the waiting reader was woken, or is about to be. */
   readonly isOver: boolean
   cancel(): void
 }

@@ -22,7 +22,7 @@ export class SkippedHoles {
     this.#partition = partition
   }
 
-  /** Whether a skipped hole has been repaired, so that the index lacks records of the log. */
+  /** Whether a skipped log hole has been repaired, so that the key index lacks records of the log. */
   get isAnyRepaired(): boolean {
     const { log } = this.#partition
     return this.#skipped.some(

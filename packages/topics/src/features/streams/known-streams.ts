@@ -12,7 +12,7 @@ export interface KnownStream<Waiting> {
   usedAtMs: number
   /** Operations queued while the stream is loaded from the log; undefined afterwards. */
   waiting: Waiting[] | undefined
-  /** Number of pending operations. While there are any, the log may lag behind this state. */
+  /** Number of pending operations on the stream. While there are any, the log may lag behind its cached state. */
   open: number
 }
 

@@ -47,7 +47,10 @@ export class LeaseWatch {
     this.#tickLater()
   }
 
-  /** Must be called for a stream that is known to be closed or deleted. */
+  /**
+   * Stops watching a stream's lease once it has left the replicated state. Must be called for a stream known to be
+   * closed or deleted.
+   */
   closed(id: number): void {
     const watched = this.#watched.get(id)
     if (watched !== undefined && this.#options.leases().get(watched.name)?.id !== id) this.#watched.delete(id)

@@ -16,7 +16,11 @@ import { checkStep, type ReadStep, type StepAnswer, type StreamStep, type Stream
 
 export interface StreamPartition extends LedLog {
   term(): number
-  /** @returns a function to call when the lease is stored or refused. @throws MillraceError UNSUPPORTED, THROTTLED */
+  /**
+   * Admits a new stream lease.
+   * @returns a function to call when the lease is stored or refused
+   * @throws MillraceError UNSUPPORTED, THROTTLED
+   */
   admitLease(name: string): () => void
   warn(message: string): void
 }
@@ -72,7 +76,7 @@ export class PartitionStreams {
       )
   }
 
-  /** Must be called when the replica may have begun or ceased to lead. */
+  /** Starts or ends the leader's work on streams. Must be called when the replica may have begun or ceased to lead. */
   leaderChanged(): void {
     const partition = this.#partition
     if (this.#leader !== undefined && partition.notLeading(this.#leader.term) !== undefined) this.#endLeader()

@@ -9,7 +9,7 @@ import { LIMITS, MillraceError } from '@millrace/record'
 
 export interface StreamData {
   readonly values: readonly Uint8Array[]
-  /** Each value is a JSON array of messages. */
+  /** Whether each record value is a JSON array of stream messages. */
   readonly isPacked: boolean
 }
 
@@ -43,7 +43,10 @@ export function isJsonType(contentType: string): boolean {
   return mediaTypeOf(contentType) === 'application/json'
 }
 
-/** @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE */
+/**
+ * Splits the body of a stream append into record values.
+ * @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE
+ */
 export function dataOf(name: string, contentType: string, body: Uint8Array): StreamData {
   if (body.length === 0) return NO_DATA
   if (!isJsonType(contentType)) return { values: chunksOf(body), isPacked: false }

@@ -76,7 +76,7 @@ export function isPacked(headers: RecordData['headers']): boolean {
 
 const ENDINGS: readonly string[] = ['closed', 'abandoned', 'deleted', 'expired'] satisfies StreamEvent[]
 
-/** Whether a record with this label closes or deletes its stream. */
+/** Whether a control record with this event name closes or deletes its stream. */
 export function isEnding(label: string = ''): boolean {
   return ENDINGS.includes(label)
 }

@@ -5,7 +5,7 @@ import { encodeStreamState } from './stream-state.ts'
 
 /** Maximum overhead of a record beyond its key, value and stream state. */
 const RECORD_BYTES = 96 + 3 * LIMITS.contentTypeBytesMax
-/** Changes share an entry only up to this size. A single change may fill a whole record set. */
+/** Stream operations share an entry only up to this size. A single operation may fill a whole record set. */
 const SHARED_BYTES_MAX = 524_288
 
 /** Entries are built synchronously, so all partitions share one builder. */

@@ -65,7 +65,10 @@ async function loadProducers(log: StreamLog, last: StreamNote, offset: number): 
   return producersOf(chain, newest)
 }
 
-/** Reads up to `FORKS_MAX` forks, following the chain backwards from offset `last`. Stops at a removed record. */
+/**
+ * Reads up to `FORKS_MAX` forks of a stream, following their linked list backwards from offset `last`. Stops at a
+ * removed record.
+ */
 export async function readForks(log: StreamLog, last: number | undefined): Promise<readonly StreamFork[]> {
   const forks: StreamFork[] = []
   for (let at = last; at !== undefined && forks.length < FORKS_MAX; at = forks.at(-1)!.previous) {

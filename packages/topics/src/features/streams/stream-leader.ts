@@ -74,7 +74,7 @@ export class StreamLeader {
     this.#started = log.settled()
   }
 
-  /** Whether this object refuses further operations because its cache may be stale. */
+  /** Whether further stream operations are refused because the cached streams may be stale. */
   get isOver(): boolean {
     return this.#isOver
   }
@@ -84,7 +84,10 @@ export class StreamLeader {
     return this.#known.size
   }
 
-  /** @throws MillraceError THROTTLED, or an error of an append or a read by key */
+  /**
+   * Decides a stream operation.
+   * @throws MillraceError THROTTLED, or an error of an append or a read by key
+   */
   decide({ name, step, data }: Question): Promise<Decision> {
     if (this.#open >= OPEN_STEPS_MAX)
       return Promise.reject(new MillraceError('THROTTLED', `${this.#open} calls for streams wait in one partition`))
@@ -286,8 +289,8 @@ export class StreamLeader {
   }
 
   /**
-   * Still answers reads and duplicate appends. On a full disk it does so even if a use or an expiry should be
-   * persisted.
+   * Answers stream reads and duplicate appends although nothing can be written. On a full disk it does so even if a
+   * stream's last use or expiry should be persisted.
    */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []

@@ -9,7 +9,7 @@ import { LIMITS, MillraceError } from '@millrace/record'
 import type { StreamNote, StreamProducer } from './stream-state.ts'
 
 export interface StreamProducers {
-  /** The producers, least recently active first. */
+  /** The stream's producers, least recently active first. */
   readonly all: readonly StreamProducer[]
   /** Offset of the newest record in the linked list of producer records. `records` is the list's length. */
   readonly newest: number | undefined
@@ -58,7 +58,7 @@ export function noteProducer(
   }
 }
 
-/** @param chain the producer lists of the linked records, newest first */
+/** @param chain the producer lists stored in a stream's linked records, newest first */
 export function producersOf(chain: readonly (readonly StreamProducer[])[], newest: number): StreamProducers {
   const [oldest = [], ...later] = chain.toReversed()
   return { all: later.flat().reduce(withProducer, oldest), newest, records: chain.length }

@@ -29,7 +29,7 @@ export interface StreamState {
   readonly leaseMs: number | undefined
   /** Size of the stream's own data, excluding inherited data. Undefined for streams from before feature level 17. */
   readonly bytes: number | undefined
-  /** The last value of `Stream-Seq`. */
+  /** The last `Stream-Seq` header value appended to the stream. */
   readonly order: string | undefined
   /** Offset of the record that registers the newest fork that may still exist. */
   readonly lastFork: number | undefined
@@ -69,9 +69,12 @@ export interface StreamNote {
   readonly id: number
   /** The end of the stream before this record. The record that creates a stream has its own offset here. */
   readonly previous: number
-  /** The stream's state after this record. Only the last record of a change has it. */
+  /** The stream's state after this record. If an operation writes several records, only the last has it. */
   readonly state?: StreamState | undefined
-  /** Producer updates, which override those with the same id in the record at `earlierProducers`. */
+  /**
+   * Updated states of the stream's producers. They override those with the same id in the record at offset
+   * `earlierProducers`.
+   */
   readonly producers?: readonly StreamProducer[] | undefined
   readonly earlierProducers?: number | undefined
   readonly origin?: StreamOrigin | undefined

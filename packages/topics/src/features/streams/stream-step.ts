@@ -67,7 +67,7 @@ export interface ReleaseStep {
 }
 
 export interface PageLimit {
-  /** A page ends with the chunk that reaches this size. */
+  /** A stream read ends with the chunk that reaches this total size. */
   readonly bytesMax: number
   /**
    * Whether to stop before a chunk that exceeds the read's byte limit. If it is the first chunk, the read fails with
@@ -90,8 +90,8 @@ export interface PartStep extends PageLimit {
 }
 
 /**
- * Walks a stream backwards from offset `end` over at least `items` items, or until `created` or the log start. A slow
- * walk ends early, after at least one record.
+ * Walks a stream backwards from offset `end` over at least `items` messages or chunks, or until its creation record or
+ * the log start. A slow walk ends early, after at least one record.
  */
 export interface BackStep {
   readonly type: 'back'
@@ -145,7 +145,7 @@ export interface StepAnswer {
   readonly forks?: readonly StreamFork[] | undefined
   /** The stream ids in a renewal that have no lease. */
   readonly ended?: number[] | undefined
-  /** The offset at which a backward walk stopped. `items` counts the items after it. */
+  /** The offset at which a backward walk of a stream stopped. `items` counts the messages or chunks after it. */
   readonly reached?: number | undefined
   readonly items?: number | undefined
 }

@@ -14,7 +14,10 @@ import {
 import { verifiedFrames } from './stored-frames.ts'
 
 const LENGTH_BYTES = 4
-/** Enough for a terabyte of files. A damaged length must not make the reader buffer the whole archive. */
+/**
+ * A manifest size that suffices for a terabyte of kept files. A damaged length must not make the reader buffer the
+ * whole archive.
+ */
 const MANIFEST_BYTES_MAX = 64 * 1_048_576
 
 export async function* writeArchive(
@@ -27,7 +30,10 @@ export async function* writeArchive(
   for (const file of manifest.files) yield* contentOf(file)
 }
 
-/** Verifies an archive, and passes on the frames of each file. @throws KeptDamage */
+/**
+ * Verifies an archive of kept files, and passes on the frames of each.
+ * @throws KeptDamage
+ */
 export function scanArchive(
   archive: AsyncIterable<Uint8Array>,
   onFrames: (frames: readonly Frame[]) => void,
@@ -35,7 +41,7 @@ export function scanArchive(
   return readArchive(archive, async (file, content) => onFrames(await verifiedFrames(file, content)))
 }
 
-/** @throws KeptDamage if the archive is corrupt */
+/** @throws KeptDamage if the archive of kept files is corrupt */
 export async function installArchive(
   archive: AsyncIterable<Uint8Array>,
   store: KeptStore,

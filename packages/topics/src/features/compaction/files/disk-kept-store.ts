@@ -35,7 +35,7 @@ export class DiskKeptStore implements KeptStore {
   /** Raft groups whose manifest files on disk may differ from the manifest in memory. */
   readonly #unsettled = new Set<number>()
 
-  /** Reads files only; {@link open} also loads the manifests. */
+  /** Creates a store that only reads kept files; {@link open} also loads the manifests. */
   constructor(disk: Disk, dataFolder: string) {
     this.#disk = disk
     this.#dataFolder = dataFolder

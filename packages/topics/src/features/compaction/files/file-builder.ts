@@ -19,7 +19,7 @@ export interface BuiltFile {
 export const DIRECTORY_ENTRY_BYTES = 24
 /** The time span of a kept file is divided into this many steps, which retention expires one by one. */
 const AGE_STEPS = 16
-/** The memory that a record takes in the builder, beside its frame. */
+/** The memory that a record takes while a kept file is built, beside its frame. */
 const RECORD_BYTES = 32
 
 export class FileBuilder {
@@ -56,7 +56,7 @@ export class FileBuilder {
     return this.#position + RECORD_BYTES * this.#records >= fileBytes || this.#end - this.#first >= frameOffsets
   }
 
-  /** The frame must begin where the previous one ends. The builder keeps its bytes by reference. */
+  /** Adds a frame to the kept file, without copying its bytes. The frame must begin where the previous one ends. */
   add(frame: Frame): void {
     const records = new FrameRecords(frame)
     const index = readableIndex(records)
@@ -118,8 +118,8 @@ export class FileBuilder {
   }
 
   /**
-   * Splits the file into age steps for retention. Each fold adds records to the last file, so that file would never
-   * expire as a whole.
+   * Splits a kept file into offset ranges by age, for retention. Each fold adds records to the last file, so that file
+   * would never expire as a whole.
    */
   #ages(): KeptFile['ages'] {
     let stepStart = this.#newer[0]?.timestamp ?? this.#lastTimestamp

@@ -24,7 +24,7 @@ export class DamagedRange extends KeptDamage {
 
 const FIELD = { endOffset: 0, endPosition: 8, newestTimestamp: 16 } as const
 
-/** Every asynchronous method throws {@link DamagedRange}. */
+/** Reads one kept file. Every asynchronous method may throw {@link DamagedRange}. */
 export class FileReader {
   readonly file: KeptFile
   readonly #store: KeptStore
@@ -63,7 +63,7 @@ export class FileReader {
     throw new DamagedRange(message, this.file, next, this.#field(first, 'endOffset'))
   }
 
-  /** The number of records from `from` on. */
+  /** Number of records in the kept file from offset `from` on. */
   async countFrom(from: number): Promise<number> {
     const { first, end, records } = this.file
     if (records === end - first) return end - from
@@ -94,7 +94,10 @@ export class FileReader {
     return offset
   }
 
-  /** Searches the key table. @returns undefined if the file certainly has no record of the key */
+  /**
+   * Searches a kept file's key index.
+   * @returns undefined if the file certainly has no record of the key
+   */
   async search<T>(key: Uint8Array, search: (table: KeyTable, hash: number) => Promise<T>): Promise<T | undefined> {
     try {
       this.#table ??= await this.#openTable()
@@ -113,7 +116,10 @@ export class FileReader {
     return KeyTable.open({ first, end, group: this.#group, store: { seed, read } }, directoryPosition - tablePosition)
   }
 
-  /** @returns the number of blocks */
+  /**
+   * Loads the kept file's directory of blocks.
+   * @returns the number of blocks
+   */
   async #loadDirectory(): Promise<number> {
     if (this.#directory === undefined) {
       const { directoryPosition, directoryCrc, bytes } = this.file

@@ -6,16 +6,19 @@ import { fileName, type KeptFile, type Manifest } from './manifest.ts'
 export interface KeptStore {
   /** Returns the same object until the next `install`, or `NO_FILES` if the group has no readable manifest. */
   manifest(group: number): Manifest
-  /** @throws KeptDamage if the bytes are missing or unreadable */
+  /**
+   * Reads from a kept file.
+   * @throws KeptDamage if the bytes are missing or unreadable
+   */
   read(group: number, name: string, position: number, length: number): Promise<Uint8Array>
-  /** Creates or replaces a file, atomically and durably. */
+  /** Creates or replaces a kept file, atomically and durably. */
   write(group: number, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>
   /** Replaces the manifest, atomically and durably. Then it deletes the files that neither it nor `spared` names. */
   install(group: number, manifest: Manifest, spared?: readonly KeptFile[]): Promise<void>
   drop(group: number): Promise<void>
 }
 
-/** Reads a whole file in chunks. */
+/** Reads a whole kept file in chunks. */
 export async function* chunksOf(
   { bytes }: KeptFile,
   read: (position: number, length: number) => Promise<Uint8Array> | Uint8Array,

@@ -5,7 +5,7 @@ import { crc32 } from '@millrace/record'
 import type { HashSeed } from '../../keys/key-hash.ts'
 
 export interface KeptFile {
-  /** The file covers the offsets [first, end). */
+  /** The kept file covers the offsets [first, end). */
   readonly first: number
   readonly end: number
   readonly records: number
@@ -34,7 +34,7 @@ export type FoldBounds = Readonly<typeof NOT_FOLDED>
 const BOUNDS = Object.keys(NOT_FOLDED) as readonly (keyof FoldBounds)[]
 
 export interface Manifest extends FoldBounds {
-  /** The files cover the offsets [start, end). The first one may begin earlier. */
+  /** The kept files cover the offsets [start, end). The first one may begin earlier. */
   readonly start: number
   /**
    * The log must reach this offset: an unfinished fold has dropped records from the kept files because log records
@@ -53,7 +53,7 @@ const MAGIC = 'MLC1'
 const HEAD_BYTES = 14
 const FILE_NAME = /^\d+-\d+-[0-9a-f]{16}\.kept$/
 
-/** Equal names mean equal content, on every replica. */
+/** A kept file's name. Equal names mean equal content, on every replica. */
 export function fileName({ first, end, sha256 }: KeptFile): string {
   return `${first}-${end}-${sha256.slice(0, 16)}.kept`
 }
@@ -62,7 +62,7 @@ export function keptBytes({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** The files are valid only together with a log that reaches this offset. */
+/** The kept files are valid only together with a log that reaches this offset. */
 export function neededLogEnd({ end, successorsBelow = 0 }: Manifest): number {
   return Math.max(end, successorsBelow)
 }
@@ -92,7 +92,10 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   throw new KeptDamage('the manifest has an invalid file name')
 }
 
-/** Passes the content of a file on. @throws KeptDamage after the last chunk, if the content is wrong */
+/**
+ * Yields a kept file's chunks while hashing them.
+ * @throws KeptDamage after the last chunk, if the checksum is wrong
+ */
 export async function* verified(file: KeptFile, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
   for await (const chunk of chunks) {
@@ -102,7 +105,10 @@ export async function* verified(file: KeptFile, chunks: AsyncIterable<Uint8Array
   if (hash.digest('hex') !== file.sha256) throw new KeptDamage(`${fileName(file)} does not match its checksum`)
 }
 
-/** Reads a whole file. @throws KeptDamage */
+/**
+ * Reads a whole kept file to verify its checksum.
+ * @throws KeptDamage
+ */
 export async function verify(file: KeptFile, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _ of verified(file, chunks));
 }

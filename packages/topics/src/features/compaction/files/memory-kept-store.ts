@@ -38,7 +38,7 @@ export class MemoryKeptStore implements KeptStore {
     this.#files.delete(group)
   }
 
-  /** The stored files by name. Simulations damage them here. */
+  /** A Raft group's kept files by name. Simulations damage them here. */
   filesOf(group: number): Map<string, Uint8Array> {
     const files = this.#files.get(group) ?? new Map<string, Uint8Array>()
     this.#files.set(group, files)

@@ -31,7 +31,7 @@ export interface FoldPlan extends FoldBounds {
   readonly seed: HashSeed
   /** Retention has removed the records below this offset. */
   readonly start: number
-  /** The old files end, and the new part of the log begins, at this offset. */
+  /** The fold reads the existing kept files below this offset, and the log from it on. */
   readonly logFrom: number
   /** How far earlier folds have compacted the existing kept files. */
   readonly before: FoldBounds
@@ -42,13 +42,19 @@ export function compacts({ start, before, latestBelow, tombstonesBelow }: FoldPl
   return latestBelow > Math.max(start, before.latestBelow) || tombstonesBelow > before.tombstonesBelow
 }
 
-/** One call runs at a time. `frames` are whole frames in sequence, and belong to the engine afterwards. */
+/**
+ * Does the computation of a fold. Calls must not overlap. `frames` are whole frames in sequence, and the engine takes
+ * ownership of them.
+ */
 export interface FoldEngine {
-  /** Whether the engine computes on the caller's thread, which must then pause between calls. */
+  /** Whether the fold computes on the caller's thread, which must then pause between calls. */
   readonly isLocal: boolean
-  /** @returns false if the memory for keys is full, so that the pass has to end after these frames */
+  /**
+   * Collects the frames' keys.
+   * @returns false if the memory for keys is full, so that this compaction pass must end after these frames
+   */
   scan(frames: Uint8Array): Promise<boolean>
-  /** Begins an offset range to rewrite, which `finish` ends. */
+  /** Begins an offset range that the fold rewrites; `finish` ends it. */
   begin(offset: number): Promise<void>
   rewrite(frames: Uint8Array): Promise<readonly BuiltFile[]>
   finish(end: number): Promise<readonly BuiltFile[]>
@@ -68,7 +74,7 @@ export class LocalFoldEngine implements FoldEngine {
    */
   readonly #pinned: KeyMap
   #output: FoldOutput
-  /** The pass compacts the frames that begin below this offset. */
+  /** The fold compacts the frames that begin below this offset. */
   #latestBelow: number
   #lastTimestamp = 0
 
@@ -127,8 +133,8 @@ export class LocalFoldEngine implements FoldEngine {
     const hasErased = isRemoved.includes(1)
     const isPlain = !index.hasStreams && !isErasure(frame.header)
     const isCompacted = isPlain && records.first < this.#latestBelow
-    // A frame that an earlier fold could not decode stays whole. This pass has not scanned the records that supersede
-    // its own, so the tombstones of its keys must stay too.
+    // A frame that an earlier fold could not decode stays whole. This fold has not scanned the records that supersede
+    // the frame's, so the tombstones of its keys must stay too.
     const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
     if (isCompacted) this.#markObsolete(records, index, isRemoved)
     const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)

@@ -41,7 +41,7 @@ export class FoldOutput {
   readonly #fullFiles: FileBuilder[] = []
   #file: FileBuilder | undefined
   #pending = new PendingFrame()
-  /** The first offset that no frame covers yet. */
+  /** The first offset that the fold's output frames do not cover yet. */
   #next: number
 
   constructor(group: number, seed: HashSeed, start: number) {
@@ -82,10 +82,10 @@ export class FoldOutput {
     )
   }
 
-  /** Keeps a frame unchanged. */
+  /** Adds a frame to the kept file unchanged. */
   addWhole(frame: Frame, tombstones: number): void {
     this.#coverUpTo(frame.header.baseOffset, frame.header.timestamp)
-    // A view would keep the frames of its whole step in memory.
+    // Copy the bytes: a view would keep all frames of the same read in memory.
     this.#addFrame({ header: frame.header, bytes: new Uint8Array(frame.bytes) }, tombstones)
   }
 
@@ -98,7 +98,7 @@ export class FoldOutput {
     this.#endFile()
   }
 
-  /** The files that were completed since the last call. */
+  /** The kept files that were completed since the last call. */
   takeFiles(): Promise<BuiltFile[]> {
     return Promise.all(this.#fullFiles.splice(0).map(file => file.finish()))
   }

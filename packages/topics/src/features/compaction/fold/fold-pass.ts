@@ -1,4 +1,7 @@
-/** The I/O of one pass of a fold: feeds the engine from the old files and the log, and writes the new files. */
+/**
+ * The I/O of one pass of a fold: feeds the fold engine from the old kept files and the log, and writes the new kept
+ * files.
+ */
 
 import { type Hole, LogDamaged } from '@millrace/log-store'
 import { type Frame, nextOffsetAfter } from '@millrace/record'
@@ -10,18 +13,18 @@ import { type KeptFile, keptBytes, type Manifest, neededLogEnd } from '../files/
 import { compacts, type FoldEngine, type FoldPlan } from './fold-engine.ts'
 
 export interface FoldIo {
-  /** Reads the old files below `FoldPlan.logFrom`, and the log from there on. */
+  /** Reads the old kept files below the offset `FoldPlan.logFrom`, and the log from there on. */
   readonly read: (offset: number, bytesMax: number) => Promise<readonly Frame[]>
   readonly isGivenUp: (hole: Hole) => Promise<boolean>
   readonly write: (built: BuiltFile) => Promise<void>
-  /** False if the old file certainly has no record of the key. */
+  /** False if the kept file certainly has no record of the key. */
   readonly mayHave: (file: KeptFile, key: Uint8Array) => Promise<boolean>
-  /** False while the pass should keep its old files. */
+  /** False while the fold must not replace the old kept files. */
   readonly mayInstall: () => boolean
-  /** Installs an intermediate manifest, which frees old files. Later reads use its files. */
+  /** Installs an intermediate manifest, which frees old kept files. Later reads use its files. */
   readonly install: (manifest: Manifest) => Promise<void>
   readonly onProgress: (phase: 'scanning' | 'rewriting', offset: number) => void
-  /** Called after each step that has computed on this thread. It throws to abandon the pass. */
+  /** Called after each slice of compaction work on this thread. Throws to abort the fold. */
   readonly pause: () => Promise<void>
 }
 
@@ -40,7 +43,7 @@ interface Pass {
   readonly old: readonly KeptFile[]
   readonly engine: FoldEngine
   readonly io: FoldIo
-  /** The pass frees its old files each time it has rewritten this many bytes of them. */
+  /** The fold deletes old kept files each time it has rewritten this many bytes of them. */
   readonly runBytes: number
   readonly replace: (files: readonly KeptFile[]) => Promise<void>
 }
@@ -105,18 +108,19 @@ async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass):
     replacedBytes += file.bytes
     if (replacedBytes < runBytes || !io.mayInstall()) continue
     const run = await rewrite([from, file.end], [], engine, io)
-    // A peer or backup has leased the old files meanwhile, so the next run rewrites this range again.
+    // A peer or backup has leased the old kept files meanwhile, so a later iteration rewrites this range again.
     if (!io.mayInstall()) continue
     files.push(...run)
     await replace([...files, ...old.slice(at + 1)])
-    // The last new file ends at an old file's boundary instead of at its full size, so rewrite it with the next range.
+    // The last new kept file ends at an old file's boundary instead of at its full size, so rewrite it with the next
+    // range.
     from = files.pop()!.first
     replacedBytes = 0
   }
   return { files, from }
 }
 
-/** Rewrites only the files that have something to remove. */
+/** Rewrites only the kept files that have something to remove. */
 async function purgeFiles({ plan, scanned, old, engine, io, runBytes, replace }: Pass): Promise<Prefix> {
   const { start, logFrom } = plan
   const last = old.at(-1)
@@ -157,7 +161,7 @@ async function rewrite(
   }
   let offset = first
   await engine.begin(first)
-  // A hole stays skipped even if it was repaired meanwhile, because the engine has not scanned its keys.
+  // A log hole stays skipped even if it was repaired meanwhile, because the fold has not scanned its keys.
   for (const [holeFirst, holeEnd] of [...holes, [end, end] as const]) {
     while (offset < holeFirst) {
       io.onProgress('rewriting', offset)

@@ -1,4 +1,7 @@
-/** Runs a {@link LocalFoldEngine} in a worker thread. The thread ends with its pass, which returns its memory to the system. */
+/**
+ * Runs a {@link LocalFoldEngine} in a worker thread. The thread ends after one compaction pass, which returns its
+ * memory to the system.
+ */
 
 import { constants, getPriority, setPriority } from 'node:os'
 import { parentPort, Worker, workerData } from 'node:worker_threads'
@@ -15,7 +18,7 @@ export class ThreadFoldEngine implements FoldEngine {
   #call: PromiseWithResolvers<unknown> | undefined
   #failure: unknown
 
-  /** @param module calls {@link serveFold} */
+  /** @param module the worker thread's entry point, which must call {@link serveFold} */
   constructor(module: URL, plan: FoldPlan) {
     this.#worker = new Worker(module, { workerData: plan, name: 'fold' })
     this.#worker.on('message', result => this.#call?.resolve(result))
@@ -80,7 +83,7 @@ function lowerPriority(): void {
   }
 }
 
-/** Small buffers share Node's pool, and are copied instead. */
+/** The buffers that can be transferred to another thread. Small ones share Node's pool, and are copied instead. */
 function transferable(views: readonly Uint8Array[]): ArrayBuffer[] {
   return views.filter(view => view.length === view.buffer.byteLength).map(({ buffer }) => buffer as ArrayBuffer)
 }

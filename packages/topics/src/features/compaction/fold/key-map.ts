@@ -3,17 +3,17 @@
 import { type HashSeed, halfSipHash } from '../../keys/key-hash.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 
-/** An entry is the offset as f64, the key's length as u32, and then the key. */
+/** An entry of the key map is the offset as f64, the key's length as u32, and then the key. */
 const ENTRY = { offset: 0, length: 8, key: 12 } as const
-/** The share of the slots that may be in use. */
+/** Maximum load factor of the hash table. */
 const LOAD_MAX = 0.8
 
 /** In all methods the key is `bytes[from, to)`. */
 export class KeyMap {
   readonly #seed: HashSeed
   /**
-   * A slot is two numbers: a position in `#entries`, or 0 if the slot is free, and the hash. So linear probing and rehashing do not
-   * read the entries of other keys, each of which would be a cache miss.
+   * A hash table slot is two numbers: the position of the key's entry, or 0 if the slot is free, and the hash. So
+   * linear probing and rehashing do not read the entries of other keys, each of which would be a cache miss.
    */
   #slots = new Int32Array(16)
   #entries = new DataView(new ArrayBuffer(1_024))

@@ -1,8 +1,9 @@
 /**
- * Brings the kept files of one replica in line with the replicated rule: folds, fetches, repairs, and applies retention.
+ * Brings the kept files of one replica in line with the replicated fold parameters: folds, fetches, repairs, and
+ * applies retention.
  *
- * Invariant: the replica always has a complete copy, which is its files and the log after them. So the log is trimmed only below
- * installed files, and a snapshot replaces the log only after the files that precede it have arrived.
+ * Invariant: the replica always has a complete copy, which is its files and the log after them. So the log is trimmed
+ * only below installed files, and a snapshot replaces the log only after the files that precede it have arrived.
  */
 
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
@@ -29,7 +30,7 @@ export interface CompactorOptions {
   /** The other nodes that may have a replica. */
   readonly nodes: () => readonly number[]
   readonly newEngine: (plan: FoldPlan) => FoldEngine
-  /** Limit the folds and the transfers of the whole node. */
+  /** Node-wide limits on concurrent folds and on concurrent fetches of kept files. */
   readonly folds: Semaphore
   readonly fetches: Semaphore
   /** The receiver enforces the rate limit, because a delay on the sender could exceed the RPC timeout. */
@@ -51,19 +52,19 @@ const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500
 /** On the main thread, a fold alternates between working and pausing for this long. */
 const TURN_MS = 5
-/** How long a snapshot waits for its files. After that the leader offers it again. */
+/** How long a received snapshot waits for its kept files. After that the leader offers it again. */
 const SNAPSHOT_WAIT_MS = 5_000
 const SNAPSHOT_POLL_MS = 50
 
 export class Compactor {
   readonly source: FileSource
-  /** Why the last attempt has failed; undefined after a success. */
+  /** Why the last compaction task failed; undefined after a success. */
   problem: string | undefined
   readonly #replica: PartitionReplica
   readonly #options: CompactorOptions
   readonly #closing = new AbortController()
   #running: Promise<void> | undefined
-  /** The files must reach this offset, because a snapshot begins there or the log is damaged below it. */
+  /** The kept files must reach this offset, because a snapshot begins there or the log is damaged below it. */
   #neededEnd = 0
   #position: string | undefined
   #failures = 0
@@ -85,7 +86,7 @@ export class Compactor {
     return `the fold is ${this.#position ?? `waiting for ${awaited}`}`
   }
 
-  /** Starts the work that is due. */
+  /** Starts the next compaction task, if one is due. */
   poll(): void {
     if (this.#running !== undefined || this.#options.clock.monotonicMs() < this.#retryAtMs) return
     if (this.#nextTask() === undefined) this.problem = undefined
@@ -101,7 +102,7 @@ export class Compactor {
     await this.#running
   }
 
-  /** Reads the whole file and verifies its checksum. */
+  /** Reads a whole kept file and verifies its checksum. */
   async isIntact(file: KeptFile): Promise<boolean> {
     const read = (at: number, length: number): Promise<Uint8Array> =>
       abortable(this.#options.store.read(this.#replica.group, fileName(file), at, length), this.#closing.signal)
@@ -174,7 +175,7 @@ export class Compactor {
       await this.#install(await this.#inSlot(folds, () => this.#pass()))
       counters.folds++
     } catch (error) {
-      // Deletes the unfinished output.
+      // Reinstall the current manifest, which deletes the failed fold's output.
       await store.install(group, kept.manifest)
       if (error instanceof DamagedRange) kept.damaged.add(error.file)
       if (error instanceof LogDamaged) await this.#fetchPast(error.hole)
@@ -209,7 +210,7 @@ export class Compactor {
     try {
       return await foldPass(plan, manifest, engine, {
         mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
-        // Waiting for the read lease on the old files would block the folds of all other partitions.
+        // Waiting for the read lease on the old kept files would block the folds of all other partitions.
         mayInstall: () => this.source.leaseLeftMs <= 0 && level.allows(INTERMEDIATE_MANIFESTS),
         install: intermediate => this.#install(intermediate),
         read: (offset, bytes) =>

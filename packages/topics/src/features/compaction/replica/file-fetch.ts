@@ -16,7 +16,7 @@ import type { KeptRequest } from './file-source.ts'
 
 export interface FetchIo {
   readonly group: number
-  /** The nodes to ask, in this order. */
+  /** The nodes to ask for kept files, in this order. */
   readonly nodes: readonly number[]
   readonly ask: (node: number, request: KeptRequest) => Promise<Uint8Array>
   /** Deletes the leftovers of earlier transfers, except the `wanted` files. */
@@ -28,7 +28,10 @@ export interface FetchIo {
 /** No replica could supply the requested kept files. */
 export class NotFetched extends Error {}
 
-/** Does nothing if the file is already intact here. @throws NotFetched */
+/**
+ * Copies a kept file from another replica, unless it is already intact here.
+ * @throws NotFetched
+ */
 export async function fetchFile(io: FetchIo, file: KeptFile): Promise<void> {
   if (await io.hasIntact(file)) return
   const wanted = { group: io.group, file: fileName(file) }

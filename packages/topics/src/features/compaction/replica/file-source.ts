@@ -1,4 +1,7 @@
-/** Serves the kept files of a replica to other replicas and to backups. Each read renews a lease, which postpones new files. */
+/**
+ * Serves the kept files of a replica to other replicas and to backups. Each read renews a lease, which postpones their
+ * replacement.
+ */
 
 import type { Clock } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'

@@ -24,7 +24,7 @@ export class KeptView implements KeptRecords {
   trimOffsetMax: number = Number.POSITIVE_INFINITY
   /** The newest manifest that is fully installed: the kept files that it replaced are deleted. */
   settled: Manifest = NO_FILES
-  /** The files that wait for a repair. */
+  /** The kept files that wait for a repair. */
   readonly damaged: WeakSet<KeptFile> = new WeakSet()
   readonly #store: KeptStore
   readonly #partition: KeptPartition
@@ -57,7 +57,7 @@ export class KeptView implements KeptRecords {
     return Math.max(isStateMissing ? 0 : logStartOffset, fold.start, this.manifest.start)
   }
 
-  /** Files or retention account for every offset below this one. */
+  /** Every offset below this one is covered by a kept file or was removed by retention. */
   get coveredBelow(): number {
     return Math.max(this.manifest.end, this.removedBelow)
   }
@@ -171,7 +171,7 @@ export class KeptView implements KeptRecords {
     )
   }
 
-  /** Recounts the retained records of the first file, which must end after the log start. */
+  /** Recounts the retained records of the first kept file, which must end after the log start. */
   async recount(): Promise<void> {
     const [file, from] = [this.manifest.files[0]!, this.removedBelow]
     try {
@@ -181,7 +181,7 @@ export class KeptView implements KeptRecords {
     }
   }
 
-  /** Retries `read` until the manifest has not changed during it. */
+  /** Retries `read` until the list of kept files has not changed during it. */
   async consistently<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       const { manifest } = this

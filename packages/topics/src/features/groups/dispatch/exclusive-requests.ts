@@ -8,7 +8,7 @@ import { type ChangeEffect, type ConsumerGroupState, isOlder } from '../state/co
 /** A request to cancel a record, whatever its state. */
 export interface Cancellation {
   readonly offset: number
-  /** Set on apply: true unless the record was already settled. */
+  /** Set when the cancellation is applied: true unless the record was already settled. */
   isCancelled: boolean
 }
 
@@ -53,8 +53,8 @@ export class ExclusiveRequests {
   }
 
   /**
-   * Builds the next change: a seek first, then all cancellations and commits, and the close last. The queue must not be
-   * empty.
+   * Builds the consumer group's next change from the queued requests: a seek first, then all cancellations and offset
+   * commits, and the close last. The queue must not be empty.
    */
   take(state: ConsumerGroupState): ExclusiveChange {
     const commit = newest(this.#commits)
@@ -71,7 +71,7 @@ export class ExclusiveRequests {
     return { change: { ...(offsets.length > 0 && { cancels: offsets }), commit }, cancels, commits }
   }
 
-  /** Returns the requests of a refused change to the front of the queue. */
+  /** Returns requests to the front of the queue after Raft refused their proposal. */
   putBack({ change, cancels, commits }: ExclusiveChange): void {
     this.#seek ??= change.seek
     this.#isToClose ||= change.close === true
@@ -80,14 +80,14 @@ export class ExclusiveRequests {
   }
 }
 
-/** Stores the outcome of an applied change in its requests. */
+/** Stores the outcome of an applied consumer group change in its cancellation and offset commit requests. */
 export function answerRequests({ change, cancels, commits }: ExclusiveChange, effect: ChangeEffect): void {
   const cancelled = new Set(cancels.length === 0 ? [] : effect.cancelled)
   for (const cancellation of cancels) cancellation.isCancelled = cancelled.has(cancellation.offset)
   for (const each of commits) each.isCounted = effect.commit !== 'old' && !isOlder(each.position, change.commit!)
 }
 
-/** The last commit wins, unless it comes from an older group generation. */
+/** The last Kafka offset commit wins, unless it comes from an older group generation. */
 function newest(commits: readonly Commit[]): GroupCommit | undefined {
   let found: GroupCommit | undefined
   for (const { position } of commits) if (found === undefined || !isOlder(position, found)) found = position

@@ -1,6 +1,6 @@
 /** The token bucket for a consumer group's hand-out rate. The caller supplies the time. */
 
-/** The bucket holds this many seconds' worth of records. */
+/** The token bucket holds this many seconds' worth of records. */
 const BURST_SECONDS = 0.1
 
 /** The burst size in records. */
@@ -9,12 +9,12 @@ export function burstOf(perSecond: number): number {
 }
 
 export class HandOutRate {
-  /** Available tokens, one per record; may be fractional. */
+  /** Tokens left in the rate limiter's bucket, one per record; may be fractional. */
   #left = 1
   #nowMs = 0
   #perSecond = 0
 
-  /** @param perSecond 0: no limit */
+  /** @param perSecond the hand-out rate limit, or 0 for none */
   advance(nowMs: number, perSecond: number): void {
     this.#left = Math.min(burstOf(perSecond), this.#left + ((nowMs - this.#nowMs) / 1_000) * perSecond)
     this.#nowMs = nowMs

@@ -35,7 +35,7 @@ export interface KeyQueuesOptions {
   readonly state: Pick<ConsumerGroupState, 'listed'>
   readonly rates: KeyRates
   readonly share: FailureShare
-  /** The dispatcher's ready queue. Receives keyless records, and the tickets of records that no limit delayed. */
+  /** The dispatcher's ready queue. Receives keyless records, and the key of each record that no limit delayed. */
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
   readonly held: Iterable<number>
@@ -58,7 +58,7 @@ export class KeyQueues {
   /** By offset: the keys of records that members hold, and of those that wait for another attempt. */
   readonly #heldKeys = new Map<number, number>()
   readonly #waitingKeys = new Map<number, number>()
-  /** Held records whose keys are not known yet. `#toCount` has the same offsets in descending order. */
+  /** Offsets of held records whose keys are not known yet, as a set and as a descending array. */
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
   /** Offsets of the postponed records that block their whole key. */
@@ -82,7 +82,7 @@ export class KeyQueues {
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
   }
 
-  /** Number of ready items outside the dispatcher's queue. */
+  /** Number of entries that are ready for dispatch but not in the dispatcher's queue. */
   get resumed(): number {
     return this.#resumed.length
   }
@@ -106,8 +106,8 @@ export class KeyQueues {
   }
 
   /**
-   * @param concurrency 0: no limit
-   * @param hasNewRate whether the rate has changed since the last call
+   * @param concurrency the per-key limit, or 0 for none
+   * @param hasNewRate whether the per-key rate has changed since the last call
    */
   limit(concurrency: number, hasNewRate: boolean): void {
     const before = this.#concurrency
@@ -137,7 +137,10 @@ export class KeyQueues {
     }
   }
 
-  /** Dequeues the next ready item. Delayed keys alternate with the others, so that neither kind starves. */
+  /**
+   * Dequeues the next record or key that is ready to be handed out. Delayed keys alternate with the others, so that
+   * neither kind starves.
+   */
   shift(): Ready | undefined {
     this.#isResumedNext = !this.#isResumedNext
     if (this.#isResumedNext) return this.#resumed.shift() ?? this.#ready.shift()
@@ -147,7 +150,7 @@ export class KeyQueues {
   /**
    * The next record of a dequeued key. The caller must call {@link took} or requeue the key.
    *
-   * @returns undefined if no record may start; the key's ticket is then used up
+   * @returns undefined if no record may start; the key then loses this position in the ready queue
    */
   nextOf(key: number): number | undefined {
     const queue = this.#queues.get(key)!
@@ -164,7 +167,7 @@ export class KeyQueues {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
     queue.tickets--
-    // Removes the record from its queue.
+    // This call removes the record from its key's queue.
     this.#firstOpen(queue)
     this.#issueTickets(key, queue, this.#resumed)
   }
@@ -237,14 +240,14 @@ export class KeyQueues {
     return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
   }
 
-  /** Known records that wait for the limits of their keys. */
+  /** Counts the queued records that per-key limits hold back. */
   countHeldBack(): number {
     let count = 0
     for (const queue of this.#queues.values()) count += Math.max(0, lengthOf(queue) - queue.tickets)
     return count
   }
 
-  /** Known records that wait for failed or postponed records of their keys. */
+  /** Counts the queued records that wait for failed or postponed records of their keys. */
   countBehindRetries(): number {
     let count = 0
     for (const [key, queue] of this.#queues) count += lengthOf(queue) - this.#eligible(key, queue)

@@ -20,7 +20,7 @@ export class KeyRates {
   #burst = 1
   #nowMs = 0
   #recent = new Generation()
-  /** The previous generation of keys, dropped as a whole. `#recent` takes precedence. */
+  /** The previous generation of per-key token buckets, dropped as a whole. The current generation takes precedence. */
   #older = new Generation()
   /** Rate-limited keys, ordered by the time at which they may continue. */
   readonly #wakes = new LowestFirst()
@@ -28,7 +28,7 @@ export class KeyRates {
   /** Whether all rate-limited keys must be rechecked, because their wake-up times may be stale. */
   #mustWakeAll = false
 
-  /** 0: no limit. */
+  /** The rate limit per key, or 0 for none. */
   get perSecond(): number {
     return this.#perSecond
   }
@@ -105,7 +105,7 @@ export class KeyRates {
     if (beforeMs !== undefined && unusedMs > 0) fullAtMs.set(key, beforeMs - unusedMs)
   }
 
-  /** When the key's bucket is full again; never earlier than now. */
+  /** When the key's token bucket is full again; never earlier than now. */
   #fullAtMs(key: number): number {
     return Math.max(this.#nowMs, this.#recent.fullAtMs.get(key) ?? this.#older.fullAtMs.get(key) ?? 0)
   }
@@ -142,7 +142,7 @@ export class KeyRates {
 class Generation {
   /** When each key's token bucket is full again. */
   readonly fullAtMs = new Map<number, number>()
-  /** The latest time in `fullAtMs`. */
+  /** When the last of these keys' token buckets is full again. */
   untilMs = 0
 
   set(key: number, fullAtMs: number): void {

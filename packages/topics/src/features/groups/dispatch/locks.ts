@@ -5,19 +5,19 @@ import type { PendingOffsets } from './pending-offsets.ts'
 
 export interface Lock {
   readonly pending: PendingOffsets
-  /** Records that wait for another attempt, or for the arrival of their results. */
+  /** Number of the key lock's records that wait for another attempt, or for the arrival of their results. */
   waiting: number
-  /** Number of this lock's records that `holder` holds. */
+  /** Number of this key lock's records that the member `holder` holds. */
   held: number
   holder: number
   isReady: boolean
-  /** The lock's entry in its holder's `locks` heap, while the holder may get more of its records. */
+  /** The key lock's entry in the heap of the member that holds it, while that member may get more of its records. */
   queued: QueuedItem | undefined
 }
 
 /**
- * An item in a ready queue: the offset of a record without a lock, or a negated lock, which stands for its next record.
- * With `KeyQueues`, a negative number is a negated key hash.
+ * An element of the dispatcher's ready queue: the offset of a record without a key lock, or a negated key lock, which
+ * stands for its next record. With `KeyQueues`, a negative number is a negated key hash.
  */
 export type Ready = number
 

@@ -30,12 +30,12 @@ export class LowestFirst {
     return entry
   }
 
-  /** @param item must be in this queue */
+  /** Removes `item`, which must be in this heap. */
   remove(item: QueuedItem): void {
     const { index } = item as Entry
     const last = this.#entries.pop()!
     if (last === item) return
-    // The moved entry may need to sift either up or down.
+    // The moved heap entry may need to sift either up or down.
     this.#rise(last, index)
     this.#sink(last, last.index)
   }

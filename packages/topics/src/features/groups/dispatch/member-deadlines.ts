@@ -23,7 +23,10 @@ export interface InheritedDeadline {
   /** Time until the member's deadline, measured from the new leader's takeover. */
   readonly remainingMs: number
   readonly isFinal: boolean
-  /** If false, the leader must store the deadline, or its successor would restart the timeout. */
+  /**
+   * Whether the member's deadline is stored. If not, the leader must store it, or its successor would restart the
+   * timeout.
+   */
   readonly isStored: boolean
 }
 

@@ -38,9 +38,9 @@ export type MemberMessage =
       readonly type: 'ended'
       readonly fence: number
       readonly offsets: readonly number[]
-      /** `refused` and `inDoubt` occur only for an acknowledgement with results. */
+      /** How the hand-out ended. `refused` and `inDoubt` occur only for an acknowledgement with results. */
       readonly as: 'settled' | 'parked' | 'taken' | 'refused' | 'inDoubt'
-      /** Set if `as` is `refused`. */
+      /** Why the job's results were refused, if they were. */
       readonly refusal?: MillraceError
     }
   /** The key of these records was postponed: the member should return those that it has not started. */
@@ -85,11 +85,11 @@ export interface Member {
   done: number
   /** `awaited` means that the member holds records from an earlier leader and may reconnect. */
   connection: 'awaited' | 'open' | 'closed' | 'left'
-  /** The value of `credit.grants` when the member was notified of a backlog; undefined if it was not. */
+  /** The member's count of credit grants when it was notified of a backlog; undefined if it was not. */
   notifiedAtGrants: number | undefined
 }
 
-/** The member deadlines in an in-flight change. */
+/** The member deadlines in an in-flight consumer group change. */
 export type ProposedDeadlines = ReadonlyMap<Member, MemberDeadline>
 
 /** A member as operators see it. */
@@ -222,7 +222,7 @@ export class MemberTable {
     return this.#unstored.size > 0
   }
 
-  /** The deadlines for the next change. {@link deadlinesStored} or {@link deadlinesRefused} must follow. */
+  /** The member deadlines to propose next. {@link deadlinesStored} or {@link deadlinesRefused} must follow. */
   takeDeadlines(): ProposedDeadlines {
     const proposed = new Map<Member, MemberDeadline>()
     if (!this.#storesDeadlines()) return proposed

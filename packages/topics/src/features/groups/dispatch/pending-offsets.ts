@@ -29,7 +29,7 @@ export class PendingOffsets {
     this.#again.insert(offset, other => other > offset)
   }
 
-  /** The list with the lowest offset. */
+  /** Whichever of the two offset queues starts with the lower offset. */
   get #next(): Fifo<number> {
     const again = this.#again?.first ?? Number.POSITIVE_INFINITY
     return again < (this.#inOrder.first ?? Number.POSITIVE_INFINITY) ? this.#again! : this.#inOrder

@@ -33,7 +33,7 @@ type GroupedEnd = HandOutEnd & { readonly offsets: number[] }
 interface Done {
   /** The completed offsets, in arrival order. */
   readonly offsets: number[]
-  /** The highest value in `offsets`. */
+  /** The highest completed offset. */
   last: number
 }
 

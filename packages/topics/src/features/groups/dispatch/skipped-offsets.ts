@@ -1,4 +1,6 @@
-/** Scanned offsets that are never handed out, collected until a change settles them. */
+/**
+ * Offsets of control records and compaction gaps, which are never handed out. Collected until an entry settles them.
+ */
 import type { OffsetSpan } from '@millrace/proto'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 
@@ -15,12 +17,12 @@ export class SkippedOffsets {
     return this.cancels.length + this.gaps.length === 0
   }
 
-  /** Whether there are enough items to fill one change. A gap counts as one item, whatever its length. */
+  /** Whether enough offsets were skipped to fill one proposal. A compaction gap counts as one, whatever its length. */
   get isFull(): boolean {
     return this.cancels.length + this.gaps.length >= WORK_SIZES.plannedRecords
   }
 
-  /** Appends the items of `later`, which must have higher offsets. */
+  /** Appends the skipped offsets of `later`, which must all be higher. */
   append(later: SkippedOffsets): void {
     for (const offset of later.cancels) this.cancels.push(offset)
     for (const gap of later.gaps) this.gaps.push(gap)

@@ -53,7 +53,7 @@ export class WithheldAnswers {
     this.#leaseMsOf = leaseMsOf
   }
 
-  /** The earliest time at which {@link takeOverdueLocks} may return a lock. */
+  /** The earliest time at which a key lock's records may have to be taken back; see {@link takeOverdueLocks}. */
   get nextDueMs(): number {
     return this.#nextDueMs
   }
@@ -82,7 +82,7 @@ export class WithheldAnswers {
     return true
   }
 
-  /** Removes and returns the answers that may be sent now. */
+  /** Removes and returns the withheld responses to members that may be sent now. */
   takeReady(): readonly Answer[] {
     const ready: Answer[] = []
     const inTransit = this.#inTransit()

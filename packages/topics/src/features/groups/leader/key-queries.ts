@@ -14,7 +14,7 @@ const UNANSWERED_MS = 10_000
 export interface KeyQueriesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly timeMs: () => number
-  /** Asks the leader of another partition. */
+  /** Asks another partition's leader which keys must wait for records there. */
   readonly openKeys: (group: ConsumerGroupInfo, question: KeyQuery) => Promise<KeyAnswer>
   readonly log: (event: NodeEvent) => void
 }

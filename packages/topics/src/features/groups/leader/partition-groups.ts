@@ -60,7 +60,7 @@ export class PartitionGroups {
     return this.#host
   }
 
-  /** Undefined until {@link host} was used. */
+  /** The consumer host, if {@link host} has started it. */
   get startedHost(): ConsumerHost | undefined {
     return this.#host
   }
@@ -117,7 +117,7 @@ export class PartitionGroups {
     })
   }
 
-  /** Empty unless the replica leads. */
+  /** The progress of each consumer group; empty unless the replica leads. */
   progress(): readonly GroupProgress[] {
     const { topic, leading } = this.#replica
     const topicId = leading ? this.#catalogue.state.topic(topic)?.info.id : undefined

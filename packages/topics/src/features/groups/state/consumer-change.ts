@@ -5,10 +5,10 @@ import type { KeyMarks } from './key-marks.ts'
 /** How a hand-out ends for some of its records. `postponed` is `returned` with a delay. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'
 
-/** Ends a hand-out for some of its records. All offset lists in a change are ascending. */
+/** Ends a hand-out for some of its records. All offset lists in a consumer group change are ascending. */
 export interface HandOutEnd extends KeyMarks {
   readonly fence: number
-  /** Defaults to all remaining records of the hand-out. */
+  /** The records whose hand-out ends. Defaults to all that remain in it. */
   readonly offsets?: readonly number[] | undefined
   readonly outcome: Outcome
   /** How long the records wait before they are handed out again. */
@@ -53,7 +53,7 @@ export interface Release {
 export interface CommittedPosition {
   /** The next offset to read. −1 means the end of the partition and −2 its start, resolved when used. */
   readonly offset: number
-  /** Opaque text from the consumer. */
+  /** Opaque text that a Kafka consumer commits with its offset. */
   readonly metadata: string
 }
 
@@ -91,7 +91,7 @@ export interface GroupChange {
   readonly gaps?: readonly OffsetSpan[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
-  /** Member deadlines, applied after the change's new hand-outs. */
+  /** Deadlines of consumer group members, applied after the new hand-outs of the same entry. */
   readonly deadlines?: readonly MemberDeadline[]
 }
 

@@ -18,7 +18,7 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
   /** One bit per record, set once it has left the hand-out. */
   readonly #gone: Uint32Array
   #size: number
-  /** Index of the last lookup. The next lookup is usually for the following offset. */
+  /** Position in the hand-out of the last record found. The next lookup is usually for the following offset. */
   #found = 0
 
   /** @param offsets in ascending order */
@@ -41,12 +41,12 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return this.#size
   }
 
-  /** Whether no record has failed before. */
+  /** Whether no record of the hand-out has failed before. */
   get isFresh(): boolean {
     return this.#tries.size === 0
   }
 
-  /** A snapshot that later deletions do not affect. */
+  /** A copy of the hand-out's records that later deletions do not affect. */
   copy(): HandOutRecords {
     const copy = new HandOutRecords(this.#offsets, this.#locks, this.#tries)
     copy.#gone.set(this.#gone)
@@ -75,12 +75,12 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return true
   }
 
-  /** The remaining offsets, ascending. */
+  /** The offsets that remain in the hand-out, ascending. */
   offsets(): readonly number[] {
     return this.#size === this.#offsets.length ? this.#offsets : this.#offsets.filter((_, at) => !this.#isGone(at))
   }
 
-  /** The locks, in the order of `offsets()`. */
+  /** The key lock of each record in the hand-out, in the order of `offsets()`. */
   locks(): readonly number[] {
     return this.#size === this.#locks.length ? this.#locks : this.#locks.filter((_, at) => !this.#isGone(at))
   }
@@ -114,7 +114,7 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return (this.#gone[at >>> 5]! & (1 << (at & 31))) !== 0
   }
 
-  /** @returns -1 if the record is absent */
+  /** @returns the record's position in the hand-out, or -1 if it is absent */
   #indexOf(offset: number): number {
     const at = this.#offsets[this.#found] === offset ? this.#found : this.#search(offset)
     if (at < 0) return -1

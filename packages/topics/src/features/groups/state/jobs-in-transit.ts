@@ -13,7 +13,10 @@ export type GroupTransit = ReadonlyMap<number, Pick<AcknowledgedJob, 'fence' | '
 export const NO_TRANSIT: GroupTransit = new Map()
 
 interface GroupJobs {
-  /** After a seek, two runs of a record may share a map entry, which has the fence of the later run. */
+  /**
+   * Jobs in transit, by offset. After a seek, two deliveries of a record may share a map entry, which has the later
+   * fence.
+   */
   readonly jobs: Map<number, { readonly fence: number; readonly lock: number; items: number }>
   bytes: number
 }
@@ -22,12 +25,12 @@ export class JobsInTransit {
   readonly #groups = new Map<number, GroupJobs>()
   #version = Symbol()
 
-  /** Changes whenever a job ends, and differs between instances. */
+  /** A token that changes whenever a job in transit ends, and differs between instances. */
   get version(): symbol {
     return this.#version
   }
 
-  /** The result is valid until the next change. */
+  /** A consumer group's jobs in transit. Valid until a job is added or removed. */
   of(group: number): GroupTransit {
     return this.#groups.get(group)?.jobs ?? NO_TRANSIT
   }
@@ -45,7 +48,7 @@ export class JobsInTransit {
     known.bytes += bytes
   }
 
-  /** Must be called once for each added item, when it has arrived or was dropped. */
+  /** Must be called once for each added outbox item, when it has arrived or was dropped. */
   remove({ group, offset }: AcknowledgedJob, bytes: number): void {
     const known = this.#groups.get(group)!
     known.bytes -= bytes

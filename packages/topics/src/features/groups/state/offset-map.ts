@@ -11,9 +11,9 @@ const NO_BLOCK: Block = { at: ABSENT, values: new Float64Array(0), size: 0 }
 
 export class OffsetMap {
   readonly #blocks = new Map<number, Block>()
-  /** The most recently used block, which usually has the next offset too. */
+  /** The most recently used block of adjacent offsets, which usually serves the next lookup too. */
   #last = NO_BLOCK
-  /** An empty block, kept for reuse. */
+  /** The typed array of an emptied block of offsets, kept for reuse. */
   #spare: Float64Array | undefined
   #size = 0
 
@@ -21,7 +21,7 @@ export class OffsetMap {
     return this.#size
   }
 
-  /** Memory used by the blocks. */
+  /** Memory used by the offset map's typed arrays. */
   get bytes(): number {
     return (this.#blocks.size + Number(this.#spare !== undefined)) * BLOCK_OFFSETS * Float64Array.BYTES_PER_ELEMENT
   }
@@ -65,7 +65,7 @@ export class OffsetMap {
     this.#size = 0
   }
 
-  /** Offsets are ascending within a block only. */
+  /** Yields the map's offsets, ascending only within each block of adjacent offsets. */
   *keys(): Generator<number> {
     for (const { at, values } of this.#blocks.values())
       for (const [index, value] of values.entries()) if (value !== ABSENT) yield at * BLOCK_OFFSETS + index

@@ -6,7 +6,9 @@ export class OffsetWindow {
   #start: number
   /** The highest offset in the set, plus one. */
   #end: number
-  /** Bit `offset % capacity` stands for an offset from `start` on; its length is a power of two. */
+  /**
+   * A circular bitmap, indexed by `offset % capacity`, of the offsets from `start` on. Its length is a power of two.
+   */
   #words = new Uint32Array(2)
 
   constructor(start: number) {
@@ -41,7 +43,10 @@ export class OffsetWindow {
     if (offset >= this.#end) this.#end = offset + 1
   }
 
-  /** Adds [from, to). A range that includes `start` takes no memory, whatever its length. */
+  /**
+   * Adds the offsets [from, to). A range that includes the set's first missing offset takes no memory, whatever its
+   * length.
+   */
   addRange(from: number, to: number): void {
     if (from <= this.#start) {
       this.moveTo(to)
@@ -52,7 +57,7 @@ export class OffsetWindow {
     if (to > this.#end) this.#end = to
   }
 
-  /** The first offset in [from, to) that the window has, or `to`. */
+  /** The first offset in [from, to) that is in the set, or `to`. */
   firstPresent(from: number, to: number): number {
     if (from < this.#start) return from
     const end = Math.min(to, this.#end)
@@ -60,12 +65,12 @@ export class OffsetWindow {
     return found < end ? found : to
   }
 
-  /** The first offset at or after `from` that the window lacks. */
+  /** The first offset at or after `from` that is not in the set. */
   firstAbsent(from: number): number {
     return this.#find(Math.max(from, this.#start), this.#end, false)
   }
 
-  /** Adds all offsets below `offset`. */
+  /** Adds all offsets below `offset` to the set. */
   moveTo(offset: number): void {
     this.#fill(this.#start, Math.min(offset, this.#end), false)
     if (offset > this.#start) this.#start = offset
@@ -73,7 +78,7 @@ export class OffsetWindow {
     this.#skip()
   }
 
-  /** The offsets above `start`, rising. */
+  /** The set's offsets above its first missing one, ascending. */
   *above(): Generator<number> {
     for (let offset = this.#start; offset < this.#end; offset++) if (this.#bit(offset)) yield offset
   }
@@ -87,7 +92,7 @@ export class OffsetWindow {
     return (this.#words[at >>> 5]! & (1 << (at & 31))) !== 0
   }
 
-  /** Sets or clears the bits of [from, to), a word at a time. */
+  /** Sets or clears the bits of the offsets [from, to), 32 at a time. */
   #fill(from: number, to: number, isSet: boolean): void {
     for (let offset = from; offset < to; ) {
       const at = offset % this.#capacity

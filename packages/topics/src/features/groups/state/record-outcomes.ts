@@ -16,7 +16,7 @@ interface OutcomeRange {
 }
 
 export interface OutcomesSnapshot {
-  /** From this offset on, a settled record that is in no range is done. */
+  /** From this offset on, a settled record without a stored outcome is done. */
   readonly completeFrom: number
   /** Offset ranges of the settled records whose outcome is not `done`, ascending and without overlaps. */
   readonly ranges: readonly OutcomeRange[]
@@ -31,7 +31,7 @@ export class RecordOutcomes {
     this.#ranges = [...ranges]
   }
 
-  /** The number of ranges. */
+  /** Number of offset ranges with a stored outcome. */
   get size(): number {
     return this.#ranges.length
   }
@@ -43,7 +43,7 @@ export class RecordOutcomes {
     return offset >= this.#completeFrom ? 'done' : undefined
   }
 
-  /** The records in [from, to) must have been unsettled until now. */
+  /** Stores the outcome of the records in [from, to), which must have been unsettled until now. */
   add(outcome: OutcomeName, from: number, to: number = from + 1): void {
     if (from >= to) return
     const ranges = this.#ranges
@@ -56,7 +56,7 @@ export class RecordOutcomes {
     if (ranges.length > CONSUMER_LIMITS.outcomeRangesMax) this.markIncompleteBelow(ranges.shift()!.to)
   }
 
-  /** Marks the outcomes below `offset` as unknown, unless a range has them. */
+  /** Marks the outcomes of the records below `offset` as unknown, except those that are stored explicitly. */
   markIncompleteBelow(offset: number): void {
     this.#completeFrom = Math.max(this.#completeFrom, offset)
   }

@@ -8,7 +8,7 @@ import { targetKey } from '../state/outbox.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { partitionsToNotify } from './cancel-scope.ts'
 
-/** Lower than the log index of any real report, so a placeholder report never replaces one. */
+/** Lower than the log index of any real job count report, so a placeholder report never replaces one. */
 const FIRST_INDEX = 1n
 
 /**

@@ -52,7 +52,10 @@ export class FlowCloser {
     return this.#closing.size === 0
   }
 
-  /** Must be called after each entry that has ended the flow or has stored a report about it. */
+  /**
+   * Notifies the partitions with a flow's jobs of its end. Must be called after each entry that has ended the flow or
+   * stored job counts for it.
+   */
   close(id: string): void {
     const { flows } = this.#term.tables
     if (!flows.isClosing(id)) return

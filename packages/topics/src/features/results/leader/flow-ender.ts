@@ -49,7 +49,10 @@ export class FlowEnder {
     this.#term.wake()
   }
 
-  /** @returns the delay until the next call is needed, unless an event comes first */
+  /**
+   * Ends the due flows.
+   * @returns the delay until the next call is needed, unless an event comes first
+   */
   work(): number {
     const { tables, options } = this.#term
     const { firstExpiryMs } = tables.flows
@@ -161,7 +164,10 @@ export class FlowEnder {
   }
 }
 
-/** Yields as many ids as one turn should check. Each is removed when the caller asks for the next, so an error loses none. */
+/**
+ * Yields as many flow ids as one turn should check. Each is removed when the caller asks for the next, so an error
+ * loses none.
+ */
 function* takeFrom(ids: Set<string>): Generator<string> {
   let left = RESULT_LIMITS.flowsPerBatch
   for (const id of ids) {

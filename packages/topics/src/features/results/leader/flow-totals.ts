@@ -27,7 +27,7 @@ import { wasDeleted } from './flow-home.ts'
 
 type Reported = JobSource & { readonly report: JobsReport }
 
-/** The jobs that one condition counts in one partition. */
+/** The jobs that one condition of a flow counts in one partition. */
 interface Share {
   readonly source: Reported
   readonly counts: JobCounts
@@ -51,7 +51,7 @@ export class FlowTotals {
     return this.#after.every(condition => this.#holds(condition))
   }
 
-  /** One item for each condition. For a flow without conditions: one for each topic and group that has reported. */
+  /** The flow's progress per condition or, if it has none, per topic and consumer group that has reported jobs. */
   get progress(): FlowProgress[] {
     return (this.#after.length > 0 ? this.#after : this.#seen()).map(condition => {
       const shares = this.#sharesOf(condition)

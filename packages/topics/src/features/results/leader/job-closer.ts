@@ -28,7 +28,10 @@ export class JobCloser {
     return !this.#isDue && !this.#isSettling
   }
 
-  /** @returns the log index up to which this partition's reports about these flows are obsolete */
+  /**
+   * Closes the jobs of ended flows.
+   * @returns the log index up to which this partition's job count reports for them are obsolete
+   */
   async close(closed: ClosedFlows): Promise<number> {
     const term = this.#term
     const { tables, replica, options } = term
@@ -50,7 +53,7 @@ export class JobCloser {
     return index
   }
 
-  /** Must be called when consumer groups were created. */
+  /** Schedules the settling of cancelled jobs. Must be called when consumer groups were created. */
   settleSoon(): void {
     this.#isDue = true
     this.#term.wake()
@@ -71,7 +74,7 @@ export class JobCloser {
       await this.#term.propose({ case: 'closeJobs', value: {} })
   }
 
-  /** Must be called when the leadership ends. */
+  /** Stops watching for cancelled jobs. Must be called when the leadership ends. */
   end(): void {
     this.#term.tables.cancelled.onAdded = undefined
   }

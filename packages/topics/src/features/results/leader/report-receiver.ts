@@ -30,7 +30,7 @@ export class ReportReceiver {
     this.#term = term
   }
 
-  /** The ids of the flows that have reports, possibly with duplicates. */
+  /** The ids of the flows that have job count reports, possibly with duplicates. */
   ids(): string[] {
     return [...this.#term.tables.flows.counts.table.all.keys(), ...this.#unstored.table.all.keys()]
   }
@@ -44,7 +44,10 @@ export class ReportReceiver {
     return (counts.has(id) ? counts : this.#unstored).sourcesOf(id)
   }
 
-  /** @throws MillraceError if a proposal fails */
+  /**
+   * Receives another partition's job counts.
+   * @throws MillraceError if a proposal fails
+   */
   async receive(request: ReportJobsRequest): Promise<JobsAnswer[]> {
     const { fromTopic: topic, fromTopicId: topicId, fromPartition: partition, fromIndex: index, flows } = request
     const source = create(JobSourceSchema, { topic, topicId, partition, index })
@@ -67,13 +70,13 @@ export class ReportReceiver {
     )
   }
 
-  /** Drops a flow's reports that exist only in this leader's memory. */
+  /** Drops a flow's job count reports that exist only in this leader's memory. */
   dropUnstored(id: string): void {
     this.#unstored.remove(id)
   }
 
   /**
-   * Forgets the reports about flows that were not scheduled in time.
+   * Forgets the job count reports for flows that were not scheduled in time.
    * @throws MillraceError if a proposal fails
    */
   async forgetAbandoned(): Promise<void> {

@@ -6,7 +6,7 @@ import { RESULT_LIMITS } from '../state/result-limits.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 /**
- * No other entry that adds rows may be proposed meanwhile.
+ * Resyncs the outbox and flow state. No other entry that adds to it may be proposed meanwhile.
  * @throws MillraceError if a proposal fails
  */
 export async function resyncResults(term: ResultsTerm): Promise<void> {

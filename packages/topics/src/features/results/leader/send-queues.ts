@@ -1,10 +1,13 @@
-/** Batches items for other partitions: one call at a time to each, so that a dead partition delays no other. */
+/**
+ * Batches messages about flows for other partitions: one call at a time to each, so that a dead partition delays no
+ * other.
+ */
 import type { ResultsTerm } from './results-term.ts'
 
-/** The pause between two calls to the same partition, in which items gather. */
+/** The pause between two calls to the same partition, in which the next batch accumulates. */
 const PAUSE_MS = 10
 
-/** Sends some of the items and removes them from `due`. Must not reject. */
+/** Sends some of the items queued for a target partition, and removes them from `due`. Must not reject. */
 type Send<Target, Item> = (target: Target, due: Set<Item>) => Promise<void>
 
 export class SendQueues<Target, Item> {
@@ -21,7 +24,7 @@ export class SendQueues<Target, Item> {
     return this.#due.size === 0
   }
 
-  /** @param key identifies `target` */
+  /** Queues `item` for sending to `target`, which `key` identifies. */
   add(key: string, target: Target, item: Item): void {
     if (this.#due.get(key)?.add(item) === undefined) void this.#run(key, target, new Set([item]))
   }

@@ -38,7 +38,7 @@ export class Callers {
   readonly table: RowTable<Caller>
   /** `appendAll` calls up to this time may have been forgotten. */
   forgottenMs: number
-  /** Caller keys, least recently active first. */
+  /** The keys of `appendAll` clients, least recently active first. */
   readonly #byAge: Set<string>
   /** The number of remembered calls, over all callers. */
   #calls = 0

@@ -21,7 +21,7 @@ export class CancelledJobs {
   readonly flows: RowTable<ClosedFlow>
   /** The jobs that are never handed out, by the name of the consumer group. */
   readonly byGroup: RowTable<OffsetRanges>
-  /** Called from within apply when jobs were added. */
+  /** Called during apply when jobs were marked as cancelled. */
   onAdded: (() => void) | undefined
 
   constructor(rows: readonly Row[]) {

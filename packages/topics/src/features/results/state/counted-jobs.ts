@@ -16,7 +16,7 @@ export class CountedJobs {
     this.#completeAbove = lastFence
   }
 
-  /** @returns undefined if it is unknown whether the acknowledgement was applied */
+  /** Whether a job's acknowledgement with results was applied; undefined if unknown. */
   has(fence: number, offset: number): boolean | undefined {
     if (this.#byFence.get(fence)?.has(offset) === true) return true
     return fence > this.#completeAbove ? false : undefined

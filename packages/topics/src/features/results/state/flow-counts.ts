@@ -1,7 +1,7 @@
 /**
- * The latest report from each partition that has jobs of a flow, stored in the flow's home. Reports hold totals, so
- * they may be late or repeated. After the flow has ended, its row lists the partitions that have not confirmed that
- * yet.
+ * The latest job counts from each partition that has jobs of a flow, stored in the flow's home. Reports hold totals, so
+ * they may be late or repeated. After the flow has ended, only the partitions that have not confirmed the end stay
+ * listed.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -87,8 +87,8 @@ function isSame(a: JobSource, b: JobSource): boolean {
 }
 
 /**
- * Merges two reports. Ended and parked jobs stay counted even if the partition has lost the counts of a deleted
- * consumer group.
+ * Merges two job count reports. Ended and parked jobs stay counted even if the partition has lost the counts of a
+ * deleted consumer group.
  */
 function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))

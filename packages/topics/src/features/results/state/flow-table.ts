@@ -33,7 +33,7 @@ export class FlowTable {
   bytes = 0
   endedBytes = 0
   readonly #waiting: RowTable<FlowRow>
-  /** The encoded rows of ended flows, ordered by the ending entry and then by id. */
+  /** The encoded ended flows, ordered by the entry that ended them and then by id. */
   readonly #ended: RowTable<string>
   /** The ids of waiting inner flows, by the key of their outer flow. */
   readonly #inner = new Map<string, Set<string>>()
@@ -72,7 +72,7 @@ export class FlowTable {
     return [...this.#waiting.all.keys(), ...this.#ended.all.keys()]
   }
 
-  /** The flow's state without decoding its row: the state is the first field, after a one-byte tag. */
+  /** The flow's state. An ended flow is not decoded for this: the state is its first field, after a one-byte tag. */
   stateOf(id: string): FlowState {
     const ended = this.#ended.get(id)?.charCodeAt(1) as FlowState | undefined
     return ended ?? this.#waiting.get(id)?.state ?? FlowState.UNSPECIFIED
@@ -100,7 +100,10 @@ export class FlowTable {
     return this.counts.has(id) && this.#ended.all.has(id)
   }
 
-  /** @param outer a {@link flowKey} */
+  /**
+   * The inner flows of a flow.
+   * @param outer the outer flow's {@link flowKey}
+   */
   innerFlowsOf(outer: string): ReadonlySet<string> | undefined {
     return this.#inner.get(outer)
   }
@@ -178,7 +181,7 @@ export class FlowTable {
   takeChanges(): RowChanges {
     const both = [this.#waiting.takeChanges(), this.#ended.takeChanges()]
     const puts = both.flatMap(changes => changes.puts)
-    // Both tables use the same checkpoint keys, so a flow that moved between them must not be deleted.
+    // Waiting and ended flows use the same checkpoint keys, so a flow that moved between the two must not be deleted.
     const kept = new Set(puts.map(([key]) => key))
     const deletes = both.flatMap(changes => changes.deletes).filter(key => !kept.has(key))
     const retain = (): void => {

@@ -8,7 +8,7 @@ interface Range<F> {
 }
 
 export class JobIndex<F> {
-  /** Ascending offset ranges. May include those of removed flows. */
+  /** Ascending offset ranges of jobs. May include those of removed flows. */
   #ranges: Range<F>[]
   #gone = 0
   readonly #isLive: (flow: F) => boolean
@@ -29,14 +29,17 @@ export class JobIndex<F> {
     return this.#ranges.length - this.#gone
   }
 
-  /** @param offset must be above all indexed offsets */
+  /**
+   * Indexes a job of `flow`.
+   * @param offset must be above all indexed offsets
+   */
   add(offset: number, flow: F): void {
     const last = this.#ranges.at(-1)
     if (last?.flow === flow && last.end === offset) last.end++
     else this.#ranges.push({ first: offset, end: offset + 1, flow })
   }
 
-  /** Accounts for the ranges of a removed flow, and compacts the index once half of it is stale. */
+  /** Accounts for the offset ranges of a removed flow, and compacts the job index once half of it is stale. */
   removed(ranges: number): void {
     this.#gone += ranges
     if (this.#gone * 2 < this.#ranges.length) return

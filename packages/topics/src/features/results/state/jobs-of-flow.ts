@@ -1,4 +1,4 @@
-/** The state of one flow in a partition of its jobs, and the row that stores it. */
+/** The state of one flow in a partition that has some of its jobs, and its checkpoint encoding. */
 import { create } from '@bufbuild/protobuf'
 import { type AddedJobs, type JobCounts, JobCountsSchema, JobsRowSchema, type OutcomeName } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'

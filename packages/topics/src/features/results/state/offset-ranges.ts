@@ -18,7 +18,7 @@ export class OffsetRanges {
     return new OffsetRanges(bounds)
   }
 
-  /** The delta-encoded bounds. Each takes one byte when the jobs of flows are interleaved. */
+  /** The delta-encoded bounds of the offset ranges. Each takes one byte when the jobs of flows are interleaved. */
   get runs(): bigint[] {
     return this.#bounds.map((bound, at) => BigInt(bound - (this.#bounds[at - 1] ?? 0)))
   }
@@ -35,7 +35,10 @@ export class OffsetRanges {
     return this.#boundsUpTo(offset) % 2 === 1
   }
 
-  /** Adds [from, to), which must not be empty. @returns how many offsets are new */
+  /**
+   * Adds the non-empty offset range [from, to) to the set.
+   * @returns how many offsets are new
+   */
   add(from: number, to: number = from + 1): number {
     const bounds = this.#bounds
     const first = this.#boundsUpTo(from - 1)
@@ -55,7 +58,7 @@ export class OffsetRanges {
     this.#bounds.splice(0, at, ...(at % 2 === 1 ? [offset] : []))
   }
 
-  /** The ranges, cut to [from, to). */
+  /** The set's offset ranges, clipped to [from, to). */
   *ranges(from = 0, to: number = Number.POSITIVE_INFINITY): Generator<readonly [first: number, end: number]> {
     const bounds = this.#bounds
     for (let at = this.#boundsUpTo(from) & ~1; at < bounds.length && bounds[at]! < to; at += 2)

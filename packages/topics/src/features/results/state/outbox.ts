@@ -41,7 +41,7 @@ interface ItemOrigin {
 export interface OutboxItem extends ItemOrigin {
   readonly number: number
   readonly records: AddressedRecords
-  /** Number of records. */
+  /** Number of records in the outbox item. */
   readonly count: number
 }
 
@@ -54,7 +54,7 @@ export interface TargetQueue {
   records: number
   /** Estimated memory use. */
   bytes: number
-  /** How many of the first items the target has confirmed to this replica. Not replicated. */
+  /** How many leading outbox items the target partition has confirmed to this replica. Not replicated. */
   arrived: number
 }
 
@@ -84,7 +84,7 @@ export function bytesOf({ recordSet }: AddressedRecords): number {
   return recordSet.length + MEMORY_SIZES.outboxItem
 }
 
-/** Total size of the queue's record sets. */
+/** Total size of the record sets that the outbox holds for one target partition. */
 export function encodedBytesOf({ items, bytes }: TargetQueue): number {
   return bytes - items.length * MEMORY_SIZES.outboxItem
 }
@@ -112,7 +112,7 @@ export class Outbox {
     return this.#queues
   }
 
-  /** Whether the item with this number waits for the target. */
+  /** Whether the outbox holds the item with this sequence number for the target partition. */
   has(key: string, number: number): boolean {
     const item = this.items.get(String(number))
     return item !== undefined && targetKey(item.records) === key
@@ -123,7 +123,10 @@ export class Outbox {
     return this.#fencesOfJob.get(job.offset)?.includes(job.fence) === true
   }
 
-  /** @param timeMs timestamp of the entry */
+  /**
+   * Adds records to the outbox.
+   * @param timeMs timestamp of the log entry
+   */
   add(
     { $typeName, topic, topicId, partition, recordSet }: AddressedRecords,
     timeMs: number,
@@ -137,7 +140,10 @@ export class Outbox {
     this.#enqueue(item)
   }
 
-  /** The target has confirmed all items up to this number. They stay in the outbox until an entry removes them. */
+  /**
+   * Notes that the target partition has confirmed all outbox items up to number `upTo`. They stay until an entry
+   * removes them.
+   */
   noteArrival(key: string, upTo: number): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return

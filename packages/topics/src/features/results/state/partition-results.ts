@@ -2,8 +2,8 @@
  * A partition's replicated state for results and flows: its outbox, the last transfer from each other partition,
  * committed `appendAll` calls, waiting flows, and flow jobs.
  *
- * An operator may abandon unreadable entries that changed this state. The leader then replicates its own rows, and all
- * replicas adopt them. See docs/internals/results.md for the protocol.
+ * An operator may abandon unreadable entries that changed this state. The leader then replicates its own state, and all
+ * replicas adopt it. See docs/internals/results.md for the protocol.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -236,13 +236,13 @@ export class PartitionResults {
     const rows = this.tables.rows()
     this.counted.missed(this.#groups.lastFence)
     if (level < RESULTS_LEVEL && rows.length === 0) return
-    // Rebuild the indexes, which a partly applied entry may have left stale.
+    // Rebuild the outbox and flow indexes, which a partly applied entry may have left stale.
     this.tables = new ResultTables(rows)
     this.tables.isRestoring = true
     this.onChange?.()
   }
 
-  /** The whole state. */
+  /** All checkpoint entries of the outbox and flows. */
   entries(): readonly StateEntry[] {
     return this.tables.rows().map(entryOf)
   }
@@ -303,7 +303,8 @@ export class PartitionResults {
   #countSettled(from: number, to: number, end: OutcomeName, timeMs: number): void {
     const { jobs } = this.tables
     if (jobs.size === 0) return
-    // Sort the ids: they determine the order of the consumer groups in a stored row, which must match on all replicas.
+    // Sort the ids: they determine the order of the consumer groups in a flow's stored state, which must match on all
+    // replicas.
     for (const id of this.#groups.ids().toSorted((a, b) => a - b)) {
       const state = this.#groups.get(id)
       if (state !== undefined) jobs.countSettled({ id, state, timeMs }, from, to, end)

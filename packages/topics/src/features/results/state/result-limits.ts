@@ -48,8 +48,8 @@ export const RESULT_LIMITS = {
   unconfirmedCancels: 4_096,
   /** Above this many consumer groups, a flow drops the counts of deleted ones. Replicated. */
   groupsOfFlow: 64,
-  /** Flows in one report or entry. */
+  /** Maximum flows in one log entry, or in one request that reports job counts. */
   flowsPerBatch: 1_000,
-  /** Bytes of rows per entry in a resync after lost entries. */
+  /** Bytes of outbox and flow state per log entry in a resync. */
   restatedBytes: 1_048_576,
 } as const

@@ -18,7 +18,7 @@ import { FlowJobs } from './flow-jobs.ts'
 import { FlowTable } from './flow-table.ts'
 import { Outbox } from './outbox.ts'
 
-/** Checkpoint key of the row with the outbox and flow state that belongs to no table, such as counters and flags. */
+/** Checkpoint key of the partition-wide outbox and flow state, such as counters and flags. */
 const COMMON = '*'
 
 export class ResultTables {
@@ -29,7 +29,7 @@ export class ResultTables {
   readonly flows: FlowTable
   readonly jobs: FlowJobs
   readonly cancelled: CancelledJobs
-  /** Binds the topic names in `jobs` and `cancelled` to topic ids. */
+  /** Binds the topic names of flows that have jobs or cancellations here to topic ids. */
   readonly flowTopics: RowTable<FlowTopic>
   /** The deleted topics whose flows had jobs in the log, by name. */
   readonly deletedTopics: RowTable<DeletedTopicRow>
@@ -39,7 +39,7 @@ export class ResultTables {
   staged: Decision | undefined
   /** The child jobs that the previous entry announced. They count only if the next entry is their transfer. */
   announced: AnnouncedJobs | undefined
-  /** Whether a checkpoint may contain the row with the counters and flags of outbox and flows. */
+  /** Whether a checkpoint may contain the entry with the counters and flags of outbox and flows. */
   #wasUsed: boolean
 
   constructor(rows: readonly Row[] = []) {
@@ -59,7 +59,9 @@ export class ResultTables {
     this.deletedTopics = new RowTable('e', messageCodec(DeletedTopicRowSchema), rows)
   }
 
-  /** Empty until results or flows are used, because older versions cannot read these rows. */
+  /**
+   * The checkpoint entries of outbox and flows. Empty until those are used, because older versions cannot read them.
+   */
   rows(): readonly Row[] {
     return [...this.#common(), ...this.#tables().flatMap(table => table.rows())]
   }
@@ -86,8 +88,8 @@ export class ResultTables {
   }
 
   /**
-   * Deletes a row about another partition or a cancelled flow.
-   * @param key the row's key, prefixed with its table's letter
+   * Deletes the state about another partition or a cancelled flow.
+   * @param key includes the one-letter prefix for the kind of state
    */
   forget(key: string): void {
     for (const table of [this.sources, this.outbox.delivered, this.cancelled.flows])

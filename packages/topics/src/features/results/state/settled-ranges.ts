@@ -11,7 +11,7 @@ export function openOffsets({ handOuts, listed }: ConsumerGroupState): number[] 
   return [...Array.from(handOuts.values(), ({ records }) => records.offsets()).flat(), ...listed.keys()]
 }
 
-/** Valid until the consumer group's state changes. */
+/** A consumer group's settled offset ranges. Valid until the group's state changes. */
 export class SettledRanges {
   readonly #state: ConsumerGroupState
   #open: readonly number[] | undefined

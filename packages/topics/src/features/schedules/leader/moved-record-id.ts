@@ -3,7 +3,10 @@
  * the record is stored there once.
  */
 
-/** @param group the Raft group in which the record was scheduled, as row `number` */
+/**
+ * @param group the Raft group in which the record was scheduled
+ * @param number its row in that group's schedule table
+ */
 export function movedRecordId(group: number, number: number): string {
   return `moved ${group} ${number}`
 }

@@ -12,7 +12,7 @@ export type ScheduleFilter = { readonly prefix: string } | { readonly key: Uint8
 
 export interface CancelledPortion {
   readonly cancelled: number
-  /** The row number after which the next call continues; undefined at the end. */
+  /** The schedule table row after which the next call continues; undefined at the end. */
   readonly next: number | undefined
 }
 
@@ -22,7 +22,7 @@ const ENTRIES_MAX = 256
 /**
  * Searches one slice of the scheduled records with row numbers above `after`. Rethrows errors from reading the log.
  *
- * @returns the matches in row order and without values, and the row number after which to continue
+ * @returns the matches without their values, in the order of the schedule table, and the next `after`
  */
 export async function findScheduled(
   replica: Pick<PartitionReplica, 'handle' | 'machine'>,
@@ -39,8 +39,8 @@ export async function findScheduled(
     clock,
     'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
   )
-  // Ignore read errors of scheduled records whose rows are gone. They were copied forward and trimmed meanwhile, and
-  // the search finds them under their new row numbers.
+  // Ignore read errors of records that have left the schedule table. They were copied forward and trimmed meanwhile,
+  // and the search finds them under their new row numbers.
   const failure = unreadable.find(({ number }) => waiting.state(number) !== RowState.gone)
   if (failure !== undefined) throw failure.error
   const isLast = numbers.length === following.length && unreadable.length === 0

@@ -1,4 +1,4 @@
-/** A min-heap of row numbers by due time, stored in two typed arrays. */
+/** A min-heap of scheduled records or record ids by due time. Two typed arrays hold their row numbers and times. */
 export class DueQueue {
   #dueMs = new Float64Array(64)
   #numbers = new Float64Array(64)
@@ -26,7 +26,7 @@ export class DueQueue {
     this.#numbers[at] = number
   }
 
-  /** Removes and returns the row number that is due first. */
+  /** Dequeues the scheduled record or record id that is due first, and returns its row number. */
   shift(): number | undefined {
     if (this.#size === 0) return undefined
     const first = this.#numbers[0]!
@@ -49,7 +49,7 @@ export class DueQueue {
     return first
   }
 
-  /** Counts the rows that are due by `timeMs` and pass `test`. */
+  /** Counts the queued scheduled records or record ids that are due by `timeMs` and pass `test`. */
   count(timeMs: number, test: (number: number) => boolean, at = 0): number {
     if (at >= this.#size || this.#dueMs[at]! > timeMs) return 0
     const below = this.count(timeMs, test, at * 2 + 1) + this.count(timeMs, test, at * 2 + 2)

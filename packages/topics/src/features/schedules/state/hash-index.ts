@@ -1,9 +1,9 @@
 /**
- * Finds a row by its hash: an open-addressed table of row numbers, with the first four bytes of each hash beside them. A
- * `Map` would take three times the memory.
+ * Finds a scheduled record or record id by its hash: an open-addressed table of row numbers, with the first four bytes
+ * of each hash beside them. A `Map` would take three times the memory.
  */
 const SLOTS_MIN = 16
-/** Marks an empty slot. */
+/** Marks an empty hash table slot. */
 const EMPTY = 0
 
 export class HashIndex {
@@ -12,20 +12,20 @@ export class HashIndex {
   #starts = new Uint32Array(SLOTS_MIN)
   #size = 0
 
-  /** @param hashOf returns a row's full hash */
+  /** @param hashOf returns the full hash of the scheduled record or record id with this row number */
   constructor(hashOf: (number: number) => Uint8Array) {
     this.#hashOf = hashOf
   }
 
-  /** @returns the row number, if any */
+  /** @returns the row number of the scheduled record or record id with this hash, if any */
   get(hash: Uint8Array): number | undefined {
     const at = this.#find(hash)
     return at < 0 ? undefined : this.#numbers[at]
   }
 
   /**
-   * Inserts or replaces a mapping.
-   * @param number the row number, which must not be 0
+   * Maps a hash to the row number of a scheduled record or record id, replacing any earlier one.
+   * @param number must not be 0
    */
   set(hash: Uint8Array, number: number): void {
     const known = this.#find(hash)

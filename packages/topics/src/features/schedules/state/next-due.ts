@@ -1,4 +1,6 @@
-/** Finds the scheduled records that are due first. Rows are ordered by number, so all are scanned, in steps. */
+/**
+ * Finds the scheduled records that are due first. They are stored in insertion order, so all are scanned, in slices.
+ */
 import { RowState } from './numbered-rows.ts'
 import type { ScheduleTable } from './schedule-table.ts'
 
@@ -10,7 +12,7 @@ export interface DuePosition {
 
 const ROWS_PER_STEP = 2_048
 
-/** @returns the row numbers of the first `count` records after `after`, by due time */
+/** @returns the schedule table's row numbers of the first `count` records after `after`, by due time */
 export function* nextDue(waiting: ScheduleTable, after: DuePosition, count: number): Generator<undefined, number[]> {
   let found: DuePosition[] = []
   // Fix the upper bound, or newly scheduled records could keep the scan from ending.

@@ -1,5 +1,6 @@
 /**
- * Fixed-size rows with ascending numbers. Holds a million rows with little memory and small checkpoints.
+ * Stores scheduled records or record ids as fixed-size rows with ascending numbers. Holds a million rows with little
+ * memory and small checkpoints.
  *
  * 256 numbers share a page, which is stored verbatim as one checkpoint entry. Rows are immutable. Their two-bit states
  * are stored separately, 8,192 per entry, so that a state change writes little. A page is compacted when half of its
@@ -19,14 +20,17 @@ const PAGE = 0x70 // ASCII 'p'
 const STATES = 0x73 // ASCII 's'
 const KEY_BYTES = 10
 
-/** A page of rows in the form that a resync replicates. */
+/** A page of the schedule table in the form that a resync replicates. */
 export interface RowPage {
   readonly page: number
   readonly rows: Uint8Array
   readonly states: Uint8Array
 }
 
-/** The subset of `Buffer` needed to read rows. Published types must not refer to Node's types. */
+/**
+ * The subset of `Buffer` needed to read stored scheduled records and record ids. Published types must not refer to
+ * Node's types.
+ */
 export interface RowContent extends Uint8Array {
   readDoubleLE(offset: number): number
   readUInt32LE(offset: number): number
@@ -35,22 +39,22 @@ export interface RowContent extends Uint8Array {
 
 interface Page {
   bytes: Buffer
-  /** Row count, including removed rows. */
+  /** Number of scheduled records or record ids in this page, including removed ones. */
   rows: number
   live: number
 }
 
 interface Block {
-  /** Two state bits per row number. */
+  /** The two-bit state of each scheduled record or record id in this block. */
   readonly bits: Uint8Array
   live: number
 }
 
 export class NumberedRows {
-  /** Number of live rows. */
+  /** Number of scheduled records or record ids that are not removed. */
   size = 0
   readonly #kind: number
-  /** Bytes per row, including a prefix with the low byte of the row number. */
+  /** Bytes per stored scheduled record or record id, including a prefix with the low byte of its row number. */
   readonly #rowBytes: number
   readonly #pages = new Map<number, Page>()
   readonly #blocks = new Map<number, Block>()
@@ -78,17 +82,19 @@ export class NumberedRows {
     })
   }
 
-  /** The last assigned row number, or 0. */
+  /** The last row number assigned to a scheduled record or record id, or 0. */
   get lastNumber(): number {
     return this.#lastNumber
   }
 
-  /** Uses up the next number without a row. */
   skipNumber(): void {
     this.#lastNumber++
   }
 
-  /** @returns the number of the new row */
+  /**
+   * Stores a scheduled record or record id.
+   * @returns its row number
+   */
   add(content: Uint8Array, state: RowState): number {
     const number = ++this.#lastNumber
     const id = pageOf(number)
@@ -119,7 +125,7 @@ export class NumberedRows {
     return ((bits >>> ((number & 3) * 2)) & 3) as RowState
   }
 
-  /** Changes the state of a row, which must not have been removed. */
+  /** Changes the state of a scheduled record or record id, which must not have been removed. */
   setState(number: number, state: RowState): void {
     this.#write(number, state)
     if (state !== RowState.gone) return
@@ -137,8 +143,8 @@ export class NumberedRows {
   }
 
   /**
-   * A view of a live row's content.
-   * @throws InvariantError if the row is missing
+   * The stored bytes of a scheduled record or record id, not copied.
+   * @throws InvariantError if they are missing
    */
   content(number: number): RowContent {
     const page = this.#pages.get(pageOf(number))
@@ -148,7 +154,7 @@ export class NumberedRows {
   }
 
   /**
-   * Visits the live rows in order.
+   * Visits the remaining scheduled records or record ids in insertion order.
    * @param visit must not retain `content`
    */
   each(visit: (number: number, content: RowContent, state: RowState) => void): void {
@@ -162,7 +168,7 @@ export class NumberedRows {
     }
   }
 
-  /** Up to `countMax` live row numbers above `number`. */
+  /** The row numbers of up to `countMax` scheduled records or record ids that follow `number` and are not removed. */
   after(number: number, countMax: number): readonly number[] {
     const found: number[] = []
     for (let next = number + 1; next <= this.#lastNumber && found.length < countMax; next++) {
@@ -172,7 +178,7 @@ export class NumberedRows {
     return found
   }
 
-  /** Up to `countMax` pages from `first` on, for resynchronizing other replicas. */
+  /** Up to `countMax` pages of the schedule table from `first` on, for a resync. */
   pagesFrom(first: number, countMax: number): readonly RowPage[] {
     const ids = [...this.#pages.keys()].filter(id => id >= first).sort((a, b) => a - b)
     return ids.slice(0, countMax).map(page => {
@@ -183,7 +189,7 @@ export class NumberedRows {
     })
   }
 
-  /** Replaces the pages [first, end) by those that another replica has. */
+  /** Replaces the schedule table's pages [first, end) by those from a resync. */
   replacePages(first: number, end: number, pages: readonly RowPage[]): void {
     for (const number of this.#numbersOf(first, end)) this.setState(number, RowState.gone)
     for (const { page, rows, states } of pages) {
@@ -259,7 +265,10 @@ export class NumberedRows {
     return block
   }
 
-  /** Byte position in the page of the row whose number has this low byte, or −1. */
+  /**
+   * Finds a scheduled record or record id by the low byte of its row number.
+   * @returns its byte position in the page, or −1
+   */
   #find({ bytes, rows }: Page, slot: number): number {
     let low = 0
     let high = rows - 1
@@ -312,7 +321,7 @@ function blockOf(number: number): number {
   return Math.floor(number / WORK_SIZES.blockRows)
 }
 
-/** Row pages have even checkpoint keys, and state blocks odd ones. */
+/** Changed checkpoint entries are tracked by number: even for pages of contents, odd for blocks of state bits. */
 function pageKey(id: number): number {
   return id * 2
 }

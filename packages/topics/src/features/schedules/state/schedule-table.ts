@@ -26,7 +26,7 @@ export interface ContentPosition {
   readonly index: number
   /** Index within the entry's record set. */
   readonly position: number
-  /** Approximate size in the log. */
+  /** The scheduled record's approximate size in the log. */
   readonly bytes: number
 }
 
@@ -44,7 +44,7 @@ export interface ScheduleRow extends ContentPosition {
   readonly ruleState?: RuleState | undefined
 }
 
-/** A page of scheduled records, with their `RuleState` rows. */
+/** A page of the schedule table, with the state of its records' options, such as `times`. */
 export interface SchedulePage extends RowPage {
   readonly ruleStates?: RowPage | undefined
 }
@@ -59,7 +59,7 @@ export interface ScheduleObserver {
   interrupted(): void
 }
 
-/** The first byte of the keys in a checkpoint. */
+/** The first byte of the checkpoint keys of scheduled records. */
 export const SCHEDULED_KIND = 0x57 // ASCII 'W'
 const CONTENT_BYTES = HASH_BYTES + 26
 
@@ -93,7 +93,7 @@ export class ScheduleTable {
     return this.#rows
   }
 
-  /** The state rows of the scheduled records with `until`, `times`, `overlap` or `atLatest`. */
+  /** The extra state of the scheduled records with `until`, `times`, `overlap` or `atLatest`. */
   get ruleRows(): NumberedRows {
     return this.#ruleStates.rows
   }
@@ -103,13 +103,15 @@ export class ScheduleTable {
     return [...this.#rows.entries(), ...this.ruleRows.entries()]
   }
 
-  /** Up to `countMax` pages from `first` on, for resynchronizing other replicas. */
+  /** Up to `countMax` pages of the schedule table from `first` on, for a resync. */
   pagesFrom(first: number, countMax: number): readonly SchedulePage[] {
     const ruleStates = new Map(this.ruleRows.pagesFrom(first, countMax).map(page => [page.page, page]))
     return this.#rows.pagesFrom(first, countMax).map(page => ({ ...page, ruleStates: ruleStates.get(page.page) }))
   }
 
-  /** Replaces the pages [first, end). Afterwards only `entries` may be called, to build a new instance. */
+  /**
+   * Replaces the schedule table's pages [first, end). Afterwards only `entries` may be called, to build a new instance.
+   */
   replacePages(first: number, end: number, pages: readonly SchedulePage[]): void {
     this.#rows.replacePages(first, end, pages)
     this.ruleRows.replacePages(
@@ -123,17 +125,17 @@ export class ScheduleTable {
     return this.#rows.state(number)
   }
 
-  /** Decodes the row of a scheduled record, which must not have been removed. */
+  /** Decodes the state of a scheduled record, which must not have been removed. */
   get(number: number): ScheduleRow {
     return decode(this.#rows.content(number), this.#ruleStates.get(number))
   }
 
-  /** Reads the due time without decoding the rest of the row. */
+  /** Reads a scheduled record's due time without decoding its other fields. */
   dueMs(number: number): number {
     return this.#rows.content(number).readDoubleLE(HASH_BYTES)
   }
 
-  /** The number of the live row with this hash, if any. */
+  /** The row number of the scheduled record with this hash, if any. */
   find(hash: Uint8Array): number | undefined {
     return this.#byHash.get(hash)
   }
@@ -248,8 +250,8 @@ export class ScheduleTable {
   }
 
   /**
-   * Makes a recurring schedule await its next occurrence, with updated counters. Rows are immutable, so it gets a new
-   * one.
+   * Makes a recurring schedule await its next occurrence, with updated counters. The schedule table's rows are
+   * immutable, so it gets a new one.
    */
   #pass(number: number, ruleState: RuleState | undefined): void {
     const record = this.get(number)
