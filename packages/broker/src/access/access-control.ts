@@ -60,7 +60,7 @@ export interface AccessOptions {
   readonly contact: Pick<CatalogueContact, 'isCurrent' | 'established' | 'refresh'>
   /** Records in the catalogue when identities were used. */
   readonly noteUses: NoteUses
-  /** `limits.heldBytesMax`, with its default resolved. */
+  /** The node's memory budget for calls: `limits.heldBytesMax`, with its default resolved. */
   readonly heldBytesMax: number
   readonly log: Pick<Logger, 'info' | 'warn'>
 }

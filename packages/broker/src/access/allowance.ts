@@ -44,8 +44,8 @@ export interface Allowance {
    */
   hold(stage: Stage, bytes: number): Hold
   /**
-   * Waits until the bytes can be reserved. To avoid deadlock, a call must not wait for a stage that it already holds,
-   * or an earlier one.
+   * Waits until the bytes can be reserved in the memory budget. To avoid deadlock, a call must not wait for memory of a
+   * processing stage in which it already holds some, or of an earlier stage.
    *
    * @throws MillraceError THROTTLED after `ms`; CANCELLED when the signal fires
    */

@@ -35,7 +35,7 @@ export interface UnknownCaller {
 /** The bearer of a signed token, which stays valid only while the signer's key is `signerKey`. */
 export interface SignedCaller extends SignedClaims {
   readonly type: 'signed'
-  /** The key that verified the signature, in the format of `IdentityInfo`; '' if unverified. */
+  /** The signer's key that verified the token, as the catalogue stores it; '' if unverified. */
   readonly signerKey: string
 }
 

@@ -25,7 +25,7 @@ export class CatalogueContact {
   readonly #waitCatalogue: () => Promise<void>
   readonly #establish: () => void
   readonly #timing: ContactTiming
-  /** The catch-up request in flight, and the one queued behind it. */
+  /** The request in flight to catch up with the catalogue leader, and the one queued behind it. */
   #asked: Promise<boolean> = Promise.resolve(true)
   #next: Promise<boolean> | undefined
   #confirmedMs = Number.NEGATIVE_INFINITY

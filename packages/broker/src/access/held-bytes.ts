@@ -15,13 +15,16 @@ const BATCH_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
 const KEPT_SHARE = 1 / 2
 /** Long-lived memory guaranteed to each caller, regardless of what others hold. */
 const KEPT_BYTES_MIN = 262_144
-/** Overdraft factor on the caller's and the node's budget for data that cannot wait. */
+/**
+ * Factor by which data that cannot wait, such as an arriving body, may overdraw the caller's and the node's memory
+ * budget.
+ */
 const SPARE_FACTOR = 1.25
-/** Overdraft factor for small data that cannot wait. */
+/** Factor by which small data that cannot wait, such as a short request body, may overdraw the memory budget. */
 const SMALL_SPARE_FACTOR = 1.5
 /**
- * A caller that holds at most this many bytes in a request stage is always granted memory for data that cannot wait,
- * such as an arriving body.
+ * A caller that holds at most this many bytes for one processing stage is always granted memory for data that cannot
+ * wait, such as an arriving body.
  */
 const SPARE_BYTES_MIN = 262_144
 
@@ -53,7 +56,10 @@ export class HeldBytes {
   readonly #node = new Usage()
   /** Memory usage by caller. Callers that hold nothing are removed. */
   readonly #callers = new Map<string, Usage>()
-  /** Waiters grouped by caller, so that one caller's thousands of waiting calls do not slow other callers' releases. */
+  /**
+   * Calls waiting for memory, grouped by caller, so that one caller's thousands of waiters do not slow down other
+   * callers that free memory.
+   */
   readonly #waiting = new Map<string, Waiting>()
 
   constructor(bytesMax: number) {

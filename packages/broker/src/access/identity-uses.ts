@@ -1,4 +1,4 @@
-/** The `IdentityUse` of each identity and account that has limits. */
+/** Tracks the quota usage of each identity and account that has limits. */
 import type { IdentityInfo } from '@millrace/topics'
 import { IdentityUse, type Limited } from './identity-use.ts'
 

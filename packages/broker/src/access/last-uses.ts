@@ -45,7 +45,8 @@ export class LastUses {
     try {
       await this.#noteUses(day, ids)
     } catch {
-      // Retry on each identity's next use. The catalogue may have no leader, or its feature level may be too low.
+      // Try recording each identity's last use again when it is next used. The catalogue may have no leader, or its
+      // feature level may be too low.
       for (const id of ids) noted.delete(id)
     }
   }

@@ -8,7 +8,7 @@ const SECOND_MS = 1_000
 export class RateLimit {
   readonly #perSecond: number
   readonly #nowMs: () => number
-  /** Tokens in the bucket; negative while in debt. */
+  /** Balance of the token bucket; negative after an overdraft. */
   #left: number
   #updatedMs: number
 
@@ -25,7 +25,7 @@ export class RateLimit {
     this.#left -= amount
   }
 
-  /** Time until the bucket is out of debt; 0 if it is not in debt. */
+  /** Time until the token bucket's balance is back to zero; 0 if it is not negative. */
   get waitMs(): number {
     if (this.#perSecond === 0) return 0
     this.#refill()

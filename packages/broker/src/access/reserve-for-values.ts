@@ -3,12 +3,12 @@ import type { Allowance, Hold } from './allowance.ts'
 
 /** Estimated memory of one decoded field, item or line. */
 export const VALUE_BYTES = 256
-/** Requests with at most this many values need no memory reservation. */
+/** Requests with at most this many fields and list items need no memory reservation. */
 export const FEW_VALUES = 256
 const MEMORY_WAIT_MS = 10_000
 
 /**
- * Reserves memory for decoded values. It is released at the latest when the call ends.
+ * Reserves memory for a request's decoded fields and list items, at most until the call ends.
  *
  * @throws MillraceError THROTTLED, CANCELLED
  */

@@ -21,7 +21,8 @@ const OLD_CONNECTIONS_MAX = 256
 const OLD_CONNECTIONS_PER_ADDRESS_MAX = 32
 
 /**
- * A bounded pool of entries grouped by address. When full, it evicts the oldest entry of the address that has the most.
+ * A bounded pool of unauthenticated connections or calls. When full, it evicts the oldest one of the address that has
+ * the most.
  */
 export class EvictionPool {
   readonly #max: number
@@ -36,8 +37,9 @@ export class EvictionPool {
   }
 
   /**
-   * @param end called on eviction; also identifies the entry
-   * @returns an idempotent function that removes the entry
+   * Tracks an unauthenticated connection or call.
+   * @param end ends it on eviction, and also serves as its key
+   * @returns an idempotent function that stops tracking it
    */
   add(address: string, end: () => void): () => void {
     const network = networkOf(address)
@@ -49,8 +51,8 @@ export class EvictionPool {
   }
 
   /**
-   * Evicts one entry.
-   * @returns false if the pool is empty
+   * Ends the oldest unauthenticated connection or call of the network that has the most.
+   * @returns false if there is none
    */
   evictOne(): boolean {
     let largest: { readonly network: string; readonly size: number } | undefined

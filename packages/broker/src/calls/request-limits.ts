@@ -1,4 +1,7 @@
-/** The limits of lists and texts in requests, assembled from the core and all features. Every list of every request has a row. */
+/**
+ * Size limits of the lists and strings in requests, assembled from the core and all features. Every list field must
+ * have a limit.
+ */
 
 import type { DescField, DescMessage } from '@bufbuild/protobuf'
 import { LIMITS, MillraceError } from '@millrace/record'
@@ -15,7 +18,10 @@ export const LONG_TEXTS: RequestLimits['longTexts'] = Object.assign(
 
 /** The maximum number of fields and items in one message. The limits of nested lists alone would allow billions. */
 const VALUES_MAX = 524_288
-/** Slack for fields of later versions, and so that a list just over its limit gets its own, more precise error. */
+/**
+ * Slack in a message's field count limit: for fields of later versions, and so that a list just over its own limit gets
+ * a more precise error.
+ */
 const SPARE_VALUES = 4_096
 
 /** Maximum length of any string field. `LONG_TEXTS` lists the fields with special handling. */
@@ -37,7 +43,7 @@ export function itemsMaxOf(list: DescField): number {
   return typeof limit === 'number' ? limit : LIMITS[limit]
 }
 
-/** The lists of a message and of all messages in it. */
+/** The repeated and map fields of a protobuf message type, including those of nested messages. */
 export function listsIn(type: DescMessage): readonly DescField[] {
   const lists = type.fields.flatMap(field => [
     ...(isList(field) ? [field] : []),

@@ -6,7 +6,7 @@ import { FEATURES_BY_NAME } from './all-features.ts'
 
 const LOG_INTERVAL_MS = 60_000
 
-/** Registers the memory held outside of replicas with the node's memory account. */
+/** Adds the memory held outside of replicas to the node's memory accounting. */
 export function accountForMemory(context: BrokerContext): void {
   const { memory } = context.topics
   memory.count('readers', () => readerBytes(context))
@@ -27,7 +27,10 @@ function measureLogs(context: BrokerContext): Record<string, number> {
   return Object.fromEntries(kinds)
 }
 
-/** Logs the bytes now and once a minute until the node stops. Does nothing unless the log includes the level `debug`. */
+/**
+ * Logs each feature's memory and Raft log usage, now and once a minute until the node stops. Only at log level `debug`
+ * or `trace`.
+ */
 export function logFeatureBytes(context: BrokerContext): void {
   const { log, stopping } = context
   if (log.level !== 'debug' && log.level !== 'trace') return

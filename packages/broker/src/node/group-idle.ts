@@ -13,7 +13,7 @@ import type { IdleOptions } from './idle-options.ts'
  */
 const STALLED_MS = 4_000
 const POLL_MS = 5
-/** Timeout of one poll, independent of the overall deadline. */
+/** Timeout of one check whether the consumer group is idle, independent of the overall deadline. */
 const POLL_TIMEOUT_MS = 1_000
 /** Maximum offsets listed per partition in the error message. */
 const OFFSETS_SHOWN = 3
@@ -104,7 +104,8 @@ async function pollOnce(context: BrokerContext, topicName: string, groupName: st
     if (mayPass) return stuck(error.message)
     throw error
   }
-  // Count all partitions synchronously, or a handler could append to one that was already counted.
+  // Count the outstanding work of all partitions synchronously, or a handler could append to one that was already
+  // counted.
   const works = openWorks((await counters).map(source => source()))
   return { open: openIn(works, group), over: sum(works, 'over'), appended: sum(works, 'highWatermark') }
 }

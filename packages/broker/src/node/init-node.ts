@@ -159,7 +159,10 @@ async function withTls<T>(config: NodeConfig, call: (tls: NodeTls | undefined) =
   }
 }
 
-/** @param write writes the intent to bootstrap or join, as the last step */
+/**
+ * Initialises a data folder.
+ * @param write called last, to record whether the node will bootstrap or join a cluster
+ */
 async function prepare(
   config: NodeConfig,
   clusterId: string,
@@ -172,7 +175,7 @@ async function prepare(
   NodeTls.open(config, identity, SILENT)?.close()
   checkOwn(dataDir, founding, identity)
   await whileLocked(config, { expected: identity, create: identity }, async () => {
-    // Check the folder again, now that it is locked.
+    // Check the data folder's state again, now that it is locked.
     checkOwn(dataDir, await foundingOf(dataDir), identity)
     await write(dataDir)
   })

@@ -9,7 +9,8 @@ const REASON_BYTES_MAX = 768
 const STACK_BYTES_MAX = 4_096
 
 /**
- * @param node added to every line
+ * Creates a node's logger.
+ * @param node the node id, added to every line
  * @param destination default: stdout
  */
 export function nodeLog(level: LogLevel, node: number, destination?: DestinationStream): Logger {

@@ -24,7 +24,7 @@ import { SwappableHandler } from '../ports/server/port-handler.ts'
 
 export interface PortOptions {
   readonly config: Pick<NodeConfig, 'auth' | 'listen' | 'http' | 'kafka' | 'limits' | 'cluster' | 'node'>
-  /** The ports take ownership of the TLS state and close it, even if opening fails. */
+  /** The node's TLS credentials. The listeners take ownership and close them, even if listening fails. */
   readonly tls: NodeTls | undefined
   /** Whether to open the admin port. */
   readonly admin: boolean
@@ -40,7 +40,7 @@ export interface NodePorts {
   readonly tls: NodeTls | undefined
   /** Changes the reason why the node is not ready, until it serves. */
   readonly notReady: (reason: string) => void
-  /** Passes requests to the node from now on. */
+  /** Switches the ports from "not ready" responses to the node's request handlers. */
   serve(context: BrokerContext, access: AccessControl, metrics: Metrics): void
   /** Accepts no more connections, and waits up to `graceMs` for open requests. A second call may shorten the wait. */
   close(graceMs: number): Promise<void>

@@ -92,7 +92,10 @@ export interface Broker {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Limits the wait for leaders, since a damaged replica never leads. The other partitions work all the same. */
+/**
+ * Timeout of the startup wait for partition leaders, since a damaged replica never leads. The other partitions still
+ * work.
+ */
 const LEADERS_WAIT_MS = 5_000
 
 /** Raft timing of a single-node broker: short, since there are no other nodes to wait for. */

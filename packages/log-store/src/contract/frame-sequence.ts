@@ -77,7 +77,7 @@ export function fillsHole(group: number, hole: Hole, frames: readonly Frame[], u
   return isSamePosition(at, upTo) && upTo.index <= hole.last.index
 }
 
-/** Extends the term runs with the next frame, of `term` at `index`. */
+/** Records the next frame's term in the run-length encoded list of a log's terms. */
 export function extendTerms(runs: StoredTermRun[], index: number, term: number): void {
   if (runs.at(-1)?.term !== term) runs.push({ first: index, term })
 }

@@ -62,8 +62,8 @@ export interface RecoveredLog {
   /** The larger of base.index and the commit index in the newest valid round; never above last.index. */
   readonly commit: number
   /**
-   * The log's term runs. Inside a hole that spans several terms the true terms are unknown, so the runs continue the
-   * term of the entry before the hole.
+   * The log's ranges of entries with the same term. Inside a hole that spans several terms the true terms are unknown,
+   * so the term of the entry before the hole is assumed.
    */
   readonly terms: readonly StoredTermRun[]
   /**
@@ -254,7 +254,7 @@ export interface LogStoreStats {
 /** Progress of the current or last pass of the background data check. */
 export interface StoredDataProgress {
   bytesChecked: number
-  /** Size of all logs when the background check began its pass. */
+  /** Size of all logs when the background data check began its current pass over them. */
   bytesTotal: number
   /**
    * When the background check last completed a pass, in Unix milliseconds; 0 if it has not since the store was opened.
@@ -273,7 +273,7 @@ export interface LogStore {
    * reason.
    */
   refused(): readonly { readonly group: number; readonly reason: LogError }[]
-  /** Creates a replica. When the promise resolves, its vote slot and base record are durable. */
+  /** Creates a replica. When the promise resolves, its slot in the vote file and its log's base are durable. */
   create(group: number, replica: NewReplica): Promise<GroupLog>
   /** Moves the files of a Raft group to the trash. The replica id can never be used again. */
   drop(group: number): Promise<void>

@@ -40,7 +40,8 @@ export interface SnapshotStore {
  */
 export interface SnapshotSink {
   /**
-   * Appends content. The caller waits for the promise before the next call, and may reuse `bytes` afterwards.
+   * Appends bytes to the snapshot. The caller waits for the promise before the next call, and may reuse `bytes`
+   * afterwards.
    *
    * @throws an error with the code `ENOSPC` if the disk is full: abort, and try again later
    */
@@ -58,7 +59,9 @@ export interface SnapshotSink {
 /** An open snapshot. It can be read to its end even if it is removed in the meantime. */
 export interface SnapshotReader {
   readonly info: SnapshotInfo
-  /** Up to `bytesMax` bytes of content from `position` on; fewer only at the end. The caller owns them. */
+  /**
+   * Reads up to `bytesMax` bytes of the snapshot from `position`; fewer only at its end. The caller owns the buffer.
+   */
   read(position: number, bytesMax: number): Promise<Uint8Array>
   close(): Promise<void>
 }

@@ -15,7 +15,7 @@ import { refuseNetworkFileSystem } from './network-file-system.ts'
 export type { FolderIdentity } from './identity-file.ts'
 
 export interface DataFolderOptions {
-  /** The identity that the folder must have, as far as the caller knows it. */
+  /** The cluster id and node id that the data folder must have, as far as the caller knows them. */
   readonly expectedIdentity?: Partial<FolderIdentity>
   /** Initializes the folder for this node if it is missing or empty. An existing folder must belong to this node. */
   readonly create?: FolderIdentity
@@ -32,7 +32,7 @@ export interface DataFolder {
   readonly snapshotsDir: string
   readonly identity: FolderIdentity
   /**
-   * Moves the folder to another cluster, which starts with the data in it. Nodes of the old cluster and this node
+   * Reassigns the data folder to a new cluster, which starts with its data. Nodes of the old cluster and this node
    * refuse each other from now on. Durable when the promise resolves.
    */
   moveToCluster(clusterId: string): Promise<void>
@@ -125,7 +125,9 @@ async function open(path: string, disk: Disk, options: DataFolderOptions): Promi
   }
 }
 
-/** Examines the folder again, because another process may have initialized it before it was locked. */
+/**
+ * Opens a locked data folder. Examines it again, because another process may have initialized it before it was locked.
+ */
 async function openLocked(path: string, disk: Disk, lock: FolderLock, options: DataFolderOptions): Promise<DataFolder> {
   const state = await inspectDataFolder(path, disk)
   if (state.kind === 'existing') assertIdentity(path, state.identity, options)

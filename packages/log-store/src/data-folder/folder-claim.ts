@@ -24,8 +24,8 @@ const UNFINISHED = '.new'
 /** Limits the hostname in a lock socket's name, because a socket address has at most 104 bytes on macOS. */
 const HOST_CHARS_MAX = 36
 /**
- * How long to wait for later processes to withdraw their claims on the folder. One whose claim is still live by then
- * owns it.
+ * How long to wait for processes that started locking the data folder later to back off. One whose lock socket is still
+ * live by then owns the folder.
  */
 const WITHDRAWAL_WAIT_MS = 1_000
 const POLL_MS = 10
@@ -88,7 +88,7 @@ export async function claimFolder(folder: string): Promise<FolderClaim | Claiman
   }
 }
 
-/** The process that has claimed a folder, or null. Changes nothing. */
+/** The process that holds a data folder's lock socket, or null. Changes nothing. */
 export async function findClaimant(folder: string): Promise<Claimant | null> {
   if (!(await readdir(folder)).some(isClaimName)) return null
   const address = await shortAddress(folder)
@@ -159,7 +159,7 @@ function answers(path: string): Promise<boolean> {
       if (code === 'ECONNREFUSED' || code === 'ENOENT') resolve(false)
       // The process is alive, but its listen backlog is full.
       else if (code === 'EAGAIN') resolve(true)
-      // The process ended while the connection was being made.
+      // The lock socket's owner exited during the connection attempt.
       else if (code === 'ECONNRESET') resolve(answers(path))
       else reject(error)
     })
@@ -180,7 +180,10 @@ export function closeServer(server: Server): Promise<void> {
 }
 
 interface ShortAddress {
-  /** A short path to the folder. On Linux it stays valid if the folder is moved. */
+  /**
+   * A path to the data folder that is short enough for a socket address. On Linux it stays valid if the folder is
+   * moved.
+   */
   readonly path: string
   forget(): Promise<void>
 }

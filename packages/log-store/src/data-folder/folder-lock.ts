@@ -36,7 +36,6 @@ interface Owner {
 }
 
 export interface FolderLock {
-  /** Unlocks the folder. */
   release(): Promise<void>
 }
 
@@ -97,7 +96,7 @@ export async function lockForReading(disk: Disk, folder: string): Promise<Folder
   }
 }
 
-/** Claims the folder, or warns and returns null if its file system does not support sockets. */
+/** Locks the data folder with a Unix socket, or warns and returns null if its file system does not support sockets. */
 async function claimOrWarn(folder: string, onProblem: (problem: Error) => void): Promise<FolderClaim | null> {
   const claim = await claimFolder(folder).catch(async (error: Error) => {
     if (isOutOfFiles(error)) throw error
@@ -111,7 +110,10 @@ async function claimOrWarn(folder: string, onProblem: (problem: Error) => void):
   return claim
 }
 
-/** Takes the lock that older versions use, or that of Windows. @param options `create`: whether a file may be created */
+/**
+ * Acquires the data folder lock of older versions, or the lock file on Windows.
+ * @param options `create`: whether a file may be created
+ */
 async function lockWithinContainer(
   disk: Disk,
   folder: string,
@@ -188,7 +190,10 @@ function readSystemFile(path: string): string {
   }
 }
 
-/** Returns null if the owner file is missing or invalid. Then only the socket locks the folder. */
+/**
+ * Reads which process owns the data folder. Returns null if the owner file is missing or invalid; then only the lock
+ * socket protects the folder.
+ */
 async function readOwner(disk: Disk, folder: string): Promise<Owner | null> {
   const bytes = await readWhole(disk, `${folder}/${OWNER_FILE_NAME}`)
   if (bytes === null) return null

@@ -32,9 +32,9 @@ export function encodeIdentity(identity: FolderIdentity): Uint8Array {
 }
 
 /**
- * The identity in a folder, or null if the file does not exist.
+ * Reads a data folder's cluster id and node id, or returns null if its identity file does not exist.
  *
- * @throws LogError `IDENTITY` if it is damaged, `FORMAT_VERSION` if the folder has another format
+ * @throws LogError `IDENTITY` if the file is damaged, `FORMAT_VERSION` if the folder has another format
  */
 export async function readIdentity(disk: Disk, folder: string): Promise<FolderIdentity | null> {
   const path = `${folder}/${IDENTITY_FILE_NAME}`

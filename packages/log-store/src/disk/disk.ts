@@ -69,7 +69,7 @@ export function changedFile(file: DiskFile, changes: Partial<DiskFile>): DiskFil
   }
 }
 
-/** The `code` of a failed call (`ENOENT`, …), or undefined. */
+/** The error code of a failed system call (`ENOENT`, …), or undefined. */
 export function errnoOf(error: unknown): string | undefined {
   if (!(error instanceof Error) || !('code' in error)) return undefined
   // Node has no name for EDQUOT, so match its number instead of `code`.

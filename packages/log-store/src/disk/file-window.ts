@@ -8,7 +8,7 @@
  */
 import type { DiskFile } from './disk.ts'
 
-/** Read-ahead chunks are larger by this factor, which makes long reads cheaper. */
+/** A read-ahead is larger than a regular file read by this factor, which makes long sequential reads cheaper. */
 const AHEAD_FACTOR = 2
 /**
  * Upper bound on the bytes from the end of one frame to the end of the next frame's header. Only this much is read
@@ -23,7 +23,7 @@ export type ReadAhead = (into: Uint8Array, position: number) => Promise<number> 
 interface Ahead {
   readonly start: number
   readonly buffer: Uint8Array
-  /** Space at the front of the buffer for the beginning of a frame that starts in the previous part. */
+  /** Space at the front of the read-ahead buffer for the beginning of a frame that starts in the previous buffer. */
   readonly headroom: number
   /** Bytes read, or null if the read-ahead failed. The regular read of those bytes then reports the error. */
   readonly count: Promise<number | null>
@@ -52,7 +52,7 @@ export class FileWindow {
     this.#readAhead = readAhead
   }
 
-  /** Continues at the same position of the same content, after the file was opened again. It may have grown. */
+  /** Switches to a new descriptor of the same file, which may have grown. Keeps the buffered bytes. */
   reopen(file: DiskFile, end: number): void {
     this.#file = file
     this.#end = end
@@ -63,10 +63,7 @@ export class FileWindow {
     return this.#bytes
   }
 
-  /**
-   * The offset in {@link bytes} of the file range [position, position + length), or -1 if {@link load} must read it
-   * first.
-   */
+  /** The buffer offset of the file range [position, position + length), or -1 if {@link load} must read it first. */
   offsetOf(position: number, length: number): number {
     const at = position - this.#start
     return at >= 0 && at + length <= this.#bytes.length ? at : -1
@@ -92,7 +89,7 @@ export class FileWindow {
     this.#startAhead(this.#start + this.#bytes.length - position - length)
   }
 
-  /** The bytes in memory from `position` on. */
+  /** The buffered bytes from file position `position` on. */
   #held(position: number): Uint8Array {
     const at = position - this.#start
     return at >= 0 && at < this.#bytes.length ? this.#bytes.subarray(at) : new Uint8Array(0)

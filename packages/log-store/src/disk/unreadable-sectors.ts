@@ -6,7 +6,9 @@ import { changedFile, type Disk, type DiskFile, errnoOf } from './disk.ts'
 
 /** Size of the separate reads after a larger read failed: a sector of most disks, and a page of the cache. */
 const CHUNK_BYTES = 4_096
-/** Fills unreadable bytes. Not zero, which could mean that nothing was written there. */
+/**
+ * The byte value that stands in for unreadable disk sectors. Not zero, which could mean that nothing was written there.
+ */
 const UNREADABLE_BYTE = 0xff
 
 export function withUnreadableSectors(disk: Disk): Disk {

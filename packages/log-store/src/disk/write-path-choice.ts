@@ -10,28 +10,32 @@
  * processes use the disk, each write mostly waits for others.
  */
 
-/** A measurement series needs at least this many writes, with at least this total duration. */
+/** One timing of direct or buffered I/O covers at least this many writes, with at least this total duration. */
 const SERIES_WRITES = 16
 const SERIES_MS = 400
 /**
- * Maximum number of measurement series between trials of the other write path. The interval starts at 1 and doubles
- * while trials confirm the choice.
+ * Maximum number of timings of the preferred I/O mode (direct or buffered) between two trials of the other. The
+ * interval starts at 1 and doubles while trials confirm the preference.
  */
 const TRIAL_INTERVAL_MAX = 32
-/** Minimum weight of the newest sample in the moving average. */
+/** Minimum weight of the newest sample in the moving average that compares direct and buffered write times. */
 const NEWEST_WEIGHT_MIN = 0.25
-/** Clamps each comparison of write times, so that a single stall does not decide the write path. */
+/** Clamps each ratio of write times, so that a single stall does not decide between direct and buffered I/O. */
 const LOG_RATIO_MAX = Math.log(2)
 
 export class WritePathChoice {
-  /** Whether the current measurement series bypasses the page cache, and whether that is the choice outside trials. */
+  /**
+   * Whether writes currently use direct I/O, and whether that is the preferred mode. The two differ while the other
+   * mode is being tried.
+   */
   #isDirect = true
   #isDirectChosen = true
   #writes = 0
   #bytes = 0
   #ms = 0
   /**
-   * Milliseconds per byte in the last series on the chosen write path, and in the following trial of the other path.
+   * Milliseconds per byte in the last timing of the preferred I/O mode (direct or buffered), and in the following trial
+   * of the other.
    */
   #chosenBefore = 0
   #trial: number | undefined
@@ -48,7 +52,8 @@ export class WritePathChoice {
 
   /** Records a finished write. `isDirect`: at least its beginning bypassed the page cache. */
   record(isDirect: boolean, bytes: number, ms: number): void {
-    // Ignore a write that used the other path: it started in the previous series, or direct I/O was unavailable.
+    // Ignore a write that did not use the I/O mode being measured: it started before the switch, or direct I/O was
+    // unavailable.
     if (isDirect !== this.#isDirect) return
     this.#writes++
     this.#bytes += bytes
@@ -76,8 +81,8 @@ export class WritePathChoice {
   }
 
   /**
-   * Compares a trial of the other write path with the series before and after it, which cancels out other load on the
-   * disk.
+   * Chooses between direct and buffered I/O by comparing a trial of the unused mode with the writes before and after
+   * it, which cancels out other load on the disk.
    */
   #compare(trial: number, chosen: number): void {
     const logRatio = this.#isDirectChosen ? Math.log(chosen / trial) : Math.log(trial / chosen)

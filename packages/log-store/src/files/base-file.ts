@@ -64,7 +64,7 @@ export async function readBaseFile(disk: Disk, folder: string): Promise<BaseFile
   return bytes === null ? null : decodeBaseFile(bytes)
 }
 
-/** Replaces the base file atomically and durably. */
+/** Replaces the file that stores a log's base, atomically and durably. */
 export function writeBaseFile(disk: Disk, folder: string, file: BaseFile): Promise<void> {
   return replaceWhole(disk, folder, BASE_FILE_NAME, encodeBaseFile(file))
 }

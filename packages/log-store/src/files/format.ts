@@ -47,7 +47,10 @@ export function getU64(view: DataView, at: number): number {
   return high > 0x1f_ffff ? Number.NaN : high * 0x1_0000_0000 + view.getUint32(at, true)
 }
 
-/** Starts a structure: writes magic number, version and algorithm. The last four bytes are left for the CRC. */
+/**
+ * Starts encoding an on-disk structure: writes magic number, format version and checksum algorithm. The last four bytes
+ * are left for the CRC.
+ */
 export function startStructure(bytes: Uint8Array, magic: Magic): DataView {
   const view = viewOf(bytes)
   view.setUint32(0, magic, true)
@@ -56,7 +59,7 @@ export function startStructure(bytes: Uint8Array, magic: Magic): DataView {
   return view
 }
 
-/** Ends a structure: writes the CRC of everything before the last four bytes. */
+/** Finishes an on-disk structure: fills its last four bytes with the CRC of everything before them. */
 export function sealStructure(bytes: Uint8Array): void {
   const at = bytes.length - 4
   viewOf(bytes).setUint32(at, crc32(bytes.subarray(0, at)), true)
@@ -68,7 +71,10 @@ export function isSealed(bytes: Uint8Array): boolean {
   return crc32(bytes.subarray(0, at)) === viewOf(bytes).getUint32(at, true)
 }
 
-/** The view of a structure with the right magic number, checksum and version, or the reason why it is not valid. */
+/**
+ * Checks an on-disk structure's magic number, checksum and version. Returns a `DataView` of it, or the reason why it is
+ * invalid.
+ */
 export function openStructure(bytes: Uint8Array, length: number, magic: Magic): DataView | FormatFault {
   if (bytes.length < length) return 'short'
   const view = viewOf(bytes)

@@ -30,9 +30,12 @@ export interface JournalWrite {
 }
 
 export interface StoredClaim extends JournalClaim {
-  /** The encoded frames. Empty if this item only repeats a log end from the previous journal record. */
+  /**
+   * One log's encoded frames in a journal record. Empty if only that log's end is repeated from the previous journal
+   * record.
+   */
   readonly frames: Uint8Array
-  /** The position of the frames in the file. */
+  /** The position of the frames in the journal file. */
   readonly position: number
 }
 

@@ -88,7 +88,7 @@ export function encodeRoundRecord(record: RoundRecord): Uint8Array {
   return bytes
 }
 
-/** Reads the record at the start of `bytes` and verifies its checksum. The result's `salt` is a copy. */
+/** Reads the round record at the start of `bytes` and verifies its checksum. The result's `salt` is a copy. */
 export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault {
   const view = openStructure(bytes, ROUND_RECORD_BYTES, Magic.round)
   if (typeof view === 'string') return view

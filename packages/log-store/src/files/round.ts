@@ -33,7 +33,7 @@ export interface Round {
   readonly buffers: readonly Uint8Array[]
   /** File position of the next round. */
   readonly end: number
-  /** The position just after the last frame. */
+  /** The file position just after the round's last frame. */
   readonly framesEnd: number
   readonly after: LogPosition
 }

@@ -32,7 +32,7 @@ export interface SegmentPredecessor {
 }
 
 export interface SegmentHeader {
-  /** Length of the header, and so the position of the first round. */
+  /** Length of the segment header, and so the file position of the first round. */
   readonly length: number
   readonly generation: number
   readonly salt: Uint8Array
@@ -121,7 +121,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'length'>): Uint
   return bytes
 }
 
-/** Length of the whole header, read from its fixed part, or the reason why that is not valid. */
+/** Reads a segment header's total length from its fixed-size part, or returns why that part is invalid. */
 export function segmentHeaderLength(fixed: Uint8Array): number | FormatFault {
   const view = openStructure(fixed, SEGMENT_HEADER_FIXED_BYTES, Magic.segment)
   if (typeof view === 'string') return view
@@ -129,7 +129,7 @@ export function segmentHeaderLength(fixed: Uint8Array): number | FormatFault {
   return length === alignToSector(length) && length <= SEGMENT_HEADER_BYTES_MAX ? length : 'invalid field or padding'
 }
 
-/** Decodes and verifies a whole header. The result contains copies. */
+/** Decodes and verifies a whole segment header. The result shares no memory with `bytes`. */
 export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeader | FormatFault {
   const length = segmentHeaderLength(bytes.subarray(0, SEGMENT_HEADER_FIXED_BYTES))
   if (typeof length === 'string') return length

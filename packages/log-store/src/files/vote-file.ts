@@ -34,10 +34,10 @@ export class VoteFile implements FlushTask {
   readonly #path: string
   readonly #faults: StorageFaults
   readonly #scheduler: FlushScheduler
-  /** The newest vote slot of each Raft group, durable or being written. */
+  /** The newest content of each Raft group's slot in the vote file, durable or being written. */
   readonly #slots = new Map<number, VoteSlot>()
   readonly #blocks: Uint8Array[] = []
-  /** Vote slots with unreadable content. They are never reassigned to another Raft group. */
+  /** Unreadable slots of the vote file. They are never reassigned to another Raft group. */
   readonly #unreadable = new Set<number>()
   #changed = new Set<number>()
   #waiting: (() => void)[] = []
@@ -50,7 +50,7 @@ export class VoteFile implements FlushTask {
     this.#scheduler = scheduler
   }
 
-  /** Opens or creates the file and reads the newer copy of each slot. Writes no slots yet. */
+  /** Opens or creates the vote file and reads the newer copy of each replica's slot. Writes no votes yet. */
   static async open(disk: Disk, folder: string, faults: StorageFaults, scheduler: FlushScheduler): Promise<VoteFile> {
     const path = `${folder}/${VOTE_FILE_NAME}`
     const there = await openIfExists(disk, path, 'write')
@@ -72,7 +72,7 @@ export class VoteFile implements FlushTask {
     return this.#changed.size > 0
   }
 
-  /** All readable vote slots. */
+  /** All readable slots of the vote file. */
   slots(): Iterable<VoteSlot> {
     return this.#slots.values()
   }
@@ -81,7 +81,9 @@ export class VoteFile implements FlushTask {
     return this.#slots.get(group)
   }
 
-  /** Updates a Raft group's vote slot, assigning one if needed. `done` runs when both copies are durable. */
+  /**
+   * Updates a Raft group's slot in the vote file, assigning one if needed. `done` runs when both copies are durable.
+   */
   change(group: number, change: VoteChange, done: () => void): void {
     const before = this.#slots.get(group) ?? this.#newSlot(group)
     this.#slots.set(group, { ...before, ...change, sequence: before.sequence + 1 })
@@ -91,7 +93,8 @@ export class VoteFile implements FlushTask {
   }
 
   /**
-   * Rewrites both copies of all vote slots, because the values read at startup may have been only in the page cache.
+   * Rewrites both copies of every replica's term and vote, because the values read at startup may have been only in the
+   * page cache.
    */
   async rewriteAll(): Promise<void> {
     if (this.#slots.size === 0) return

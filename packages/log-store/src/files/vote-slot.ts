@@ -49,7 +49,8 @@ export function encodeVoteSlot(slot: VoteSlot, into: Uint8Array): void {
 }
 
 /**
- * Decodes a copy of slot `slot`. Returns `never` if nothing was ever written there, or the reason why it is not valid.
+ * Decodes one copy of a replica's slot in the vote file. Returns `never` if nothing was ever written there, or the
+ * reason why it is not valid.
  */
 export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'never' | FormatFault {
   if (allZero(bytes)) return 'never'
@@ -70,19 +71,22 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
   }
 }
 
-/** Position of a copy of a slot in the vote file. Blocks come in pairs that hold the two copies of the same slots. */
+/**
+ * File position of one copy of a replica's slot in the vote file. Blocks come in pairs that hold the two copies of the
+ * same slots.
+ */
 export function votePosition(slot: number, copy: 0 | 1): number {
   const block = 2 * Math.floor(slot / VOTE_SLOTS_PER_BLOCK) + copy
   return block * VOTE_BLOCK_BYTES + (slot % VOTE_SLOTS_PER_BLOCK) * VOTE_SLOT_BYTES
 }
 
-/** Decodes one copy of a slot from the content of a vote file. */
+/** Decodes one of the two copies of a replica's slot in the vote file. */
 export function readVoteSlot(file: Uint8Array, slot: number, copy: 0 | 1): ReturnType<typeof decodeVoteSlot> {
   const at = votePosition(slot, copy)
   return decodeVoteSlot(file.subarray(at, at + VOTE_SLOT_BYTES), slot)
 }
 
-/** The newer one of two copies, as returned by {@link decodeVoteSlot}; null if neither is valid. */
+/** The newer of the two copies of a slot in the vote file; null if neither is valid. */
 export function newerCopy(a: VoteSlot | string, b: VoteSlot | string): VoteSlot | null {
   if (typeof a === 'string') return typeof b === 'string' ? null : b
   return typeof b === 'string' || a.sequence >= b.sequence ? a : b

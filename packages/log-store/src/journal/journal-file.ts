@@ -18,7 +18,7 @@ export class JournalFile {
     this.#file = file
   }
 
-  /** Creates an empty file with a durable name. */
+  /** Creates an empty journal file and syncs its folder. */
   static async create(disk: Disk, folder: string, number: number, random: RandomFill): Promise<JournalFile> {
     const salt = new Uint8Array(SALT_BYTES)
     random(salt)
@@ -38,7 +38,7 @@ export class JournalFile {
     return this.#end
   }
 
-  /** Appends one record, which is durable when the promise resolves. */
+  /** Appends one journal record, which is durable when the promise resolves. */
   async append(number: number, previous: readonly JournalClaim[], writes: readonly JournalWrite[]): Promise<void> {
     const start = this.#end
     const record = encodeJournalRecord({ number, salt: this.#salt, position: start }, previous, writes)

@@ -39,7 +39,7 @@ export class JournalWriter implements FlushTask {
   savedWrites = 0
   readonly #parts: JournalWriterParts
   readonly #onFull: () => void
-  /** The journal has its own flush slot, so that acknowledgements do not wait behind writes to segments. */
+  /** The journal has its own flush scheduler, so that acknowledgements do not wait behind writes to segments. */
   readonly #scheduler: FlushScheduler
   readonly #waiting: { readonly file: JournalFile; readonly submission: Submission }[] = []
   #previous: readonly JournalClaim[] = []

@@ -114,8 +114,8 @@ export class StoredJournal {
     for (let position = 0; position < bytes.length; position = Math.max(validEnd, position + JOURNAL_BLOCK_BYTES)) {
       const record = decodeJournalRecord(bytes, salt, position)
       if (record === null) continue
-      // Without a mark file, records before the first journal file are not counted as lost: earlier files may have been
-      // removed normally.
+      // Without a mark file, journal records before the first journal file are not counted as lost: earlier files may
+      // have been removed normally.
       if (this.#mark === null && this.#lastBegun === 0)
         this.lastRecord = Math.max(0, record.number - 1 - position / JOURNAL_BLOCK_BYTES)
       this.#lastBegun = Math.max(this.#lastBegun, record.number)

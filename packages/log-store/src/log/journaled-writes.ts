@@ -70,7 +70,10 @@ export class JournaledWrites implements JournalUser {
     return this.#wanted !== undefined || this.#storedBytes >= CHECKPOINT_BYTES
   }
 
-  /** Readers find the frames from this index on only in memory. */
+  /**
+   * Index of the first journaled frame that is not yet in the segments, and so can be read only from memory. Infinity
+   * if there is none.
+   */
   get firstIndex(): number {
     return this.#isEmpty ? Number.POSITIVE_INFINITY : this.#owner.writer.end.index + 1
   }
@@ -83,7 +86,10 @@ export class JournaledWrites implements JournalUser {
     this.#detached = this.#storedFrames()
   }
 
-  /** Moves the whole queue to the journal if it consists of small appends. No flush may be working on the queue. */
+  /**
+   * Moves a log's whole write queue to the journal if it consists of small appends. No flush may be working on the
+   * queue.
+   */
   takeQueue(ballot: Ballot, knownCommit: number): void {
     const { journal, limits } = this.#context
     const { group, replicaId, queue, writer } = this.#owner

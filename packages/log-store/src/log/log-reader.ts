@@ -14,7 +14,7 @@ import type { SegmentedGroupLog } from './segmented-group-log.ts'
 interface Search extends FrameSearch {
   readonly asked: string
   readonly isCompacted: () => boolean
-  /** Whether the target frame comes after this position, judging by the position alone. */
+  /** Whether the frame being searched for comes after this log position, judging by the position alone. */
   readonly isBefore: (position: LogPosition) => boolean
 }
 
@@ -74,7 +74,7 @@ export class LogReader {
     return frame?.header.baseOffset ?? this.#log.end.nextOffset
   }
 
-  /** Searches memory if that is sufficient, otherwise the segments. */
+  /** Finds a frame by offset or time: in the tail cache if that is sufficient, otherwise in the segments. */
   async #search(search: Search): Promise<Frame | undefined> {
     const { isBefore } = search
     for (;;) {
@@ -145,7 +145,7 @@ export class LogReader {
   }
 }
 
-/** Whether the range ends with an earlier timestamp than it starts with, as after a clock correction. */
+/** Whether the log range ends with an earlier timestamp than it starts with, as after a clock correction. */
 function timeDecreases({ before, last }: LogRange): boolean {
   return last.timestamp < before.timestamp
 }

@@ -26,7 +26,7 @@ export type PatchContent = Pick<RoundContent, 'ballot' | 'commit' | 'configurati
   readonly generation: number
 }
 
-/** Frames for a whole hole, or for its first entries up to a position. */
+/** Frames that repair a whole hole, or its first entries up to a log position. */
 export interface PatchFrames {
   readonly frames: readonly Frame[]
   readonly upTo: LogPosition | undefined

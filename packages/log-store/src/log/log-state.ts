@@ -14,7 +14,7 @@ export interface LogState {
   readonly end: LogPosition
   /** Configuration frames above the base, in order: the newest one at or below `commit`, and all later ones. */
   readonly configurations: readonly Frame[]
-  /** Up to this index, a hole may contain a configuration that is missing from `configurations`; 0 if none can. */
+  /** Up to this index, a hole may hide a Raft configuration that recovery could not read; 0 if no hole can. */
   readonly unreadConfiguration: number
   readonly ballot: Ballot
   readonly commit: number
@@ -36,7 +36,8 @@ export interface RecoveredGroup {
   /** A newly detected loss of the log's tail, which must be persisted before anything else is written. */
   readonly newUncertainEnd: { readonly index: number; readonly term: number } | null
   /**
-   * Whether the replica's creation was interrupted at its last step, so that its vote slot must still become `created`.
+   * Whether the replica's creation was interrupted just before its end, so that the vote file must still record it as
+   * `created`.
    */
   readonly finishCreation: boolean
   readonly recovered: RecoveredLog

@@ -163,7 +163,7 @@ export class LogWriter {
     return true
   }
 
-  /** Moves the base, and moves segments that are wholly below it to the trash. */
+  /** Advances the log's base, and moves segments that are wholly below it to the trash. */
   async trim(base: BaseRecord): Promise<boolean> {
     const moved = { ...base, voidBelow: this.#base.voidBelow }
     if (!(await this.#writeBase(moved))) return false
@@ -304,7 +304,7 @@ export class LogWriter {
     return this.#discard(dead)
   }
 
-  /** Updates the state after a round has become durable. */
+  /** Updates the segment's sparse index and the log's end after a round has become durable. */
   #recordRound(segment: Segment, position: number, round: Round, content: RoundContent): void {
     let chain = content.before.chain
     let at = round.framesEnd - content.frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
@@ -379,8 +379,8 @@ export class LogWriter {
   }
 
   /**
-   * Saves new index entries, one save after the other. If an index cannot be saved, the segment is scanned again when
-   * it is needed.
+   * Appends new entries to a segment's index file, one write at a time. After a failure, the segment is rescanned when
+   * its index is needed.
    */
   #saveIndex(segment: Segment): Promise<void> {
     const { index } = segment

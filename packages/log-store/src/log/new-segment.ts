@@ -9,7 +9,7 @@ import type { StoreContext } from './store-context.ts'
 export interface NewSegment {
   readonly folder: string
   readonly path: string
-  /** The whole content of the file. */
+  /** The whole content of the new segment file. */
   readonly buffers: readonly Uint8Array[]
 }
 

@@ -12,7 +12,7 @@ export interface QueuedWrite {
 
 export interface QueuedChange {
   readonly kind: 'change'
-  /** Returns false if the change could not be made durable. */
+  /** Runs a queued log operation other than a write, such as a trim. Returns false if it could not be made durable. */
   readonly run: () => Promise<boolean>
   readonly done: () => void
 }
@@ -43,7 +43,7 @@ export function changesSegments(operation: QueuedWrite | QueuedChange): boolean 
   return operation.kind === 'change' || operation.write.frames.length > 0
 }
 
-/** Removes and returns the ready writes without frames at the head of the queue. */
+/** Dequeues the leading log writes that have no frames and whose term and vote are already stored. */
 export function takeReadyWithoutFrames(queue: (QueuedWrite | QueuedChange)[]): QueuedWrite[] {
   const end = queue.findIndex(operation => !isReady(operation) || changesSegments(operation))
   return queue.splice(0, end === -1 ? queue.length : end) as QueuedWrite[]

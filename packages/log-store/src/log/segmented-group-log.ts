@@ -50,7 +50,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   #isWritingQueue = false
   #base: BaseRecord
   #end: LogPosition
-  /** Number of queued resets. */
+  /** Number of queued resets, which discard the log and restart it at a snapshot. */
   #resets = 0
   /** Term and vote of the newest durable write. */
   #ballot: Ballot
@@ -339,7 +339,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     }
   }
 
-  /** Reduces the pending byte count. For a closed log, `close` has already subtracted everything. */
+  /** Reduces the count of bytes waiting to be written. For a closed log, `close` has already subtracted everything. */
   #subtractPending(bytes: number): void {
     if (this.#closed) return
     this.#pendingBytes -= bytes

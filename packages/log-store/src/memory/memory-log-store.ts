@@ -34,7 +34,7 @@ export interface MemoryLogStoreOptions {
 
 interface Operation {
   readonly bytes: number
-  /** The state after this operation, which becomes durable with it. */
+  /** The in-memory log after this operation, which counts as durable once the operation completes. */
   after: StoredGroup
   readonly done: WriteDone
 }
@@ -145,7 +145,7 @@ class MemoryGroupLog implements GroupLog {
   #segmentAgeMaxMs = Number.POSITIVE_INFINITY
   readonly #queue: Operation[] = []
   #stored: StoredGroup
-  /** The state after all queued operations. */
+  /** The in-memory log as it will be after all queued operations. */
   #next: StoredGroup
   #pendingBytes = 0
   #newborn: boolean
@@ -352,7 +352,7 @@ class MemoryGroupLog implements GroupLog {
     return new Promise(resolve => this.#enqueue({ bytes: 0, after: this.#next, done: resolve }))
   }
 
-  /** Drops the queue without calling its callbacks. */
+  /** Drops the queued log operations without calling their callbacks. */
   stop(): void {
     this.#stopped = true
     this.#queue.length = 0

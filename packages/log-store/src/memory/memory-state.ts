@@ -10,7 +10,10 @@ export interface StoredGroup {
   readonly base: BaseRecord
   readonly ballot: Ballot
   readonly commit: number
-  /** An append-only frame array, shared by consecutive states that differ in `count`. */
+  /**
+   * An append-only frame array, shared by successive immutable versions of the in-memory log. Each version owns the
+   * first `count` frames.
+   */
   readonly frames: Frame[]
   readonly count: number
   /** Unreadable ranges injected by `damage`, in index order. */

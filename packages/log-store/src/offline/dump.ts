@@ -1,6 +1,6 @@
 /**
- * Lists the contents of the logs in a data folder, entry by entry, in the order of the log. Everything is verified
- * first; what fails verification is one item with its position. Only one round at a time is in memory.
+ * Lists the contents of the logs in a data folder, entry by entry, in log order. Everything is verified first; damage
+ * is listed with its file position. Only one round at a time is in memory.
  */
 
 import { type Frame, type FrameHeader, FrameKind } from '@millrace/record'
@@ -40,7 +40,7 @@ export type DumpItem =
   | { readonly type: 'segment'; readonly file: string; readonly limit: number; readonly header: SegmentHeader }
   | { readonly type: 'round'; readonly file: string; readonly record: RoundRecord }
   | DumpedFrame
-  /** Damaged bytes. The readable entries after them follow. */
+  /** Damaged bytes in a log file. The dump continues with the next readable entries. */
   | { readonly type: 'damage'; readonly file: string; readonly position: number; readonly what: string }
   /** Damaged bytes whose entries are all in patches, which are listed after the segments. */
   | { readonly type: 'repaired'; readonly file: string; readonly position: number; readonly what: string }

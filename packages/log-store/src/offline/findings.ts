@@ -9,7 +9,7 @@ export interface Damage {
   /** Position of the damaged structure in the file, bytes; 0 if the whole file is meant. */
   readonly position: number
   readonly what: string
-  /** Consequences and what to do, if the kind of file does not already determine that. */
+  /** Consequences of the damage and its remedy, unless they follow from the kind of file. */
   readonly advice?: string
 }
 
@@ -19,7 +19,7 @@ export interface Remark {
   readonly what: string
 }
 
-/** Counts of the structures that were verified. */
+/** Counts of the files and on-disk structures that were verified in a data folder. */
 export interface VerifyCounts {
   groups: number
   segments: number

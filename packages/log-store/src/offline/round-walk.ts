@@ -1,6 +1,6 @@
 /**
- * Returns the rounds of a segment one by one. Each is verified as a whole, and only one is in memory. Damage is a step
- * of its own, and the next step is the next valid round.
+ * Yields the rounds of a segment one by one. Each is verified as a whole, and only one is in memory. A damaged range is
+ * yielded too, followed by the next valid round.
  */
 import type { Frame } from '@millrace/record'
 import type { DiskFile } from '../disk/disk.ts'
@@ -15,7 +15,9 @@ const CHUNK_BYTES = 1_048_576
 
 export type WalkStep =
   | { readonly kind: 'round'; readonly record: RoundRecord; readonly frames: readonly Frame[] }
-  /** A damaged range. `gap` holds the entries missing before the next valid round record, if there is one. */
+  /**
+   * A damaged part of a segment. `gap` holds the entries missing before the next valid round record, if there is one.
+   */
   | { readonly kind: 'fault'; readonly fault: FileFault; readonly isTail: boolean; readonly gap: SegmentGap | null }
 
 export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncGenerator<WalkStep, void, undefined> {
@@ -37,7 +39,7 @@ export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncG
   }
 }
 
-/** Scans only the round at the start of `header`, by pretending that the file ends where the round does. */
+/** Scans only the round that follows a segment header, by pretending that the file ends where the round does. */
 async function scanOne(window: FileWindow, header: SegmentHeader): ReturnType<typeof scanSegment> {
   const bytes = await window.load(header.length, ROUND_RECORD_BYTES)
   const record = decodeRoundRecord(bytes)

@@ -18,6 +18,6 @@ export interface NodeEvidence {
   /** The newer valid copy of the mark file, or null. */
   readonly mark: Mark | null
   readonly journal: StoredJournal
-  /** The newer copy of each Raft group's vote slot. */
+  /** The newer of the two copies of each Raft group's slot in the vote file. */
   readonly slots: ReadonlyMap<number, VoteSlot>
 }

@@ -85,7 +85,7 @@ function reportMissing(
 }
 
 /**
- * Checks a replica's vote slot, base record and segments against each other.
+ * Cross-checks a replica's vote file slot, base file and segments.
  * @returns the base record, null if there is no usable one, or `gone` if there is nothing to verify
  */
 function judgeEvidence(
@@ -129,8 +129,8 @@ function judgeEvidence(
 }
 
 /**
- * Checks that a base file belongs to this replica. Without a vote slot the expected replica id is unknown, so any is
- * accepted.
+ * Checks that a base file belongs to this replica. If the vote file does not list the replica, its id is unknown, so
+ * any is accepted.
  */
 function kindOf(base: BaseFile, group: number, replicaId: number | undefined): 'valid' | 'foreign' {
   return base.group === group && (replicaId === undefined || base.replicaId === replicaId) ? 'valid' : 'foreign'

@@ -18,7 +18,10 @@ interface SlotCopy {
   readonly value: ReturnType<typeof decodeVoteSlot>
 }
 
-/** @returns the newer copy of each Raft group's vote slot */
+/**
+ * Verifies the vote file.
+ * @returns the newer of the two copies of each Raft group's stored vote
+ */
 export async function verifyVotes(context: VerifyContext, cleanStop: boolean): Promise<ReadonlyMap<number, VoteSlot>> {
   const { disk, logDir, findings } = context
   const path = `${logDir}/${VOTE_FILE_NAME}`
@@ -56,9 +59,9 @@ function copyOf(bytes: Uint8Array, slot: number, copy: 0 | 1): SlotCopy {
 }
 
 /**
- * Whether one copy of a vote slot is unreadable and the other was never written. A vote takes effect only once it is in
- * both copies, so no replica uses such a slot. If the empty copy was in fact lost, its Raft group is reported as having
- * no slot.
+ * Whether one copy of a slot in the vote file is unreadable and the other was never written. A vote takes effect only
+ * once it is in both copies, so no replica uses such a slot. If the empty copy was in fact lost, its Raft group is
+ * reported as having no slot.
  */
 function isUnused(a: SlotCopy, b: SlotCopy): boolean {
   const [one, other] = a.value === 'never' ? [a, b] : [b, a]
@@ -76,7 +79,8 @@ function faultsOf(a: SlotCopy, b: SlotCopy, cleanStop: boolean): { position: num
     faults.push({ position: copy.position, what: `copy ${copy.name}: ${copy.value}; ${rest}` })
   }
   if (faults.length > 0 || !cleanStop || sequenceOf(a) === sequenceOf(b)) return faults
-  // Copy A of a vote slot is newer only during an update, and a clean stop waits until both copies are written.
+  // The two copies of a replica's stored vote differ only during an update, and a clean stop waits until both are
+  // written.
   const older = sequenceOf(a) < sequenceOf(b) ? a : b
   return [{ position: older.position, what: `copy ${older.name}: older than the other copy after a clean stop` }]
 }

@@ -25,7 +25,7 @@ import { verifyMark } from './verify-mark.ts'
 import { verifySnapshots } from './verify-snapshots.ts'
 import { verifyVotes } from './verify-votes.ts'
 
-/** The names that {@link verifyDataFolder} knows. All others are reported as not checked. */
+/** File and folder names that verification expects in a data folder. All others are reported as not checked. */
 const KNOWN_HERE: ReadonlySet<string> = new Set([
   IDENTITY_FILE_NAME,
   OWNER_FILE_NAME,
@@ -47,7 +47,7 @@ const KEPT_IN_LOG: ReadonlyMap<string, string> = new Map([
   [SPARE_FOLDER, 'trimmed segments of an earlier version, deleted at the next start'],
 ])
 
-/** The results of an additional check. File names are relative to the data folder. */
+/** Findings of a caller-supplied check of the data folder. File names are relative to that folder. */
 export interface BesideFindings {
   readonly damage: readonly Damage[]
   readonly notes: readonly Remark[]
@@ -59,7 +59,8 @@ export interface BesideCheck {
   /** Name of the file or folder to check, inside the data folder. It may be missing. */
   readonly name: string
   /**
-   * Runs after the built-in checks, while the folder is locked. Must change nothing, and must not hide system errors.
+   * Verifies part of the data folder after the built-in checks, while the folder is locked. Must change nothing, and
+   * must not hide system errors.
    */
   check(dataFolder: string, extents: readonly LogExtent[]): BesideFindings | Promise<BesideFindings>
 }

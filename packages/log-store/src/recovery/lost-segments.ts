@@ -17,10 +17,10 @@ import { judgeBeforeLost } from './recovery-table.ts'
 import { assertOneHistory, scanWhole } from './segment-scans.ts'
 
 /**
- * Appends one placeholder for the unreadable segments in `run`, after removing possibly superseded entries from the end
- * of `segments`.
+ * Appends one placeholder segment for consecutive unreadable ones, after removing possibly superseded entries from the
+ * end of `segments`.
  *
- * @param next the header of the segment after `run`
+ * @param next the header of the segment after the unreadable ones
  */
 export async function replaceLost(
   context: StoreContext,

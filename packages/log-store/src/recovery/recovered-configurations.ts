@@ -14,7 +14,7 @@ import { assertOneHistory, type ScannedSegment, scanWhole } from './segment-scan
 export interface RecoveredConfigurations {
   /** The newest configuration frame at or below the commit index, and all later ones, in order. */
   readonly configurations: readonly Frame[]
-  /** Up to this index, a hole may contain a newer configuration; 0 if none can. */
+  /** Up to this index, a hole may hide a Raft configuration newer than the recovered ones; 0 if no hole can. */
   readonly unread: number
 }
 

@@ -13,7 +13,10 @@ export type ReplicaVerdict =
   /** The replica was never created, or its creation was interrupted before it could vote. */
   'nothing' | 'finishCreation' | 'open' | 'discard' | 'voteLost' | 'folderLost' | 'baseDamaged'
 
-/** Decides a replica's state by comparing its vote slot with its base record (log-format.md, "The replica"). */
+/**
+ * Decides how to recover a replica by comparing its slot in the vote file with its log's base file (log-format.md, "The
+ * replica").
+ */
 export function judgeReplica(slot: VoteSlot | undefined, base: BaseEvidence, hasSegments: boolean): ReplicaVerdict {
   if (slot === undefined) return base === 'none' && !hasSegments ? 'nothing' : 'voteLost'
   if (slot.state === ReplicaState.dropped) return 'discard'
@@ -79,18 +82,18 @@ export function judgeUnreadConfiguration(
 }
 
 export interface EndEvidence {
-  /** Generation of the newest live segment, or the base's `voidBelow` if there is none. */
+  /** Generation of the newest live segment or, if there is none, the lowest generation that the log's base allows. */
   readonly generation: number
   readonly lastIndex: number
   readonly lastTerm: number
   /** Where the next round would start in the newest segment; 0 if there is none. */
   readonly position: number
-  /** Whether nothing at all follows the last complete round. */
+  /** Whether the segment has no data after its last complete round. */
   readonly endsClean: boolean
 }
 
 export type EndVerdict =
-  /** The next round may be written to the same file. */
+  /** The next round may be appended to the existing segment file. */
   | 'writeOn'
   /** Everything found is durable, but the next round must start a new generation. */
   | 'newGeneration'
@@ -111,8 +114,8 @@ export function judgeEnd(found: EndEvidence, mark: MarkEntry | undefined, cleanS
 }
 
 /**
- * Returns the log end that the replica must regain before it votes again; null if nothing is lost or the vote slot
- * already has a later one.
+ * Returns the log end that the replica must regain before it votes again; null if nothing is lost or the vote file
+ * already records a later one.
  *
  * @param lost the durable end that the log does not reach
  * @param unattributedLoss the number of further entries that may have been in damaged journal records

@@ -12,7 +12,7 @@ export type ScannedSegment = SegmentScan & { readonly isWhole: boolean }
 
 /** The facts known about a segment before its scan. */
 export interface ScanTask {
-  /** Everything before this position is known to be durable. */
+  /** The segment is known to be durable up to this file position. */
   readonly durableBefore: number
   /** The segment's last entry, according to the next segment's header. */
   readonly sealedBy?: LogPosition

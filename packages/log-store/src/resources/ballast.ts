@@ -40,7 +40,7 @@ export class Ballast {
     this.#random = random
   }
 
-  /** Whether any disk space is to be reserved. */
+  /** Whether a ballast file is configured. */
   get isUsed(): boolean {
     return this.bytes > 0
   }

@@ -1,24 +1,23 @@
 /**
- * Limits how many flushes use the disk at the same time. A free slot goes to the task that has waited longest; urgent
- * tasks come first. Each flush writes everything that has gathered until then, so writes are batched while other
- * flushes run, and no timer is needed.
+ * Limits how many flushes use the disk concurrently. Waiting flush tasks start in FIFO order, urgent ones first. Each
+ * flush writes everything queued until then, so writes are batched while other flushes run, and no timer is needed.
  *
  * Invariant: a task is at most once in one of the states waiting, running and paused. The first flush starts in a
- * microtask, so that it includes everything that a caller passes in the same step.
+ * microtask, so that it includes everything that a caller submits synchronously.
  */
 import { queueMicrotask } from '@millrace/record/real-timers'
 
 export interface FlushTask {
   /** Writes the task's pending data. Must not reject: the task handles its own failures. */
   flush(): Promise<void>
-  /** Whether there is something left to write. Checked after each flush. */
+  /** Whether the flush task has data left to write. Checked after each flush. */
   readonly dirty: boolean
   /**
    * Whether the flush task skips ahead of normal ones. With many Raft groups it would otherwise wait for seconds.
    * Default: false.
    */
   readonly urgent?: boolean
-  /** Whether the result is not needed any more, so that the task need not wait for free space. Default: false. */
+  /** Whether the flush is no longer needed, so that it need not wait for free disk space. Default: false. */
   readonly isAbandoned?: boolean
 }
 
@@ -51,8 +50,8 @@ export class FlushScheduler {
   }
 
   /**
-   * Releases a running task's flush slot until `wait` resolves, then queues for a new one. A task that runs without a
-   * slot, as it may while the store opens, gets none, since nothing would release it.
+   * Releases a running flush's concurrency slot until `wait` resolves, then queues for a new one. A flush that runs
+   * without a slot, as it may while the store opens, gets none, since nothing would release it.
    */
   async pause(task: FlushTask, wait: Promise<void>): Promise<void> {
     const hadSlot = this.#running.delete(task)

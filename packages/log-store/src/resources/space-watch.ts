@@ -75,7 +75,7 @@ export class SpaceWatch {
     return this.#failedWrites === 0 && !this.#isOverQuota && this.freeBytes >= leastBytes
   }
 
-  /** A lower bound of the bytes that can still be written. */
+  /** A lower bound on the free disk space, after queued writes. */
   get freeBytes(): number {
     return Math.max(0, this.#measuredBytes - this.#writtenBytes - this.#queuedBytes)
   }
@@ -110,7 +110,7 @@ export class SpaceWatch {
     this.#writtenBytes += bytes
   }
 
-  /** Notes that a file was deleted. */
+  /** Records that deleting a file has freed disk space. */
   freed(): void {
     this.#hasFreed = true
   }

@@ -45,7 +45,10 @@ export class StorageFaults {
     this.#onProblem = onProblem
   }
 
-  /** Whether nothing may be acknowledged any more. */
+  /**
+   * Whether the log store has stopped, for example after a fatal disk error, so that no write may be acknowledged any
+   * more.
+   */
   get halted(): boolean {
     return this.#halted
   }
@@ -85,10 +88,9 @@ export class StorageFaults {
   }
 
   /**
-   * Retries `write` while it fails for lack of space, releasing the task's flush slot during the backoff. `write` must
-   * be idempotent.
+   * Retries `write` while the disk is full, letting another flush run during the backoff. `write` must be idempotent.
    *
-   * @returns whether the write succeeded; if not, the store is halted or closing, or the task is abandoned
+   * @returns whether the write succeeded; if not, the store is halted or closing, or the flush task is abandoned
    */
   async retryOutOfSpace(task: FlushTask, path: string, write: () => Promise<void>): Promise<boolean> {
     return this.#repeat(task, path, write, failedWrite)

@@ -18,7 +18,7 @@ const SEGMENT_NAME = /^\d+-\d+-\d+-[0-9a-f]{16}-[0-9a-f]{8}\.log$/
 export interface TrashOptions {
   readonly disk: Disk
   readonly clock: Clock
-  /** Folder of the store, which contains the trash. */
+  /** Folder of the log store or snapshot store that contains the trash. */
   readonly storeFolder: string
   readonly keepMs: number
   /** Maximum number of segments in the trash; the oldest beyond that are deleted early. */

@@ -14,7 +14,7 @@ export class FrameRing {
   #buffer: Buffer | undefined
   /** The ring's write position, which keeps increasing across wrap-arounds. */
   #end = 0
-  /** The position, index and owner of each frame, oldest first. */
+  /** The ring buffer position, Raft index and owning log of each cached frame, oldest first. */
   readonly #positions = new Fifo<number>()
   readonly #indexes = new Fifo<number>()
   readonly #owners = new Fifo<RingUser>()
@@ -24,8 +24,8 @@ export class FrameRing {
   }
 
   /**
-   * Copies a frame into the ring, overwriting the oldest.
-   * @returns its position, or undefined if it is larger than the ring
+   * Copies a frame into the ring buffer, overwriting the oldest frames.
+   * @returns its position, or undefined if it is larger than the buffer
    */
   add(owner: RingUser, { header, bytes }: Frame): number | undefined {
     const size = this.#size

@@ -29,7 +29,7 @@ export class GroupTail implements RingUser {
    * cleaned up.
    */
   #slots: (Frame | number | undefined)[] = []
-  /** Log index of the frame in `#slots[0]`. */
+  /** Raft index that corresponds to element 0 of the array of cached frames. */
   #origin = 0
   #first = 0
   #pinnedFrom = Number.POSITIVE_INFINITY
@@ -51,7 +51,7 @@ export class GroupTail implements RingUser {
     return this.#pinnedFrom
   }
 
-  /** Adds frames at the end. They replace all frames from the first one's index on. */
+  /** Adds frames to the tail cache. They replace all cached frames from the first one's index on. */
   append(frames: readonly Frame[]): void {
     const from = frames[0]!.header.index
     if (from !== this.#next) this.#continueAt(from)

@@ -104,7 +104,7 @@ export const FILE_MISSING = 'the file is missing'
 
 export interface OpenedSegments {
   readonly named: NamedSegments
-  /** The opened segments, in the order of `named.live`. */
+  /** The live segments with their headers, in log order. */
   readonly opened: readonly OpenedSegment[]
   /** Missing segment files that later segments name as their predecessor. */
   readonly missing: readonly SegmentName[]
@@ -139,7 +139,7 @@ export async function openSegments(
   }
 }
 
-/** The file that a segment continues, if any part of that is above the log's base. */
+/** The name of a segment's predecessor, if any of that predecessor's entries is above the log's base. */
 function predecessorOf(header: SegmentHeader | HeaderFault, base: LogPosition): SegmentName | null {
   if (typeof header === 'string' || header.base.index <= base.index || header.predecessor === null) return null
   const { base: index, generation } = header.predecessor
@@ -168,7 +168,7 @@ interface FoundHeader {
 }
 
 /**
- * Reads the headers that are not in `found` yet, several at a time. No file stays open if it fails.
+ * Reads the segment headers that are not in `found` yet, several at a time. No file stays open after a failure.
  *
  * @throws LogError `DAMAGED` if a header does not match the name of its file
  */

@@ -19,7 +19,7 @@ export interface Patch {
   readonly configurations: readonly Frame[]
 }
 
-/** The entries after `before`, up to and including `last`. */
+/** A range of log entries: those after `before`, up to and including `last`. */
 export interface LogRange {
   readonly before: LogPosition
   readonly last: LogPosition
@@ -33,7 +33,7 @@ export interface LogParts {
   /** Live segments, in order. */
   readonly segments: readonly Segment[]
   readonly patches: readonly Patch[]
-  /** The position after the last durable entry. */
+  /** The log position after the last durable entry. */
   readonly durable: LogPosition
 }
 

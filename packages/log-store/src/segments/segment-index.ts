@@ -19,7 +19,7 @@ export interface IndexEntry {
   readonly offset: number
   readonly timestamp: number
   readonly term: number
-  /** Position of the frame in the file. */
+  /** Position of the frame in the segment file. */
   readonly position: number
   readonly chainBefore: number
   readonly kind: number
@@ -46,8 +46,8 @@ export class SegmentIndex {
   }
 
   /**
-   * Indexes the segment's next frame if it is the first, a stride past the last indexed one, a term change or a
-   * configuration.
+   * Adds a frame to the sparse index if it is the segment's first, is far enough past the last indexed one, starts a
+   * term, or is a Raft configuration.
    */
   offer(frame: Frame, position: number, chainBefore: number, roundPosition: number): void {
     const last = this.#entries.at(-1)
@@ -70,13 +70,13 @@ export class SegmentIndex {
     })
   }
 
-  /** Removes entries above `limit`. */
+  /** Removes the sparse index entries for Raft indexes above `limit`. */
   cutAbove(limit: number): void {
     while ((this.#entries.at(-1)?.index ?? 0) > limit) this.#entries.pop()
     this.#saved = Math.min(this.#saved, this.#entries.length)
   }
 
-  /** Removes entries of frames at or after a position in the segment. */
+  /** Removes the sparse index entries of frames at or after a file position in the segment. */
   cutFrom(position: number): void {
     while ((this.#entries.at(-1)?.position ?? -1) >= position) this.#entries.pop()
     this.#saved = Math.min(this.#saved, this.#entries.length)
@@ -109,8 +109,8 @@ export class SegmentIndex {
   }
 
   /**
-   * Reads the entries up to `limit`, as long as their checksums are valid. Null if the file belongs to another segment,
-   * or does not begin at its first frame.
+   * Loads a segment's index file up to Raft index `limit`, as far as its checksums are valid. Null if the file belongs
+   * to another segment, or does not begin at its first frame.
    */
   static async load(disk: Disk, folder: string, owner: IndexOwner, limit: number): Promise<SegmentIndex | null> {
     const bytes = await readWhole(disk, `${folder}/${indexFileName(owner)}`)
@@ -121,7 +121,7 @@ export class SegmentIndex {
       if (entry === null || entry.index > limit || entry.index <= (index.#entries.at(-1)?.index ?? owner.base)) break
       index.#entries.push(entry)
     }
-    // Reject an index that does not start at the first frame, because searches would skip frames.
+    // Reject an index file that does not start at the segment's first frame, because searches would skip frames.
     if (index.#entries.length > 0 && index.#entries[0]!.index !== owner.base + 1) return null
     index.#saved = index.#entries.length
     return index

@@ -31,7 +31,7 @@ export interface FrameSearch {
   readonly reached: (frame: Frame) => boolean
   /** Whether an index entry precedes the frame being searched for. */
   readonly entryIsBefore: (entry: IndexEntry) => boolean
-  /** Whether the `reached` predicate is monotonic: once true for a frame, it is true for all later ones. */
+  /** Whether the frame search's predicate is monotonic: once true for a frame, it is true for all later ones. */
   readonly rises: boolean
 }
 
@@ -44,7 +44,9 @@ export class SegmentReader {
   /** Idle segment cursors, least recently used first. */
   #idleWalks: SegmentWalk[] = []
 
-  /** @param onProblem called if an index cannot be saved; the segment is then scanned again the next time */
+  /**
+   * @param onProblem called if a segment's index file cannot be saved; the segment is then rescanned on its next use
+   */
   constructor(disk: Disk, files: ReadFiles, onProblem: (error: Error) => void) {
     this.#disk = disk
     this.#files = files
@@ -75,7 +77,7 @@ export class SegmentReader {
     return found
   }
 
-  /** The frame at `index` and the position just after it. */
+  /** The frame at `index` and the file position just after it. */
   async locate(segment: Segment, index: number): Promise<{ readonly frame: Frame; readonly end: number }> {
     let found: { frame: Frame; end: number } | undefined
     await this.#walk(
@@ -176,7 +178,7 @@ export class SegmentReader {
     return this.#keep(segment, this.#indexes.get(segment.path) ?? this.#loadIndex(segment))
   }
 
-  /** Makes an index the most recently used one, and removes the least recently used beyond the limit. */
+  /** Puts a segment's sparse index into the LRU cache, evicting the oldest beyond the limit. */
   #keep(segment: Segment, index: Promise<LoadedIndex>): Promise<LoadedIndex> {
     const { path } = segment
     this.#indexes.delete(path)
@@ -202,7 +204,7 @@ export class SegmentReader {
     // The index of a damaged segment is incomplete. If it were saved, entries would stay missing after the segment is
     // restored.
     if (gaps.length > 0) return { index, fromFile: false }
-    // A full disk must not fail a read.
+    // Only report a failure to save the index file: a full disk must not fail a read.
     await index.save(this.#disk, folderOf(segment), ownerOf(segment)).catch(this.#onProblem)
     return { index, fromFile: false }
   }
@@ -219,7 +221,7 @@ function startOf(
   before: (entry: IndexEntry) => boolean,
 ): WalkStart | undefined {
   const entry = index.lastWhere(before)
-  // If the first frames of a segment are missing, its index begins later.
+  // If the first frames of a segment are missing, its sparse index begins later.
   const leadsPast = entry !== undefined && entry.index > from && !before(entry)
   const gap = segment.gaps.findLast(({ last, resumeAt }) => resumeAt !== null && last.index < from)
   if (gap === undefined || (entry !== undefined && entry.index > gap.last.index)) return leadsPast ? undefined : entry

@@ -24,7 +24,7 @@ import { copyOf, type ScanOptions, type ScanStart, type SegmentScan, scanSegment
 const CHUNK_BYTES = 4_096
 
 /**
- * Scans from the last indexed round that starts before `position`.
+ * Scans a segment from the last round in its sparse index that starts before file position `position`.
  *
  * @returns null if the index file leads to no such round, or if the scan finds no complete one
  */
@@ -80,7 +80,10 @@ class ResumePoint {
     return { record, framesEnd, index, configurations }
   }
 
-  /** Term of the frame before an indexed frame: from the record of its round, or from the frames in between. */
+  /**
+   * Finds the term of the frame that precedes a sparse index entry, from the round record or the round's earlier
+   * frames.
+   */
   async #termBefore(entry: IndexEntry): Promise<number | null> {
     const record = await this.#recordAt(entry.roundPosition)
     if (record === null) return null

@@ -23,7 +23,7 @@ import { SegmentIndex } from './segment-index.ts'
 
 const CHUNK_BYTES = 1_048_576
 
-/** Why a scan stopped at `position`. */
+/** Why a segment scan stopped, and at which file position. */
 export type ScanStop =
   /** The clean end of the segment: only zeroes, stale content of a reused file, or nothing follows. */
   | { readonly kind: 'end'; readonly position: number }
@@ -50,7 +50,7 @@ export interface CompleteRound {
 
 export interface SegmentScan {
   readonly stop: ScanStop
-  /** The position after the last complete round, where the next one would start. */
+  /** The file position after the last complete round, where the next one would start. */
   readonly end: number
   /**
    * The position of the log after the last complete round, or after the last unreadable range if no complete round
@@ -65,7 +65,7 @@ export interface SegmentScan {
   /** The last complete round, or null if none follows the last damaged range. */
   readonly lastRound: CompleteRound | null
   readonly index: SegmentIndex
-  /** Copies of all configuration frames found, in order. */
+  /** Copies of all Raft configuration frames that the segment scan found, in order. */
   readonly configurations: readonly Frame[]
   /** Unreadable ranges in order, including entries missing at the end of a sealed segment. */
   readonly gaps: readonly SegmentGap[]
@@ -76,7 +76,7 @@ export interface SegmentScan {
   readonly atLimit: LogPosition | null
   /** Round record of the newest complete round, or of the round after the last unreadable range if that is newer. */
   readonly newest: RoundRecord | null
-  /** Number of complete rounds, and of frames. */
+  /** Numbers of complete rounds and of frames that the segment scan found. */
   readonly rounds: number
   readonly frames: number
   /** The highest index at which an unreadable range may contain a configuration entry, or 0. */
@@ -97,7 +97,7 @@ export interface ScanOptions {
   readonly sealedBy?: LogPosition
   /** Ends the scan after the first unreadable range. The result's `stop` gives the position at which to resume. */
   readonly untilGap?: boolean
-  /** Bytes that are read and processed at a time. Default 1 MiB. */
+  /** Bytes of the segment file that are read and verified at a time. Default 1 MiB. */
   readonly chunkBytes?: number
   /**
    * In a segment written over an older file, how far past the apparent end to search for further rounds. Default: to
@@ -107,8 +107,8 @@ export interface ScanOptions {
 }
 
 /**
- * Limits the search for later rounds to `bytes` after the end of the scan, or after `durableEnd` if that is later.
- * Rounds are known to exist up to `durableEnd`.
+ * Limits how far a segment scan searches for further rounds: `bytes` past the apparent end, or past `durableEnd` if
+ * that is later. Rounds are known to exist up to `durableEnd`.
  */
 export interface LookAhead {
   readonly bytes: number
@@ -124,11 +124,11 @@ export interface LookAhead {
 export interface ScanStart {
   /** The valid round record at which the scan starts. */
   readonly record: RoundRecord
-  /** File position after the last frame before the starting round. */
+  /** File position after the last frame that precedes the scan's first round. */
   readonly framesEnd: number
-  /** The sparse index of the frames before the starting round. The scan extends it. */
+  /** The sparse index of the frames that precede the scan's first round. The scan extends it. */
   readonly index: SegmentIndex
-  /** Configuration frames before the starting round, in order. */
+  /** Raft configuration frames that precede the scan's first round, in order. */
   readonly configurations: readonly Frame[]
 }
 
@@ -148,7 +148,7 @@ export async function scanSegment(
   }
 }
 
-/** A round with a valid record but incomplete frames, and the frames before the first invalid one. */
+/** A round with a valid header but incomplete frames, and its frames before the first invalid one. */
 interface BrokenRound {
   readonly record: RoundRecord
   readonly frames: readonly Frame[]

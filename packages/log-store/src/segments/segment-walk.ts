@@ -52,7 +52,7 @@ export class SegmentWalk {
     this.#chain = entry?.chainBefore ?? segment.header.base.chain
   }
 
-  /** Index of the next frame. */
+  /** Raft index of the next frame that this segment cursor reads. */
   get nextIndex(): number {
     return this.#nextIndex
   }
@@ -116,9 +116,9 @@ export class SegmentWalk {
   }
 
   /**
-   * Reads the record of the next round, which must start at the next sector and continue the chain.
+   * Reads the next round record, which must start at the next sector and continue the chain.
    *
-   * @returns 0, or the number of bytes that must be in memory first
+   * @returns 0, or the number of bytes that must be buffered first
    */
   #skipRecord(window: FileWindow): number {
     const start = alignToSector(this.#position)

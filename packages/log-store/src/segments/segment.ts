@@ -11,7 +11,7 @@ import type { IndexOwner, SegmentIndex } from './segment-index.ts'
 export interface SegmentGap {
   readonly before: LogPosition
   readonly last: LogPosition
-  /** Position of the next round; null if there is none in this segment. */
+  /** File position of the first round after the damage; null if there is none in this segment. */
   readonly resumeAt: number | null
   /** Where the damage starts, and what is wrong there. */
   readonly position: number
@@ -27,15 +27,15 @@ export interface Segment {
   limit: number
   /** File position of the next round. For a sealed segment after a restart, the file size. */
   end: number
-  /** Position of the newest round, or 0. Known only for the last segment. */
+  /** File position of the segment's newest round, or 0. Known only for the last segment. */
   lastRound: number
-  /** File position after the frame at `limit`. Known only for the active segment. */
+  /** File position after the segment's last live frame. Known only for the active segment. */
   framesEnd: number
   /** The sparse index: always in memory for the active segment, and loaded on demand for the others. */
   index: SegmentIndex | null
   /** Known unreadable ranges, in order. In a segment that was not scanned, reads discover them. */
   gaps: readonly SegmentGap[]
-  /** The file disappeared while the log was open. Nothing may be written to it. */
+  /** Whether the segment file disappeared while the log was open. If so, nothing may be written to it. */
   isGone?: boolean
   /**
    * Set on a placeholder for segment files that are missing or have unreadable headers: their names, in order. Its

@@ -24,7 +24,7 @@ const RING_BYTES_MAX = 2 ** 30
  * small writes.
  */
 const RUN_BYTES = 65_536
-/** Maximum time span of a run of frames that are evicted together. */
+/** Maximum time span of consecutive frames that are evicted from the tail cache together. */
 const RUN_MS = 1_000
 /**
  * Frames older than this are dropped instead of copied to the ring buffer, which light load would otherwise fill with
@@ -34,7 +34,7 @@ const KEEP_MS = 60_000
 
 interface Run {
   readonly tail: GroupTail
-  /** Monotonic time at which the run's first frame became durable. */
+  /** Monotonic time at which the first of these cached frames became durable. */
   readonly sinceMs: number
   lastIndex: number
   bytes: number
@@ -44,7 +44,7 @@ export class TailCache {
   readonly #referencedBytesMax: number
   readonly #ring: FrameRing
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  /** Runs of durable frames that are kept by reference, oldest first. */
+  /** Sequences of durable frames that are cached by reference rather than copied, oldest first. */
   readonly #runs = new Fifo<Run>()
   #referencedBytes = 0
 

@@ -1,4 +1,7 @@
-/** Collects the terms of a log's entries from its segments and patches, in any order, as runs above the base. */
+/**
+ * Collects the Raft terms of a log's entries from its segments and patches, in any order, and run-length encodes those
+ * above the base.
+ */
 import { extendTerms } from '../contract/frame-sequence.ts'
 import type { StoredTermRun } from '../contract/log-store.ts'
 import type { Patch } from './log-ranges.ts'
@@ -13,7 +16,7 @@ interface TermPoint {
 export class TermRuns {
   readonly #points: TermPoint[] = []
 
-  /** The entry at `index` has this term. */
+  /** Records the Raft term of the entry at `index`. */
   add(index: number, term: number): void {
     this.#points.push({ index, term })
   }
@@ -37,7 +40,10 @@ export class TermRuns {
     for (const entry of source.index?.entries ?? []) if (entry.index <= source.limit) this.add(entry.index, entry.term)
   }
 
-  /** Runs of the entries in (baseIndex, lastIndex]. An entry with an unknown term continues the run before it. */
+  /**
+   * The run-length encoded Raft terms of the entries in (baseIndex, lastIndex]. An entry with an unknown term gets that
+   * of its predecessor.
+   */
   within(baseIndex: number, lastIndex: number): readonly StoredTermRun[] {
     const runs: StoredTermRun[] = []
     for (const { index, term } of this.#points.toSorted((a, b) => a.index - b.index)) {

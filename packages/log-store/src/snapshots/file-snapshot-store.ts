@@ -62,7 +62,7 @@ class FileSnapshotStore implements SnapshotStore {
   /** Committed snapshots, newest first. */
   #snapshots: SnapshotInfo[] = []
   readonly #verified = new WeakSet<SnapshotInfo>()
-  /** Names of files that are being written. */
+  /** Names of the snapshot files that are being written. */
   readonly #writing = new Set<string>()
 
   constructor({ dir, group, retain = 2, onProblem, disk }: SnapshotStoreOptions) {
@@ -119,7 +119,7 @@ class FileSnapshotStore implements SnapshotStore {
     await this.disk.syncFolder(this.dir)
   }
 
-  /** Adds a snapshot whose name is durable. */
+  /** Registers a snapshot after its file was durably renamed, and removes old snapshots. */
   async committed(info: SnapshotInfo): Promise<void> {
     this.#verified.add(info)
     const others = this.#snapshots.filter(other => compareSnapshots(other, info) !== 0)

@@ -38,7 +38,7 @@ export interface SnapshotFolderOptions {
 }
 
 /**
- * Opens the folder. The snapshots of a Raft group are read when the group is opened.
+ * Opens a node's snapshots folder. The snapshots of a Raft group are read when the group is opened.
  *
  * @throws LogError `IO`
  */

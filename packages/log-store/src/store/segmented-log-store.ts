@@ -1,6 +1,6 @@
 /**
  * `SegmentedLogStore` is the `LogStore` on files. It opens a folder, recovers every Raft group in it, and creates what
- * they share: flush slots, vote file, mark, tail cache, readers and trash.
+ * they share: flush scheduler, vote file, mark file, tail cache, readers and trash.
  *
  * When it starts, each of these steps is durable before the next: the mark file says "not clean"; after an unclean
  * stop, all votes are written again; uncertain ends are stored; last rounds are written again, with the frames of the

@@ -8,7 +8,7 @@ import type { StoreLimits } from '../log/store-context.ts'
 import type { SpaceChange } from '../resources/space-watch.ts'
 
 export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
-  /** Folder of the store. Created if it is missing. */
+  /** Folder of the log store. Created if it is missing. */
   readonly dir: string
   /**
    * Called once, with an error after which nothing is acknowledged any more. The process should report it and exit.
@@ -28,7 +28,9 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly diskReserveBytes?: number
   /** Disk space to reserve and release when a quota is exhausted, a multiple of 1 MiB. Default 0. */
   readonly ballastBytes?: number
-  /** Allows the journal from the start, with these limits. Default: none until `LogStore.allowJournal`. */
+  /**
+   * Enables the journal as soon as the store opens, with these limits. Default: disabled until `LogStore.allowJournal`.
+   */
   readonly journal?: Partial<JournalLimits> | undefined
   /** Flushes that may run at the same time. Default 2. */
   readonly flushSlots?: number

@@ -15,7 +15,7 @@ import type { SegmentedGroupLog } from '../log/segmented-group-log.ts'
 import type { Segment } from '../segments/segment.ts'
 import { type ScanOptions, type SegmentScan, scanSegment } from '../segments/segment-scanner.ts'
 
-/** Bytes per read. Also limits how long the event loop is blocked. */
+/** Bytes per disk read of the background check. Also limits how long the event loop is blocked. */
 const CHUNK_BYTES = 131_072
 /**
  * Sleep time per unit of work time, so that the background check uses at most a tenth of the disk and the event loop.
@@ -27,11 +27,11 @@ export interface StoredDataCheckOptions {
   readonly disk: Disk
   readonly clock: Clock
   readonly bytesPerSecondMax: number
-  /** Minimum time between the starts of two passes over all logs. */
+  /** Minimum time between the starts of two background checks of all logs. */
   readonly roundMsMin: number
   /**
-   * Where the first pass begins, as a fraction in [0, 1) of the list of logs. It should differ at each start, so that
-   * frequent restarts do not always check the same logs.
+   * The log that the background check verifies first, as a fraction in [0, 1) of the list of logs. It should differ at
+   * each start, so that frequent restarts do not always check the same logs.
    */
   readonly firstLog: number
   readonly logs: () => Iterable<SegmentedGroupLog>
@@ -46,7 +46,7 @@ export class StoredDataCheck {
   #running: Promise<void> = Promise.resolve()
   #stopped = false
   #sleeping: { readonly timer: Timer; readonly end: () => void } | null = null
-  /** How long the last read took, plus how late it started. */
+  /** How long the background check's last disk read took, plus how late it started. */
   #delayMs = 0
 
   constructor(options: StoredDataCheckOptions) {
@@ -84,8 +84,8 @@ export class StoredDataCheck {
     progress.bytesTotal = logs.flatMap(sourcesOf).reduce((sum, { end }) => sum + end, 0)
     for (const log of logs) await this.#check(log)
     if (this.#stopped) return
-    // Report all bytes as checked at the end of the pass, although the logs may have grown or shrunk since the total
-    // was computed.
+    // Report all bytes as checked once every log was visited, although the logs may have grown or shrunk since the
+    // total was computed.
     progress.bytesChecked = progress.bytesTotal
     progress.lastRoundEndedMs = this.#options.clock.wallMs()
   }

@@ -38,14 +38,14 @@ export type ValueOf<F extends Field> = F extends ChoiceField
     ? string
     : number
 
-/** Values for a settings table. An absent value means the default, or no change. */
+/** Values for a map of setting definitions. An absent value means the default, or no change. */
 export type ValuesOf<F extends Fields> = { readonly [name in keyof F]?: ValueOf<F[name]> | undefined }
 
 export type NumbersOf<F extends Fields> = {
   readonly [name in keyof F as F[name] extends NumberField ? name : never]: F[name]
 }
 
-/** The numeric settings of a table. */
+/** Selects the numeric settings from a map of setting definitions. */
 export function numbersOf<F extends Fields>(fields: F): NumbersOf<F> {
   return Object.fromEntries(Object.entries(fields).filter(([, field]) => 'max' in field)) as NumbersOf<F>
 }
@@ -62,7 +62,7 @@ export function defaultsOf<F extends Fields>(fields: F): { readonly [name in key
   return mapFields(fields, name => fields[name]!.fallback) as ReturnType<typeof defaultsOf<F>>
 }
 
-/** Picks a table's settings from an object such as a protobuf message, omitting undefined ones. */
+/** Picks the settings defined in `fields` from an object such as a protobuf message, omitting undefined ones. */
 export function fieldsIn<F extends Fields, Values extends ValuesOf<F>>(
   fields: F,
   values: Values,

@@ -1,9 +1,12 @@
-/** The array is compacted once this many leading slots are empty, and they are at least half of it. */
+/**
+ * The queue's backing array is compacted once this many leading elements were dequeued, and they are at least half of
+ * it.
+ */
 const COMPACT_AT = 1_024
 
 /** A FIFO queue with amortized constant-time operations. Never retains a dequeued item, which may hold megabytes. */
 export class Fifo<T> {
-  /** The slots before `#head` are empty. */
+  /** The queue's backing array. Elements before `#head` were dequeued and are undefined. */
   #items: (T | undefined)[] = []
   #head = 0
 

@@ -46,7 +46,7 @@ export const LIMITS = {
   sharedCallsMax: 1_024,
   /** Maximum request size of a call multiplexed on `AppendToStreams`. */
   sharedCallBytesMax: 16_384,
-  /** How many items before a stream's end a read may begin. The leader walks back over each. */
+  /** Maximum N in a read of a stream's last N chunks or JSON messages. The leader walks back over each. */
   streamLastMax: 10_000,
   /** Maximum stream leases that one call renews. */
   leasesPerCallMax: 16_384,

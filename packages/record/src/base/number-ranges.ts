@@ -116,7 +116,7 @@ export function isInRange(name: NumberName, value: unknown): value is number {
   return typeof value === 'number' && value >= min && value <= max && (fractions || Number.isSafeInteger(value))
 }
 
-/** The range in words: `whole number from 0 to 4294967295 (49.7 days)`. */
+/** Describes an option's valid range: `whole number from 0 to 4294967295 (49.7 days)`. */
 export function rangeText(name: NumberName): string {
   const { min, max, fractions = false } = NUMBER_RANGES[name]
   const whole = fractions ? '' : 'whole '

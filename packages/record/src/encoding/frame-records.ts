@@ -52,7 +52,10 @@ export function sealSparseFrame({ group, first, end, timestamp, offsets, timesta
   return frame
 }
 
-/** A frame's records with their offsets and timestamps. In all methods, `i` is a record's index in {@link set}. */
+/**
+ * A frame's records with their offsets and timestamps. In all methods, `i` is a record's index in the frame's record
+ * set.
+ */
 export class FrameRecords {
   readonly count: number
   /** The frame covers the offsets [first, end). */

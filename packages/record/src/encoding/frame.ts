@@ -236,7 +236,7 @@ export function decodeFrameHeader(bytes: Uint8Array, start = 0): FrameHeader | F
   if (getU32(bytes, start) !== FRAME_MAGIC) return 'magic'
   const headerCrc = getU32(bytes, start + 96)
   if (crc32Between(bytes, start, start + 96) !== headerCrc) return 'header-checksum'
-  // An unknown flag may change the meaning of everything after it.
+  // An unknown header flag may change the meaning of the rest of the frame.
   if (bytes[start + 4] !== FRAME_VERSION || bytes[start + 7] !== CHECKSUM_CRC32) return 'version'
   if (getU32(bytes, start + 8) !== FRAME_HEADER_BYTES) return 'length'
   return {

@@ -6,7 +6,7 @@ import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
 import { validateTopicName } from '../base/topic-name.ts'
 
-/** A header: a name (up to `headerNameBytesMax` bytes, which may occur several times) and any bytes. */
+/** A record header: a name of up to `headerNameBytesMax` bytes, and any bytes as value. Names may repeat. */
 export interface RecordHeader {
   readonly name: string
   readonly value: Uint8Array
@@ -99,10 +99,10 @@ export function tooLarge(what: string, size: number, limit: keyof typeof LIMITS)
 }
 
 /**
- * Checks key, headers, content type and time against {@link LIMITS}.
+ * Checks a record's key, headers, content type and time against {@link LIMITS}.
  *
  * @returns the size of all header names and values in bytes
- * @throws RECORD_TOO_LARGE or INVALID_ARGUMENT with the name of the part
+ * @throws RECORD_TOO_LARGE or INVALID_ARGUMENT naming the field
  */
 export function checkRecordParts(record: RecordInput): number {
   const { key, headers, contentType, createTime, id } = record

@@ -37,19 +37,19 @@ export interface EncodedRecordSet {
 export interface RecordSetBuilderOptions {
   readonly codec?: Compression
   /**
-   * Size before compression at which the set is full. At most `LIMITS.recordSetBytesMax`, which is also the default.
+   * Uncompressed size at which the record set is full. At most `LIMITS.recordSetBytesMax`, which is also the default.
    */
   readonly bytesMax?: number
   /**
    * Whether consecutive records may be more than 24 days apart in time. Software below feature level 7 cannot read such
-   * a set.
+   * a record set.
    */
   readonly anyTimes?: boolean
 }
 
-/** Upper bound for tags, lengths and scalar fields around the columns. */
+/** Upper bound on a record set's fixed overhead: protobuf tags, lengths and scalar fields. */
 const FIXED_BYTES_MAX = 160
-/** Upper bound for what one record adds to all columns. */
+/** Upper bound on the bytes that one record adds to a record set's metadata lists, such as lengths and flags. */
 const COLUMN_BYTES_MAX = 36
 const INT32_MAX = 0x7fff_ffff
 /** The largest timestamp delta whose zigzag encoding is a safe integer. */
@@ -59,9 +59,9 @@ export class RecordSetBuilder {
   readonly #codec: Compression
   readonly #bytesMax: number
   readonly #timeStepMax: number
-  /** The longest deduplication window among the set's records. */
+  /** The longest deduplication window among the records added so far. */
   #idWindowMs = 0
-  /** The sequence numbers of the scheduled records that this set releases, one per record. */
+  /** The sequence numbers of the scheduled records that this record set releases, one per record. */
   readonly #released = new ByteSink()
   readonly #streamStates = new ByteSink()
   /** Each flow's number in the record set's table of flow names. */
@@ -118,16 +118,16 @@ export class RecordSetBuilder {
     return this.#count
   }
 
-  /** Upper bound for the size of the result. Without compression, it is at most 200 bytes too high. */
+  /** Upper bound for the size of the encoded record set. Without compression, it is at most 200 bytes too high. */
   get byteLength(): number {
     return this.#byteLength
   }
 
   /**
-   * Adds a record.
+   * Adds a record to the record set.
    *
    * @returns false if the set is full, or if the record's time is more than 24 days from that of the previous record
-   *   (unless `anyTimes` is set): call `build`, then add it again
+   * (unless `anyTimes` is set): call `build`, then add it again
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT if the record fits into no set
    */
   add(record: RecordInput): boolean {
@@ -168,8 +168,8 @@ export class RecordSetBuilder {
   }
 
   /**
-   * Like {@link add}, for a scheduled record that is being released.
-   * @param number its number in the partition's schedule
+   * Adds a scheduled record that is being released; otherwise like {@link add}.
+   * @param number its sequence number among the partition's scheduled records
    */
   release(record: RecordInput, number: number): boolean {
     if (!this.add(record)) return false
@@ -179,7 +179,7 @@ export class RecordSetBuilder {
   }
 
   /**
-   * Adds a stream record. A set has only stream records, or none. The caller must ensure that the record fits.
+   * Adds a stream record. A record set has only stream records, or none. The caller must ensure that the record fits.
    *
    * @param state an encoded `StreamState`
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
@@ -192,9 +192,9 @@ export class RecordSetBuilder {
   }
 
   /**
-   * Finishes the set and empties the builder.
+   * Finishes the record set and empties the builder.
    *
-   * @throws INVALID_ARGUMENT if there are no records, since a set needs at least one
+   * @throws INVALID_ARGUMENT if no record was added
    */
   build(codec: Compression = this.#codec): EncodedRecordSet {
     const count = this.#count
@@ -218,7 +218,7 @@ export class RecordSetBuilder {
     return { bytes: bytes.subarray(0, at), count, codec: packed === null ? FrameCodec.none : FrameCodec.zstd }
   }
 
-  /** Removes all records and keeps the memory. */
+  /** Empties the builder, but keeps its buffers for reuse. */
   clear(): void {
     this.#count = 0
     this.#byteLength = FIXED_BYTES_MAX
@@ -241,7 +241,10 @@ export class RecordSetBuilder {
     return value.length
   }
 
-  /** Whether a record fits in the set, counting the backfill of any column that it is the first to need. */
+  /**
+   * Whether a record fits in the record set. If it is the first to use an optional field, such as a key, the
+   * placeholders for earlier records count too.
+   */
   #fits(record: RecordInput, key: Uint8Array | null, contentBytes: number, delta: number): boolean {
     const count = this.#count
     let growth = COLUMN_BYTES_MAX + contentBytes + (key?.length ?? 0) + (record.contentType?.length ?? 0) * 3
@@ -329,7 +332,7 @@ export class RecordSetBuilder {
     for (const header of headers) appendHeader(this.#headers, header)
   }
 
-  /** The content type of the first record is the default of the set. Others are added to a table. */
+  /** The first record's content type is the record set's default. Other content types are dictionary-encoded. */
   #appendContentType(contentType: string): void {
     if (this.#count === 0) this.#contentType = contentType
     if (contentType === this.#contentType) {
@@ -399,9 +402,9 @@ export class RecordSetBuilder {
 }
 
 /**
- * Encodes records as one set.
+ * Encodes records as one record set.
  *
- * @throws RECORD_TOO_LARGE if they do not fit into one set, INVALID_ARGUMENT if there are none
+ * @throws RECORD_TOO_LARGE if they do not fit, INVALID_ARGUMENT if there are none
  */
 export function encodeRecordSet(
   records: readonly RecordInput[],
@@ -413,7 +416,10 @@ export function encodeRecordSet(
   return builder.build()
 }
 
-/** The error for records that must fit into one set, after `add` has returned false for `refused`. */
+/**
+ * Builds the error for records that do not fit into one record set.
+ * @param refused the record that the builder rejected
+ */
 export function fullSetError(builder: RecordSetBuilder, refused?: RecordInput): MillraceError {
   const { count, byteLength } = builder
   if (refused !== undefined && !builder.acceptsTime(refused.createTime)) {

@@ -1,5 +1,6 @@
 /**
- * Reads the flow that each record of a set belongs to. Partitions do this for every set, so no other field is decoded.
+ * Reads the flow that each record of a record set belongs to. Partitions do this for every record set, so no other
+ * field is decoded.
  */
 import { LIMITS } from '../base/limits.ts'
 import type { FlowName } from './record-data.ts'

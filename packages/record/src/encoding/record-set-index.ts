@@ -1,6 +1,6 @@
 /**
- * The index part of a record set, which brokers may read. It is never compressed, and reading it does not open any
- * value.
+ * A record set's index: its keys and metadata, which brokers may read. It is never compressed, and reading it decodes
+ * no value.
  *
  * All lengths and counts are compared with each other before the index is created, so its accessors cannot go out of
  * bounds. Key hashes come from the producer and may be wrong, so code that decides by them must also compare the keys.
@@ -31,7 +31,10 @@ const FIELDS: Readonly<Record<number, { readonly name: string; readonly wire: nu
 
 const EMPTY = new Uint8Array(0)
 
-/** The index part of one record set. All byte fields are views of the set's bytes. */
+/**
+ * A record set's metadata and keys, without its decoded values. All byte fields share memory with the encoded record
+ * set.
+ */
 export class RecordSetIndex {
   readonly count: number
   readonly codec: FrameCodec
@@ -39,20 +42,20 @@ export class RecordSetIndex {
   readonly blockLength: number
   /** The content type of records that do not specify their own. */
   readonly contentType: string
-  /** The value block as it was received, compressed with `codec`. */
+  /** The block with the records' values and headers as it was received, still compressed with `codec`. */
   readonly block: Uint8Array
   /** The concatenated keys of all records. */
   readonly keys: Uint8Array
   /** The hash of each record's key, or null if no record has a key. */
   readonly keyHashes: Uint32Array | null
   readonly #flags: Uint32Array | null
-  /** The start of each key in `keys`, and the end of the last one. */
+  /** The byte position of each key in the concatenated record keys, and the end of the last one. */
   readonly #keyStarts: Uint32Array | null
   readonly #createTimes: Float64Array | null
   readonly #createTime: number
   readonly #dueTimes: readonly number[] | null
   readonly #streamStates: readonly Uint8Array[] | null
-  /** Whether the set has deduplication ids or releases scheduled records: see `recordSetNotes`. */
+  /** Whether the record set has deduplication ids or releases scheduled records: see `recordSetNotes`. */
   readonly hasNotes: boolean
   /** Whether any record belongs to a flow: see `recordSetFlows`. */
   readonly hasFlows: boolean
@@ -103,7 +106,7 @@ export class RecordSetIndex {
     return this.#createTimes === null ? this.#createTime : this.#createTimes[i]!
   }
 
-  /** Whether any record in the set was scheduled. */
+  /** Whether any record in the record set was scheduled. */
   get wasScheduled(): boolean {
     return this.#dueTimes !== null
   }
@@ -113,7 +116,7 @@ export class RecordSetIndex {
     return this.#dueTimes?.[i] || undefined
   }
 
-  /** Whether the set's records belong to streams. Either all do, or none. */
+  /** Whether the record set's records belong to streams. Either all do, or none. */
   get hasStreams(): boolean {
     return this.#streamStates !== null
   }
@@ -181,7 +184,7 @@ export function recordSetHasStreams(bytes: Uint8Array): boolean {
 }
 
 /**
- * Splits the message into its top-level fields, without reading their content. A field that occurs twice is corrupt.
+ * Splits a record set into its top-level protobuf fields, without decoding them. A field that occurs twice is corrupt.
  */
 function readFields(bytes: Uint8Array): RawFields {
   const scalars = new Float64Array(6)
@@ -235,7 +238,7 @@ function checkFields(fields: RawFields): RawFields {
   if (blockLength > LIMITS.recordSetBytesMax) {
     throw corruptBatch('block_length', `${blockLength} is above ${LIMITS.recordSetBytesMax} (recordSetBytesMax)`)
   }
-  // Each record needs at least one byte, in value_lengths.
+  // Each record takes at least one byte of the value block, for the length of its value.
   if (blockLength < count) throw corruptBatch('block_length', `${blockLength} is too short for ${count} records`)
   if (codec === FrameCodec.none && block.length !== blockLength) {
     throw corruptBatch('block_length', `${blockLength} announced, ${block.length} bytes there`)
@@ -255,7 +258,7 @@ function readKeyHashes(bytes: Uint8Array, count: number): Uint32Array | null {
   return hashes
 }
 
-/** Checks that flags, hashes, lengths and keys are consistent. */
+/** Finds where each key of a record set starts, and checks that key flags, hashes, lengths and bytes are consistent. */
 function readKeyStarts(fields: RawFields, flags: Uint32Array | null): Uint32Array | null {
   const { count, keyLengths, keyHashes, keys } = fields
   const anyKey = flags?.some(flag => (flag & RecordFlag.hasKey) !== 0) ?? false

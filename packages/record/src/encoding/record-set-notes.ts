@@ -9,7 +9,7 @@ export interface RecordSetNotes {
   /** Each record's deduplication id, if it has one. Absent if no record does. */
   readonly ids?: readonly (Uint8Array | undefined)[]
   readonly idWindowMs: number
-  /** The sequence numbers of the scheduled records that the set releases. */
+  /** The sequence numbers of the scheduled records that the record set releases. */
   readonly released: readonly number[]
 }
 
@@ -21,7 +21,7 @@ const BLOCK = 15
 
 /**
  * @param bytes an encoded `RecordSet`
- * @returns undefined if the set has no ids and releases no scheduled records, which is the usual case
+ * @returns undefined if it has no record ids and releases no scheduled records, which is the usual case
  * @throws CORRUPT_BATCH
  */
 export function recordSetNotes(bytes: Uint8Array): RecordSetNotes | undefined {

@@ -1,6 +1,7 @@
 /**
- * Reads record sets lazily: the index immediately, the value block when the first value is needed, and a record when it
- * is accessed. Only zstd decompression copies data; all bytes are views of the set or of the decompressed block.
+ * Decodes record sets lazily: metadata and keys immediately, the value block when the first value is needed, and a
+ * record when it is accessed. Only zstd decompression copies data; all bytes are views of the record set or of the
+ * decompressed block.
  */
 import type { FrameCodec } from './frame.ts'
 import type { RecordData, RecordHeader } from './record-data.ts'
@@ -46,7 +47,7 @@ export class RecordSetReader implements Iterable<RecordData> {
     return this.index.scheduledFor(i)
   }
 
-  /** Whether the set may contain control records of streams. */
+  /** Whether the record set may contain control records of streams. */
   get mayHaveControl(): boolean {
     return this.index.hasStreams
   }
@@ -70,9 +71,9 @@ export class RecordSetReader implements Iterable<RecordData> {
   }
 
   /**
-   * The whole record.
+   * Decodes record `i` with all its fields.
    *
-   * @throws RangeError if the set has no record `i`; CORRUPT_BATCH if the value block is not valid
+   * @throws RangeError if the record set has no record `i`; CORRUPT_BATCH if the value block is not valid
    */
   record(i: number): RecordData {
     if (!(i >= 0 && i < this.count)) throw new RangeError(`record ${i} of a set of ${this.count}`)

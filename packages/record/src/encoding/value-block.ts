@@ -21,13 +21,13 @@ const FIELDS: Readonly<Record<number, string>> = {
   15: 'values',
 }
 
-/** An opened value block. Its methods return views of its bytes. */
+/** The decompressed values and headers of a record set. Methods return their bytes without copying. */
 export class ValueBlock {
   readonly #values: Uint8Array
   readonly #valueStarts: Uint32Array
   readonly #block: Uint8Array
   readonly #headers: readonly number[]
-  /** Number of the first header of each record; null if no record has headers. */
+  /** Index of each record's first header in the list of all record headers; null if no record has headers. */
   readonly #headerStarts: Uint32Array | null
   readonly #typeIndexes: Uint32Array | null
   readonly #types: readonly string[]
@@ -95,7 +95,10 @@ function unpack(index: RecordSetIndex): Uint8Array {
 interface Parts {
   valueLengths: Uint8Array
   headerCounts: Uint8Array
-  /** The position of each header's length prefix. Views would be too slow, since a block may have a million headers. */
+  /**
+   * The byte position of each record header's length prefix. Subarrays would be too slow, since a record set may have a
+   * million headers.
+   */
   headers: number[]
   contentTypeIndexes: Uint8Array
   contentTypes: Uint8Array[]
@@ -137,7 +140,9 @@ function readParts(block: Uint8Array): Parts {
   }
 }
 
-/** Converts lengths to the start of each item, plus the end of the last one. The lengths must add up to `total`. */
+/**
+ * Converts per-record lengths to start positions (prefix sums), plus the final end. The lengths must add up to `total`.
+ */
 function starts(packed: Uint8Array, count: number, total: number, field: string): Uint32Array {
   const lengths = readPacked(packed, count, field)
   const result = new Uint32Array(count + 1)

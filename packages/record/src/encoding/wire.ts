@@ -40,7 +40,7 @@ export class ByteSink {
     if (needed > this.bytes.length) this.#grow(needed)
   }
 
-  /** The slow path, kept separate because `reserve` runs for every number written. */
+  /** Enlarges the buffer. This slow path is separate because the capacity check runs for every number written. */
   #grow(needed: number): void {
     const capacity = Math.max(needed, this.bytes.length * 2)
     const isKept = capacity <= SINK_BYTES_KEPT
@@ -81,7 +81,7 @@ export class ByteSink {
     const { length } = bytes
     this.reserve(length)
     const { bytes: target, length: at } = this
-    // For short arrays, a loop is faster than a call of `set`.
+    // For short arrays, a loop is faster than `Uint8Array.set`.
     if (length <= 16) for (let i = 0; i < length; i++) target[at + i] = bytes[i]!
     else target.set(bytes, at)
     this.length = at + length
@@ -96,13 +96,16 @@ export class ByteSink {
     return this.length - start
   }
 
-  /** The written bytes, as a view. */
+  /** The bytes written to the buffer so far, without copying them. */
   view(): Uint8Array {
     return this.bytes.subarray(0, this.length)
   }
 }
 
-/** Writes `text` if it is ASCII; otherwise returns −1. */
+/**
+ * Copies ASCII text into `target`.
+ * @returns the number of bytes, or −1 if the text is not ASCII
+ */
 function writeAscii(target: Uint8Array, at: number, text: string): number {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i)
@@ -155,7 +158,7 @@ export function corruptBatch(field: string, why: string): MillraceError {
   return new MillraceError('CORRUPT_BATCH', `record set: ${field}: ${why}`, { details: { field } })
 }
 
-/** Reads one message. Positions refer to `bytes`, and nothing is copied. */
+/** Reads one protobuf message without copying. Positions are indexes into `bytes`. */
 export class WireReader {
   readonly bytes: Uint8Array
   at: number
@@ -193,7 +196,7 @@ export class WireReader {
     return value
   }
 
-  /** The bytes of a length-delimited field, as a view. */
+  /** Reads a length-delimited protobuf field without copying its bytes. */
   lengthDelimited(field: string): Uint8Array {
     const start = this.skipDelimited(field)
     return this.bytes.subarray(start, this.at)

@@ -12,15 +12,15 @@ export interface DataRange extends OffsetRange {
 /** One page of a partition's control record offsets, ascending and below `nextOffset`. */
 export interface ControlPage {
   readonly offsets: readonly number[]
-  /** The gaps that compaction has left in this page, as flattened [first, end) offset pairs. */
+  /** The gaps that compaction has left in the scanned offset range, as flattened [first, end) offset pairs. */
   readonly gapBounds?: readonly number[]
   readonly nextOffset: number
 }
 
-/** The queries that the search sends to partition leaders. */
+/** The queries that the search for a topic's newest records sends to partition leaders. */
 export interface OffsetQueries {
   readonly offsetsAt: OffsetsAt
-  /** Lists the control records in [from, end). The page may stop early, but must advance past `from`. */
+  /** Lists the control records at offsets [from, end). May stop early, but must advance past `from`. */
   readonly controlIn: (partition: number, from: number, end: number) => Promise<ControlPage>
 }
 
@@ -57,7 +57,9 @@ export async function newestData(
   return ranks.map((rank, i) => windows[i]!.offsetOf(rank))
 }
 
-/** A window at the end of one partition. An offset's rank is the number of data records before it in the window. */
+/**
+ * An offset range at the end of one partition. An offset's rank is the number of data records before it in that range.
+ */
 class DataWindow {
   readonly #range: DataRange
   #start: number
@@ -91,7 +93,7 @@ class DataWindow {
     return rank
   }
 
-  /** The offset of the window's `rank`-th data record, or the partition's end if there is none. */
+  /** The offset of the `rank`-th data record in this offset range, or the partition's end if there is none. */
   offsetOf(rank: number): number {
     let offset = this.#start + rank
     for (const [first, end] of this.#skipped) if (first <= offset) offset += end - first

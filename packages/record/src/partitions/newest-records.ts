@@ -13,18 +13,20 @@ export interface OffsetRange {
 }
 
 /**
- * For each range, returns the offset of the first record that was appended at `timeMs` (milliseconds since 1970) or
+ * For each partition, returns the offset of the first record that was appended at `timeMs` (milliseconds since 1970) or
  * later.
  */
 export type OffsetsAt = (timeMs: number) => Promise<readonly number[]>
 
-/** The first step of the search backwards in time. Each further step is `STEP_FACTOR` times longer. */
+/**
+ * How far back in time the search for the newest records first probes. Each further jump is `STEP_FACTOR` times longer.
+ */
 const STEP_MS = 1_000
 const STEP_FACTOR = 8
 
 /**
- * Returns, for each range, the offset where the newest `count` records begin. Records of the same millisecond are
- * equally new; if only some of them fit, those in later partitions are kept.
+ * Returns, for each partition's offset range, where the newest `count` records of all partitions begin. Records of the
+ * same millisecond are equally new; if only some of them fit, those in later partitions are kept.
  */
 export async function newestRecords(
   ranges: readonly OffsetRange[],

@@ -4,21 +4,25 @@ import { LIMITS } from '../base/limits.ts'
 
 export class OpenCalls {
   readonly caller: Uint8Array = crypto.getRandomValues(new Uint8Array(16))
-  /** Numbers of the pending calls, in ascending order. */
+  /** Sequence numbers of the pending `appendAll` calls, in ascending order. */
   readonly #open = new Set<number>()
   #next = 1
 
-  /** The lowest call number that may still be retried. */
+  /** The lowest sequence number of an `appendAll` call that may still be retried. */
   get openFrom(): number {
     return this.#open.values().next().value ?? this.#next
   }
 
-  /** Whether the oldest call has to end before another one begins. */
+  /** Whether the oldest pending `appendAll` call has to end before another one begins. */
   get isFull(): boolean {
     return this.#next - this.openFrom >= LIMITS.openCallsMax
   }
 
-  /** @returns the number of a new call. @throws THROTTLED while {@link isFull} */
+  /**
+   * Registers an `appendAll` call.
+   * @returns its sequence number
+   * @throws THROTTLED if the oldest pending call must end first
+   */
   begin(): number {
     if (this.isFull)
       throw new MillraceError(
@@ -29,7 +33,7 @@ export class OpenCalls {
     return this.#next++
   }
 
-  /** Marks a call as completed or abandoned. */
+  /** Marks an `appendAll` call as completed or abandoned. */
   end(number: number): void {
     this.#open.delete(number)
   }

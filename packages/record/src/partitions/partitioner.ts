@@ -17,7 +17,7 @@ export function keyHash(key: Uint8Array): number {
   return key.length <= SHORT_KEY_BYTES ? shortCrc32(key) : crc32(key)
 }
 
-/** For shorter keys, a loop here is faster than a call into native code. */
+/** Up to this key length, computing the CRC in JavaScript is faster than a call into native code. */
 const SHORT_KEY_BYTES = 32
 
 /**
@@ -35,7 +35,7 @@ export function partitionOf(hash: number, partitions: number): number {
       `partitions: ${partitions} is not in 1 to ${LIMITS.partitionsPerTopicMax} (partitionsPerTopicMax)`,
     )
   }
-  // The result is exact: the product of 32 bits and 11 bits is below 2^53.
+  // The result is exact: a 32-bit hash times an 11-bit partition count is below 2^53.
   return Math.floor((fmix32(hash) * partitions) / 0x1_0000_0000)
 }
 

@@ -13,7 +13,7 @@
  */
 import { FIRST_TIMELINE } from './timeline.ts'
 
-/** Matches a partition number with its colon, or an offset. */
+/** Matches a partition number with its colon, or an offset, in a reader position such as `0:13,1:5`. */
 const NUMBER = /(\d+)(:?)/g
 const PARTITION_DIGITS = 4
 const OFFSET_DIGITS = 16

@@ -8,7 +8,7 @@ export const FIRST_TIMELINE = 0
 
 /** The beginning of a later timeline in one partition. Lists of these are in the order of the restores. */
 export interface TimelineStart {
-  /** An unsigned 32-bit number other than {@link FIRST_TIMELINE}. Ids have no order. */
+  /** The timeline's id: an unsigned 32-bit number other than {@link FIRST_TIMELINE}. Ids have no order. */
   readonly id: number
   /** The partition's next offset at the restore. */
   readonly offset: number

@@ -10,7 +10,7 @@ export function zstdCompress(bytes: Uint8Array): Uint8Array {
   return zlib.zstdCompressSync(bytes)
 }
 
-/** Throws instead of returning more than `lengthMax` bytes. */
+/** Decompresses zstd data. Throws if the result would exceed `lengthMax` bytes. */
 export function zstdDecompress(bytes: Uint8Array, lengthMax: number): Uint8Array {
   if (!zstdSupported) throw zstdUnsupported()
   return zlib.zstdDecompressSync(bytes, { maxOutputLength: Math.max(lengthMax, 1) })

@@ -11,7 +11,10 @@ export interface Account {
   readonly username: string
   /** The account's grants. Empty if the token matches no rule in the OpenID provider's `permissions` setting. */
   readonly grants: readonly GrantInfo[]
-  /** If there are no grants, describes the token's values for the claims that `permissions` tests. Otherwise ''. */
+  /**
+   * Explains why an account has no grants: the token's values of the claims that the `permissions` setting tests. Empty
+   * if it has grants.
+   */
   readonly mismatch: string
   readonly limits: IdentityInfo['limits']
   /** The claim `exp`, in milliseconds since 1970. */
@@ -40,7 +43,7 @@ export interface ProviderState {
   readonly keys: number
   /** Start of the provider's outage in Unix milliseconds. Undefined while it is reachable. */
   readonly awaySinceMs: number | undefined
-  /** Why the last key fetch failed; '' while the provider is reachable. */
+  /** Why the last fetch of signing keys failed; '' while the OpenID provider is reachable. */
   readonly reason: string
   /** Hash of the provider's authorisation settings, which should be equal on all nodes. */
   readonly digest: string
@@ -48,7 +51,7 @@ export interface ProviderState {
 
 /** Read-only view of the OpenID providers for handlers. */
 export interface ProvidersView {
-  /** Undefined where no provider has a `clientId`. */
+  /** OpenID sign-in settings. Undefined if no provider has a `clientId`. */
   readonly signIn: SignIn | undefined
   states(): readonly ProviderState[]
   /** The accounts whose tokens this node has verified recently. */

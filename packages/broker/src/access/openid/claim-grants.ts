@@ -8,7 +8,7 @@ const SPACED_CLAIMS: ReadonlySet<string> = new Set(['scope', 'scp'])
 const VALUES_BYTES_MAX = 120
 const MISMATCH_BYTES_MAX = 400
 
-/** Collects the grants of all permission lines that match the claims. */
+/** Collects the grants of all permission rules that match a token's claims. */
 export function grantsFor(lines: readonly PermissionLine[], claims: object): readonly GrantInfo[] {
   const fits = ([path, patterns]: [string, readonly string[]]): boolean =>
     valuesOf(claims, path).some(value => patterns.some(pattern => matches(pattern, value)))
@@ -16,7 +16,7 @@ export function grantsFor(lines: readonly PermissionLine[], claims: object): rea
 }
 
 /**
- * Explains why a token matches no permission line. Shows the token's values of the tested claims, never the expected
+ * Explains why a token matches no permission rule. Shows the token's values of the tested claims, never the expected
  * values.
  */
 export function mismatchOf(lines: readonly PermissionLine[], claims: object): string {

@@ -26,7 +26,10 @@ export class KeyCache {
     }
   }
 
-  /** Saves changed keys in the background. A failed write is retried on the next call. */
+  /**
+   * Saves an OpenID provider's signing keys in the background if they changed. A failed write is retried on the next
+   * call.
+   */
   keep(issuer: string, keys: readonly SigningKey[]): void {
     const keySet = { keys: keys.map(({ jwk }) => jwk) }
     this.#kept = this.#kept.then(async before => {

@@ -18,7 +18,7 @@ export interface KeysOptions {
 }
 
 export interface KeysTiming {
-  /** Minimum interval between key fetches, however many unknown keys callers present. */
+  /** Minimum interval between fetches of signing keys, however many tokens with unknown keys callers present. */
   readonly pauseMs: number
   readonly answerMs: number
   /** Interval between key fetches while the provider is unreachable. */
@@ -37,12 +37,12 @@ export class ProviderKeys {
   #origins: readonly string[] = []
   #awaySinceMs: number | undefined
   #warned = { reason: '', atMs: 0 }
-  /** The latest key fetch, and the one queued behind it. Neither rejects. */
+  /** The latest fetch of signing keys, and the one queued behind it. Neither rejects. */
   #current: Promise<void> = Promise.resolve()
   #next: Promise<void> | undefined
   #fetchedMs = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
-  /** Resolves when the first key fetch has succeeded or failed. */
+  /** Resolves when the first fetch of signing keys has succeeded or failed. */
   readonly started: Promise<void>
 
   constructor(options: KeysOptions) {
@@ -64,7 +64,7 @@ export class ProviderKeys {
     return this.#awaySinceMs
   }
 
-  /** Why the last fetch has failed; '' if it has not. */
+  /** Why the last fetch of signing keys failed; '' if it succeeded. */
   get reason(): string {
     return this.#warned.reason
   }
@@ -81,7 +81,7 @@ export class ProviderKeys {
     return this.#next
   }
 
-  /** Stops fetching and caching keys. */
+  /** Stops fetching and caching the OpenID provider's signing keys. */
   close(): void {
     this.#closed.abort()
     clearTimeout(this.#timer)

@@ -30,7 +30,7 @@ export interface NoAccount {
 interface Provider {
   readonly config: ProviderConfig
   readonly keys: ProviderKeys
-  /** Number of calls waiting for a key fetch. */
+  /** Number of calls waiting for the provider's signing keys to be fetched. */
   waiting: number
 }
 
@@ -136,7 +136,7 @@ export class Providers implements ProvidersView {
     }))
   }
 
-  /** Stops fetching keys. Resolves when pending writes to the key cache have finished. */
+  /** Stops fetching OpenID signing keys. Resolves when pending writes to the key cache have finished. */
   close(): Promise<void> {
     for (const { keys } of this.#providers.values()) keys.close()
     return this.#kept.settled()

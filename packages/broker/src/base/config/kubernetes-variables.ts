@@ -10,7 +10,7 @@ const HOST = '_SERVICE_HOST'
 /** Suffixes that Kubernetes appends to a Service's name to form its environment variables. */
 const SERVICE_SUFFIX =
   /^(?:_SERVICE_HOST|_SERVICE_PORT(?:_[A-Z0-9_]+)?|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)$/
-/** Users also write `_PORT` variables, so only a value such as `tcp://…` marks one as set by Kubernetes. */
+/** Users also set `*_PORT` environment variables, so only a value such as `tcp://…` shows that Kubernetes set one. */
 const FIRST_PORT = { suffix: '_PORT', value: /^(?:tcp|udp|sctp):\/\// }
 
 /** Names of the variables that Kubernetes set for Services. */

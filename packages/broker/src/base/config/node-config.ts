@@ -64,7 +64,7 @@ export interface ProviderConfig {
   readonly ca?: string | undefined
   /** URL of the provider's signing keys (JWKS). Default: taken from its discovery document. */
   readonly keysUrl?: string | undefined
-  /** File with a token that is sent to `keysUrl`. */
+  /** File with a bearer token that is sent when fetching the provider's signing keys from `keysUrl`. */
   readonly bearerFile?: string | undefined
   /** Allows `http://` for hosts other than loopback. */
   readonly plaintext: boolean

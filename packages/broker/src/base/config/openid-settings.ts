@@ -88,7 +88,8 @@ const claimName: Schema = v.custom(
 const WHEN_RULE = "must be a map of claims and their values, such as { groups: operators }; { sub: '*' } is everybody"
 
 /**
- * Avoids `v.record`, which silently drops some keys. A permission line would then match more accounts than intended.
+ * Avoids valibot's `record` schema, which silently drops some keys. A permission rule would then match more accounts
+ * than intended.
  */
 const when: Schema = v.pipe(
   v.custom<object>(value => typeof value === 'object' && value !== null && !Array.isArray(value), WHEN_RULE),

@@ -32,7 +32,7 @@ export const boolean: Schema = v.union(
   'must be true or false',
 )
 
-/** A list; a string is split at commas. */
+/** Schema of a list setting, which also accepts a comma-separated string. */
 export function list(item: v.GenericSchema<string, string>): Schema {
   return v.pipe(
     v.union([v.pipe(v.string(), v.transform(parts)), v.array(v.unknown())], 'must be a list, or text with commas'),

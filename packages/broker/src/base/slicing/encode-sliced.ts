@@ -20,9 +20,12 @@ export type Encoding = 'binary' | 'json'
 /** Protobuf JSON options. Default values are emitted, so that offset 0 appears as 0 instead of being omitted. */
 export const JSON_OPTIONS = { ignoreUnknownFields: false, alwaysEmitImplicit: true } as const
 
-/** Bytes encoded in one step; also the size of the chunks that small parts are joined into. */
+/**
+ * Bytes of a message that are encoded between two yields; also the size up to which small output buffers are
+ * concatenated.
+ */
 const PIECE_BYTES = 16_384
-/** Estimated overhead of a field, in addition to its text or bytes. */
+/** Estimated encoding overhead of a protobuf field, in addition to its text or bytes. */
 const FIELD_BYTES = 8
 
 /** Whether a message, or its JSON, is too large to convert in one synchronous step. */
@@ -40,7 +43,7 @@ function budgetAfter(value: unknown, budget: number): number {
   return left
 }
 
-/** Consecutive chunks of an encoding. Small parts are joined; large ones are kept by reference. */
+/** Collects the output buffers of an encoder. Small buffers are concatenated; large ones are kept by reference. */
 export class Chunks {
   bytes = 0
   readonly #chunks: Uint8Array[] = []

@@ -31,7 +31,7 @@ export function* findJsonFault(text: string): Steps<string | undefined> {
   return grammar.expected === 'the end' ? undefined : fault(`expected ${grammar.expected}`)
 }
 
-/** The string, number or literal that begins at `at`, or else one character. */
+/** The JSON token at index `at`: a string, number or literal, or else one character. */
 function tokenAt(text: string, at: number): string {
   if (text[at] === '"') return text.slice(at, stringEnd(text, at) + 1)
   SCALAR.lastIndex = at

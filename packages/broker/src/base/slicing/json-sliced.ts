@@ -1,13 +1,13 @@
 /** Parses request JSON incrementally: `JSON.parse` blocks for a tenth of a second on megabytes of small values. */
 import type { Steps } from './run-sliced.ts'
 
-/** Characters parsed in one step. */
+/** Characters of JSON parsed between two yields. */
 const PIECE = 16_384
-/** Maximum nesting of JSON values too long to parse in one step. Each nesting level rescans the text. */
+/** Maximum nesting of JSON values that are too long to parse without yielding. Each nesting level rescans the text. */
 const DEPTH_MAX = 8
 /**
- * Maximum members of a JSON object too long to parse in one step. No valid request has more, and enumerating them is
- * slow.
+ * Maximum keys of a JSON object that is too long to parse without yielding. No valid request has more, and enumerating
+ * them is slow.
  */
 const MEMBERS_MAX = 4_096
 

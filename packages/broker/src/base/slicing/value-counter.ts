@@ -1,4 +1,7 @@
-/** Counts the values in a protobuf message without decoding it, because two bytes can decode to a whole object. */
+/**
+ * Counts the fields and list items in a protobuf message without decoding it, because two bytes can decode to a whole
+ * object.
+ */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
@@ -13,7 +16,7 @@ export function fieldOf(type: DescMessage, number: number): DescField | undefine
   return fields.get(number)
 }
 
-/** Counts the fields and items of a binary message, a part at a time. */
+/** Incrementally counts the fields and list items of an encoded protobuf message. */
 export class ValueCounter {
   values = 0
   readonly #bytes: Uint8Array
@@ -28,7 +31,7 @@ export class ValueCounter {
   }
 
   /**
-   * Counts up to `more` further values.
+   * Counts up to `more` further fields and list items.
    * @returns whether the end of the message was reached
    * @throws Error for malformed protobuf
    */

@@ -6,7 +6,7 @@ import { shortenedValues } from './shortened.ts'
 /** Text budget of a 1 KB log line. The remainder is for field names, numbers, the timestamp and the message. */
 const TEXT_BYTES_MAX = 680
 const PERIOD_MS = 10_000
-/** Maximum warnings per period: for all unauthenticated callers together, and for each identity. */
+/** Maximum logged warnings per 10 s: for all unauthenticated callers together, and for each identity. */
 const UNAUTHENTICATED_LINES_MAX = 50
 const IDENTITY_LINES_MAX = 500
 

@@ -39,7 +39,7 @@ export function http2Options(streamsPerConnectionMax: number): ServerOptions {
   return {
     maxDeflateDynamicTableSize: 4_096,
     maxSettings: 32,
-    // Node expects this option in megabytes.
+    // Node.js expects `maxSessionMemory` in megabytes.
     maxSessionMemory: Math.ceil(sessionBytesMax(streamsPerConnectionMax) / 1_000_000),
     maxHeaderListPairs: 128,
     maxOutstandingPings: 10,

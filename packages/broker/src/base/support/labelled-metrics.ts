@@ -6,7 +6,7 @@ export interface LabelledMetric<T> {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
-  /** Returns the metric's value for a row, or undefined to omit the sample. */
+  /** Returns the metric's value for one labelled object, or undefined to omit the sample. */
   readonly read: (row: T) => number | undefined
 }
 

@@ -3,7 +3,7 @@
  * Renders itself in Prometheus' text format, to be appended to the registry's page.
  */
 
-/** Upper bounds in seconds: 0.1 ms to 10 s, roughly three per decade. */
+/** Upper bounds of the histogram buckets, in seconds: 0.1 ms to 10 s, roughly three per decade. */
 const BOUNDS: readonly number[] = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ]
@@ -11,7 +11,7 @@ const BOUNDS: readonly number[] = [
 export class LatencyHistogram {
   readonly name: string
   readonly help: string
-  /** One count per bound, and one for values above the last bound. Not cumulative. */
+  /** One count per histogram bucket, and one for values above the last bucket. Not cumulative. */
   readonly #counts = new Float64Array(BOUNDS.length + 1)
   #sum = 0
 

@@ -1,6 +1,6 @@
 /** Estimates the size of a decoded message without encoding it. */
 
-/** Estimated overhead of each field and each list item. */
+/** Estimated overhead of each field and each list item of a decoded message. */
 const VALUE_BYTES = 16
 
 export function messageBytes(value: unknown): number {

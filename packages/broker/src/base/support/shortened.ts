@@ -22,7 +22,7 @@ export function shortened(text: string, bytesMax: number): string {
   return ''
 }
 
-/** Shortens the longest texts among the values, so that all of them together have at most `bytesMax` bytes. */
+/** Truncates an object's longest string values, so that all its strings together have at most `bytesMax` bytes. */
 export function shortenedValues<T>(
   values: Readonly<Record<string, T>>,
   bytesMax: number,
@@ -33,7 +33,7 @@ export function shortenedValues<T>(
   const result: Record<string, T | string> = { ...values }
   let leftBytes = bytesMax
   for (const [at, { name, text }] of texts.entries()) {
-    // Budget that a short text leaves unused goes to the longer ones.
+    // Bytes that a short string leaves unused of the size limit go to the longer strings.
     const short = shortened(text, Math.floor(leftBytes / (texts.length - at)))
     result[name] = short
     leftBytes -= jsonBytes(short)

@@ -19,7 +19,7 @@ export type StartErrorCode =
   | 'DISK_FULL'
   /** `serve` on a folder for which `init` was not run, or did not finish. */
   | 'FOLDER_EMPTY'
-  /** `init` on a folder that holds more than an interrupted `init` of the same node. */
+  /** `init` ran on a data folder that contains more than the leftovers of this node's interrupted `init`. */
   | 'FOLDER_NOT_EMPTY'
   /**
    * `serve` would bootstrap a cluster that already exists: either without this node, or this node has lost its data

@@ -37,19 +37,19 @@ const KIND_OF_BYTE: readonly Kind[] = Array.from(
   (_, byte) => KINDS[String.fromCharCode(byte)] ?? 'scalar',
 )
 
-/** Whether a record ends before or after the current byte. */
+/** Whether a JSON record ends before or after the byte being parsed. */
 type End = 'before' | 'after'
 
 export class JsonItems implements Splitter {
   readonly #recordBytesMax: number
   /** Byte value of the outermost opening bracket. */
   #outermost = 0
-  /** Number of open brackets. */
+  /** Number of open JSON arrays and objects. */
   #depth = 0
   #inString = false
   #isEscaped = false
   #inScalar = false
-  /** The kind of the last token, which decides what may follow. */
+  /** The kind of the last JSON token, which decides what may follow. */
   #last: 'opening' | 'value' | 'separator' = 'opening'
   readonly #unfinished = new UnfinishedRecord()
   #count = 0
@@ -58,12 +58,15 @@ export class JsonItems implements Splitter {
     this.#recordBytesMax = recordBytesMax
   }
 
-  /** Whether a value has begun and is not complete. */
+  /** Whether a top-level JSON array or object has begun and is not complete. */
   get isOpen(): boolean {
     return this.#depth > 0
   }
 
-  /** @param records receives the completed records; omit it to only update {@link isOpen} */
+  /**
+   * Parses more JSON text.
+   * @param records receives the completed records; omit it to only track whether a JSON value is unfinished
+   */
   push(bytes: Uint8Array, records?: Buffer[]): void {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     /** Index in the chunk at which the unfinished record starts. */
@@ -103,7 +106,7 @@ export class JsonItems implements Splitter {
     return byte !== ARRAY
   }
 
-  /** Handles a byte of a value, outside of strings. */
+  /** Parses one byte of a JSON value, outside of strings. */
   #take(byte: number): End | undefined {
     const kind = KIND_OF_BYTE[byte]!
     if (kind === 'scalar' && this.#inScalar) return undefined
@@ -136,7 +139,7 @@ export class JsonItems implements Splitter {
     return undefined
   }
 
-  /** Index of the closing quote, or the length of the chunk. */
+  /** Index of the JSON string's closing quote, or the buffer's length if the string continues beyond it. */
   #stringEnd(chunk: Buffer, from: number): number {
     // Hot loop: most bytes are inside strings, so avoid writing a property per byte.
     let i = this.#isEscaped ? from + 1 : from

@@ -4,7 +4,10 @@ import { TextError } from './text-error.ts'
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** The parsed value. @throws TextError with the reason, and with the likely encoding where the bytes are not UTF-8 */
+/**
+ * Parses UTF-8 bytes as JSON.
+ * @throws TextError with the reason, and with the likely encoding if the bytes are not UTF-8
+ */
 export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(decodeUtf8(bytes))

@@ -14,7 +14,8 @@ const WIDE: readonly { readonly name: string; readonly text: RegExp; readonly by
   { name: 'shift_jis', text: /[ぁ-ん]/ },
   { name: 'euc-jp', text: /[ぁ-ん]/ },
   { name: 'euc-kr', text: /[가-힣]{2}/, bytes: /^(?:[\0-\x7f]|[\xa1-\xc8][\xa1-\xfe])*$/ },
-  // Match only the common characters in the first half of the GB table: other languages resemble the second half.
+  // Match only the common Chinese characters in the first half of the GB2312 range: text in other languages resembles
+  // the second half.
   { name: 'gb18030', text: /\p{Script=Han}{2}/u, bytes: /^(?:[\0-\x7f]|[\xa1-\xd7][\xa1-\xfe])*$/ },
   { name: 'big5', text: /\p{Script=Han}{2}/u, bytes: /^(?:[\0-\x7f]|[\xa1-\xc6][\x40-\x7e\xa1-\xfe])*$/ },
 ]

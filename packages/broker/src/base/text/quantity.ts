@@ -6,7 +6,7 @@ import type { NumberField } from '@millrace/record'
 
 export interface QuantityRange {
   readonly kind: NumberField['kind']
-  /** Lower bound, default 0. Both bounds are inclusive. */
+  /** Smallest allowed value, default 0. `min` and `max` are both inclusive. */
   readonly min?: number
   readonly max?: number | undefined
   readonly fractions?: true | undefined
@@ -63,12 +63,12 @@ export function parseDuration(text: string | number): number | undefined {
   return parse(text, 'duration')
 }
 
-/** The shortest exact form: 134217728 is `128MiB`. */
+/** Formats a byte size in its shortest exact form: 134217728 is `128MiB`. */
 export function formatSize(bytes: number): string {
   return format(bytes, ['TiB', 'GiB', 'MiB', 'KiB'], SIZE_UNITS, 'B')
 }
 
-/** The shortest exact form: 604800000 is `7d`. */
+/** Formats a duration in its shortest exact form: 604800000 is `7d`. */
 export function formatDuration(ms: number): string {
   return format(ms, ['d', 'h', 'm', 's'], DURATION_UNITS, 'ms')
 }

@@ -29,7 +29,7 @@ function renderKey(key: Uint8Array | null): string {
   return text === undefined ? `"key":"${base64(key)}","keyEncoding":"base64"` : `"key":${JSON.stringify(text)}`
 }
 
-/** Renders the JSON members that describe a record's value. */
+/** Renders the JSON fields that describe a record's value. */
 export function renderValue({
   value,
   contentType,
@@ -60,7 +60,7 @@ function decodeText(bytes: Uint8Array): string | undefined {
   try {
     return strictUtf8.decode(bytes)
   } catch {
-    return undefined // Not UTF-8: shown as base64.
+    return undefined // Bytes that are not UTF-8 are shown as base64.
   }
 }
 

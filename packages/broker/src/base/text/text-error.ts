@@ -4,7 +4,7 @@ interface TextErrorOptions {
   readonly cause?: unknown
   /** Number of the invalid record, from 1. */
   readonly record?: number
-  /** The likely encoding, where the encoding is the problem. */
+  /** The input's likely character encoding, if a wrong encoding caused the error. */
   readonly encoding?: string | undefined
 }
 
@@ -12,7 +12,7 @@ export class TextError extends Error {
   readonly record: number | undefined
   readonly encoding: string | undefined
 
-  /** @param message begins with a verb: `is not JSON: …` */
+  /** @param message begins with a verb, because callers prefix the input's name: `is not JSON: …` */
   constructor(message: string, { cause, record, encoding }: TextErrorOptions = {}) {
     super(message, { cause })
     this.name = 'TextError'

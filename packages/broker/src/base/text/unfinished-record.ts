@@ -1,4 +1,4 @@
-/** The chunks of a record that is not complete yet. */
+/** Buffers the input bytes of a record until its end arrives. */
 import { TextError } from './text-error.ts'
 
 /** Bounds the number of buffers of a record that arrives byte by byte. */
@@ -22,7 +22,7 @@ export class UnfinishedRecord {
     return this.#pieces.some(piece => piece.includes(byte))
   }
 
-  /** Returns the complete record, ended by `last`, and starts over. */
+  /** Returns the buffered record with its final bytes `last` appended, and clears the buffer. */
   take(last: Buffer = Buffer.of()): Buffer {
     if (this.#pieces.length === 0) return last
     const all = Buffer.concat([...this.#pieces, last])

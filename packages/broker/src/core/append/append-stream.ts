@@ -29,7 +29,10 @@ import { notLeader } from '../cluster/not-leader.ts'
 import { appendedMessage } from './appended-message.ts'
 import { appendCounted, checkBatch, checkSupported, scheduleCounted } from './partition-append.ts'
 
-/** Counted for each batch in addition to its payload, so that many tiny batches are bounded, too. */
+/**
+ * Bytes that each batch counts towards the in-flight limit in addition to its payload, so that many tiny batches are
+ * bounded, too.
+ */
 const BATCH_OVERHEAD_BYTES = 512
 /** Estimated memory of one decoded key condition. */
 const CONDITION_BYTES = 64

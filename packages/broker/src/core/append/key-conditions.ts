@@ -8,7 +8,7 @@ import {
 import { MillraceError } from '@millrace/record'
 import type { KeyCondition } from '@millrace/topics'
 
-/** Value of a condition's `after` that requires the key to have no record. */
+/** The `after` offset with which a conditional append requires that its key has no record at all. */
 export const NO_RECORD = -1
 
 /**
@@ -66,7 +66,8 @@ export function withShortLists(error: unknown): unknown {
   const { code, message, details } = error
   const lists = LISTS.filter(name => name in details).map(name => ({ name, text: String(details[name]) }))
   if (lists.reduce((sum, { text }) => sum + text.length, 0) <= LIST_CHARS_MAX) return error
-  // No more items than characters can fit, so stop splitting each list after that many items.
+  // Each element of a comma-separated list takes at least one character, so the character limit also bounds the
+  // elements worth splitting off.
   const items = lists.map(({ text }) => text.split(',', LIST_CHARS_MAX))
   const charsAt = (at: number): number => items.reduce((sum, list) => sum + (list[at]?.length ?? 0) + 1, 0)
   let count = 0

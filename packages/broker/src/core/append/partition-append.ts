@@ -38,7 +38,7 @@ import { conditionsOf, withShortLists } from './key-conditions.ts'
 
 export interface BatchParts {
   readonly payload: Uint8Array
-  /** Nothing else uses the memory around the payload, so its frame may be built there. */
+  /** Whether the buffer around the payload is otherwise unused, so that the frame may be built in place. */
   readonly payloadOwned?: boolean
   /** Checksum from the client, if the request has one. */
   readonly payloadCrc?: number
@@ -159,7 +159,10 @@ function checkIndex(index: RecordSetIndex, { count, codec }: BatchParts): void {
   }
 }
 
-/** Lengths, tags and headers of one record in a value block: at most 64 headers of about 20 bytes. */
+/**
+ * Upper bound on one record's encoding overhead in a value block: lengths, tags, and at most 64 headers of about 20
+ * bytes.
+ */
 const VALUE_BLOCK_OVERHEAD_BYTES = 4_096
 
 function producerPosition(wire: WireProducer | undefined): ProducerPosition | undefined {

@@ -1,7 +1,7 @@
 /** The limits of lists and texts in the core's requests. Features declare theirs in the same form. */
 import { LIMITS } from '@millrace/record'
 
-/** Size limits for request fields. Both tables are keyed by `Message.field`. */
+/** Size limits for the lists and strings in requests, keyed by `Message.field`. */
 export interface RequestLimits {
   /**
    * Maximum items in a list or map field. A string names an entry of `LIMITS`; exceeding that gives RECORD_TOO_LARGE.

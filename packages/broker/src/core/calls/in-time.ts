@@ -20,7 +20,10 @@ export async function inTime<T>(work: Promise<T>, cutoffs: readonly Cutoff[]): P
   }
 }
 
-/** @returns a function that disarms the cutoff */
+/**
+ * Calls `fire` at the deadline or on abort.
+ * @returns a function that removes the timer or listener
+ */
 function arm(cutoff: Cutoff, fire: () => void): () => void {
   if ('deadline' in cutoff) {
     const timer = setTimeout(fire, Math.max(1, cutoff.deadline - performance.now()))
@@ -35,7 +38,10 @@ function arm(cutoff: Cutoff, fire: () => void): () => void {
 /** Margin before the deadline, so that the response reaches a forwarding node before that node times out. */
 const ANSWER_MS = 100
 
-/** Cutoffs for a mutating call: APPEND_TIMEOUT at its deadline, CANCELLED when its caller disconnects. */
+/**
+ * The errors that end the wait for a mutating call: APPEND_TIMEOUT at its deadline, CANCELLED when its caller
+ * disconnects.
+ */
 export function cutoffsOf({ deadline, signal }: Pick<HandledCall, 'deadline' | 'signal'>): readonly Cutoff[] {
   return [
     {

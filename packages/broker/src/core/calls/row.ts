@@ -1,4 +1,4 @@
-/** A row of the table of calls: how one unary method is run. */
+/** An entry of the RPC routing table: how one unary method is run. */
 import type { DescMethodUnary } from '@bufbuild/protobuf'
 import type { RequestOf, Run } from '../cluster/node-call.ts'
 
@@ -16,7 +16,10 @@ export interface Row<M extends DescMethodUnary = DescMethodUnary> {
   readonly aboveLimits: 'refused' | 'waits' | 'allowed'
 }
 
-/** A call table row with its method type erased. The row builders have checked that method and handler match. */
+/**
+ * An RPC routing table entry with its method type erased. The function that built it has checked that method and
+ * handler match.
+ */
 export interface AnyRow extends Omit<Row, 'run' | 'limitMs'> {
   readonly run: (...call: never) => unknown
   readonly limitMs: (request: never) => number
@@ -24,7 +27,7 @@ export interface AnyRow extends Omit<Row, 'run' | 'limitMs'> {
 
 const LIMIT_MS = 10_000
 
-/** Builds the row of a method that any node can serve, or that does its own routing. */
+/** Builds the routing table entry of an RPC method that any node can serve, or that does its own routing. */
 export function onThisNode<M extends DescMethodUnary>(
   method: M,
   run: Run<M>,

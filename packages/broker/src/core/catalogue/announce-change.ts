@@ -5,7 +5,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
 
-/** How long a change waits for the other nodes to learn of it. */
+/** How long a catalogue change waits for the other nodes to apply it. */
 const ANNOUNCE_TIMEOUT_MS = 1_000
 
 /**

@@ -42,7 +42,7 @@ export interface BrokerContext {
   readonly startedAt: number
   readonly topics: Topics
   readonly members: ClusterMembers
-  /** Undefined for an in-memory node. */
+  /** The on-disk log store. Undefined for an in-memory node. */
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends' | 'refused'>
   readonly readiness: Readiness
   readonly stopNotice: StopNotice

@@ -15,7 +15,7 @@ export function checkHello(hello: ClientHello | undefined): void {
   )
 }
 
-/** The node's part of the handshake. */
+/** Builds the server's hello message for the protocol handshake. */
 export function serverHello(context: BrokerContext): ServerHello {
   return create(ServerHelloSchema, {
     protocol: PROTOCOL_MAX,

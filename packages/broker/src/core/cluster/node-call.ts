@@ -88,7 +88,7 @@ export interface PartitionMethod<M extends DescMethodUnary> {
     request: RequestOf<M>,
     call: HandledCall,
   ) => Promise<MessageInitShape<M['output']>>
-  /** Combines the answers, which are in the order of the requests. */
+  /** Merges the partitions' responses, which are in the order of the requests. */
   readonly join: (answers: readonly MessageInitShape<M['output']>[]) => MessageInitShape<M['output']>
 }
 

@@ -33,7 +33,10 @@ const READ_BYTES_MAX = 64 * 1_048_576
  * streams; further streams would queue silently.
  */
 const READ_CONNECTIONS = 8
-/** Another connection is opened once each has this many reads, which leaves capacity for other streams. */
+/**
+ * Another connection to a node is opened once each existing one carries this many reads, which leaves capacity for
+ * other HTTP/2 streams.
+ */
 const READS_PER_CONNECTION = 400
 
 /** The services of another node. */

@@ -6,9 +6,15 @@ import { StopStage } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 
-/** Lifetime of a WAITING stop notice. The CLI renews it after each poll of all nodes. */
+/**
+ * How long a node announces that it is waiting until it may stop (WAITING). The CLI renews that after each poll of all
+ * nodes.
+ */
 const WAITING_MS = 20_000
-/** Lifetime of a LEAVING stop notice, which covers the time from the CLI's exit until the node has stopped. */
+/**
+ * How long a node announces that it is about to stop (LEAVING). Covers the time from the CLI's exit until the node has
+ * stopped.
+ */
 const LEAVING_MS = 60_000
 const LOG_AGAIN_MS = 10_000
 

@@ -88,8 +88,8 @@ export const readmitAccount: Handler<Calls['readmitAccount']> = async ({ topics 
 }
 
 /**
- * Checks a readmission. Any issuer is allowed, so that a former provider's accounts can be removed from the revocation
- * list.
+ * Checks a request to readmit a revoked account. Any issuer is allowed, so that a former provider's accounts can be
+ * removed from the revocation list.
  */
 export function checkReadmission(context: BrokerContext, _request: ReadmitAccountRequest, call: HandledCall): void {
   checkOrigin(context, call)

@@ -6,7 +6,7 @@ import { accountName } from '@millrace/topics'
 import type { Account } from '../../access/openid/account.ts'
 
 export interface AccountHint {
-  /** This node has seen a token of the account. */
+  /** Whether this node has verified a token of the account. */
   readonly isSeen: boolean
   /** The account whose user name was probably given instead of its `sub` claim; '' if there is none. */
   readonly likelyMeant: string

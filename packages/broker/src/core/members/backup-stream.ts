@@ -1,7 +1,7 @@
 /**
- * Serves one BackUpGroup call: sends the head, the state, the kept files, then the frames as stored. Each chunk is read
- * after the previous one was sent, so a slow receiver holds one chunk in memory. The call fails if the log is trimmed
- * meanwhile.
+ * Serves one BackUpGroup call: sends a Raft group's backup header, state, kept files, and then its frames as stored.
+ * Each message is read from disk after the previous one was sent, so a slow receiver pins only one in memory. The call
+ * fails if the log is trimmed meanwhile.
  */
 import { create } from '@bufbuild/protobuf'
 import type { LogPosition } from '@millrace/log-store'

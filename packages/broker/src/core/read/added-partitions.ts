@@ -31,7 +31,10 @@ export async function* addedRecords(
   }
 }
 
-/** @throws the error of the first source that fails */
+/**
+ * Merges iterators of read events.
+ * @throws the error of the first iterator that fails
+ */
 export async function* mergeEvents(sources: readonly AsyncIterator<MergedEvent>[]): AsyncGenerator<MergedEvent> {
   for await (const arrival of mergeSources(sources)) {
     if (arrival.type === 'failed') throw arrival.error

@@ -15,7 +15,10 @@ export function isControlAt(frame: Frame, offset: number): boolean {
   return i < 0 || records.set.isControl(i)
 }
 
-/** Scans one page of an offset range for control records and gaps. Offsets outside the log are ignored. */
+/**
+ * Scans the start of an offset range, as far as one read reaches, for control records and compaction gaps. Offsets
+ * outside the log are ignored.
+ */
 export async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
   await yieldIfDue()
   const start = Math.max(from, partition.logStartOffset)

@@ -19,7 +19,9 @@ export class IdleFilter {
   readonly #sent = new Map<number, SentPosition>()
   #quietSinceMs: number
 
-  /** @param logStartOf only for reads by key; returns undefined if this node has no replica of the partition */
+  /**
+   * @param logStartOf set only for reads by key; returns a partition's log start, or undefined without a local replica
+   */
   constructor(idleMs: number, nowMs: number, logStartOf?: (partition: number) => number | undefined) {
     this.#idleMs = idleMs
     this.#quietSinceMs = nowMs
@@ -45,7 +47,7 @@ export class IdleFilter {
     if (sent === undefined || offset <= sent.offset) return false
     if (nowMs - sent.atMs >= Math.min(STALE_PERIODS_MAX, this.#sent.size) * this.#idleMs) return true
     const logStart = this.#logStartOf(partition)
-    // Refresh a position in the older half of the log, because it may soon be trimmed.
+    // Send the reader a newer offset if its last one is in the older half of the log, which may soon be trimmed.
     return logStart === undefined || sent.offset - logStart <= offset - sent.offset
   }
 }

@@ -12,13 +12,18 @@ interface Ticker {
   readonly timer: NodeJS.Timeout
 }
 
-/** Shared timers by idle interval in ms. A timer is removed with its last watch. */
+/** Timers shared by live reads by key, one per idle interval in ms. A timer is removed when its last read ends. */
 const tickers = new Map<number, Ticker>()
 
 export class KeyWatch {
-  /** Whether a record of the key may have arrived, or the partition's state has changed, since the watch was armed. */
+  /**
+   * Whether a record of the key may have arrived, or the partition's state has changed, since the reader began watching
+   * the key.
+   */
   hasChanged = false
-  /** Offset that the reader may skip to: no record of the key has arrived below it since the watch was armed. */
+  /**
+   * Offset that a reader by key may skip to: no record of the key has arrived below it since the reader began watching.
+   */
   clearBelow = 0
   readonly #partition: Partition
   readonly #key: Uint8Array
@@ -48,7 +53,8 @@ export class KeyWatch {
   }
 
   /**
-   * Arms the watch. Call it before each read, so that records applied during the read are not missed.
+   * Starts watching for new records of the key. Call it before each read, so that records applied during the read are
+   * not missed.
    * @throws MillraceError UNSUPPORTED
    */
   begin(): void {

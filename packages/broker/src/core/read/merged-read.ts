@@ -10,7 +10,7 @@ export interface MergedEvent {
   readonly event: ReadEvent
 }
 
-/** An item of one of several sources, its end, or its error. */
+/** An event of one of several merged async iterators: a value, its end, or its error. */
 export type SourceEvent<T> =
   | { readonly type: 'item'; readonly source: number; readonly item: T }
   | { readonly type: 'end'; readonly source: number }
@@ -27,7 +27,7 @@ export async function* mergeReads(reads: readonly OpenRead[]): AsyncGenerator<Me
   }
 }
 
-/** Merges any sources, which are identified by their index. A source that fails does not stop the others. */
+/** Merges async iterators, tagging each event with its iterator's index. One that fails does not stop the others. */
 export async function* mergeSources<T>(sources: readonly AsyncIterator<T>[]): AsyncGenerator<SourceEvent<T>> {
   const arrived: SourceEvent<T>[] = []
   const news = new Condition()

@@ -3,7 +3,10 @@ import { MillraceError } from '@millrace/record'
 import { readStreamsMax } from '../../base/config/read-streams-max.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 
-/** Partitions read by key that count as one read. They are cheap: no timer of their own, and rarely a batch. */
+/**
+ * In a read by key, this many partitions count as one read towards the node's limit. They are cheap: no timer of their
+ * own, and rarely a batch.
+ */
 const KEY_PARTITIONS_PER_READ = 16
 
 /** The memory of one open read, without the records that it holds. `test/end-to-end/memory-sizes.test.ts` measures it. */

@@ -10,9 +10,9 @@ export type PositionVector = ReadonlyMap<number, number>
 
 export interface ParsedPositions {
   readonly offsets: PositionVector
-  /** Id of the topic that the offsets belong to; 0 if the text has none. */
+  /** Id of the topic that the offsets belong to; 0 if the position string has none. */
   readonly topicId: number
-  /** Timeline id by partition. Empty if the text has no topic id. */
+  /** Timeline id by partition. Empty if the position string has no topic id. */
   readonly timelines: ReadonlyMap<number, number>
   /** Records remaining in an event stream with a record limit. */
   readonly left: number | undefined

@@ -12,7 +12,10 @@ export interface ReadOptions {
   readonly live: boolean
   /** Read from this replica even if it does not lead. */
   readonly anyReplica: boolean
-  /** With `anyReplica`: the replica must first apply the leader's commit index. Default false. */
+  /**
+   * Whether a read from a follower (`anyReplica`) first waits until it has applied the leader's commit index. Default
+   * false.
+   */
   readonly linearizable?: boolean
   readonly batchBytesMax: number
   readonly idleMs: number
@@ -50,7 +53,7 @@ export interface IdleEvent {
 export type BatchEvent = FramesEvent | RecordsEvent
 export type ReadEvent = BatchEvent | IdleEvent
 
-/** A read whose position was checked. */
+/** An open partition read whose start offset has been validated. */
 export interface OpenRead {
   readonly partition: number
   readonly startOffset: number

@@ -39,7 +39,9 @@ import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from
 import { decodedBytes } from './record-bytes.ts'
 import { checkTimeline, fromWirePosition } from './start-position.ts'
 
-/** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */
+/**
+ * One response message of a Read call. Frames are sent as stored, by reference; a `frames` message has at least one.
+ */
 export type ReadMessage =
   | { readonly type: 'response'; readonly response: ReadResponse }
   | { readonly type: 'frames'; readonly frames: readonly Frame[]; readonly highWatermark: number }
@@ -150,7 +152,7 @@ export function subscribed(
   return { type: 'response', response }
 }
 
-/** Yields the messages of a read that follow `subscribed`. */
+/** Yields a Read call's response messages after the initial `subscribed` message. */
 export async function* readBatches(
   context: BrokerContext,
   request: Pick<ReadRequest, 'topic' | 'key' | 'format' | 'recordsMax' | 'acceptsGaps'>,
@@ -193,7 +195,7 @@ function gapsRefused(topic: string, { partition }: OpenRead, compactedBelow: num
   return new MillraceError('UNSUPPORTED', message, { details: { topic, partition, compactedBelow } })
 }
 
-/** Truncates an event to `count` records. The reader continues at the first omitted one. */
+/** Truncates a batch of read records to `count`. The reader continues at the first omitted one. */
 function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
   const { records } = event
   if (records.length <= count) return event

@@ -31,8 +31,9 @@ export class RecordTimes {
   }
 
   /**
-   * @param records keyed by a name that stays the same across polls while the offset advances
-   * @returns append times in Unix milliseconds, omitting unreadable records
+   * Looks up when records were appended.
+   * @param records keyed by a cache key that stays the same across calls while the offset advances
+   * @returns Unix milliseconds by cache key, omitting unreadable records
    */
   async timesOf(records: ReadonlyMap<string, PolledRecord>): Promise<ReadonlyMap<string, number>> {
     const before = this.#known
@@ -51,7 +52,7 @@ export class RecordTimes {
     return times
   }
 
-  /** Whether the record that was last looked up under this name is a stream's control record. */
+  /** Whether the record that was last looked up under this cache key is a stream's control record. */
   isControl(name: string): boolean {
     return this.#known.get(name)?.isControl === true
   }

@@ -44,7 +44,7 @@ export async function* withinBudget(
   const checkStalled = (): void => {
     const isOffered = Number.isFinite(offeredAtMs)
     if (isOffered && performance.now() - Math.max(offeredAtMs, budget.takenAtMs) < STALLED_MS) return
-    // Stop the timer here, because a disconnected reader never finishes this generator.
+    // Stop the stall timer here, because a disconnected reader never finishes this generator.
     clearInterval(watch)
     watch = undefined
     if (isOffered) over.abort()

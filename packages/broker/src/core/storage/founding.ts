@@ -25,7 +25,7 @@ export interface NodeIdentity {
 export type Founding =
   /** The folder is missing or empty. */
   | { readonly state: 'none' }
-  /** `init` was interrupted: the folder has an identity and nothing else. */
+  /** `init` was interrupted: the data folder has its identity file and nothing else. */
   | { readonly state: 'begun'; readonly identity: NodeIdentity }
   /** `init` has finished. The node may have a catalogue replica, but has never voted or acknowledged anything. */
   | { readonly state: 'prepared'; readonly identity: NodeIdentity; readonly nodes: readonly number[] }
@@ -34,7 +34,7 @@ export type Founding =
   /** A node has served on the folder. `joined` is undefined for a founding node. */
   | { readonly state: 'founded'; readonly identity: NodeIdentity; readonly joined: Joining | undefined }
 
-/** The intent to join an existing cluster. */
+/** A data folder's stored intent to join an existing cluster. */
 export interface Joining {
   /** Random id of the folder. The cluster assigns replica ids to this folder, not to the node. */
   readonly folder: string
@@ -124,7 +124,7 @@ export function mayJoin(dataDir: string): Promise<boolean> {
   return exists(join(dataDir, MAY_JOIN_FILE))
 }
 
-/** Records that a node has served on the folder. This is never undone. Durable when it resolves. */
+/** Records that a node has served from this data folder. This is never undone. Durable when it resolves. */
 export async function markServed(dataDir: string): Promise<void> {
   if (await exists(join(dataDir, SERVED_FILE))) return
   await writeDurably(dataDir, SERVED_FILE, SERVED_TEXT)

@@ -69,7 +69,7 @@ export interface Storage {
   readonly providerKeys: NotesFile
   /** Durably writes the `served` marker. Must be called before the node votes, acknowledges or serves clients. */
   beginServing(): Promise<void>
-  /** Prevents older software from running in the folder. Durable when it resolves. */
+  /** Prevents software below this feature level from using the data folder. Durable when it resolves. */
   markFeatureLevel(level: number): Promise<void>
   /** Finishes queued writes and closes the files. */
   close(): Promise<void>
@@ -93,11 +93,11 @@ export interface StorageOptions {
   readonly log: Logger
 }
 
-/** A folder that this process has locked, before its stores are open. */
+/** A data folder that this process has locked, before its stores are open. */
 export interface LockedFolder {
   readonly identity: NodeIdentity
   open(): Promise<Storage>
-  /** Changes the cluster id of the folder. Durable when it resolves. */
+  /** Changes the cluster id of the data folder. Durable when it resolves. */
   moveToCluster(clusterId: string): Promise<void>
   release(): Promise<void>
 }
@@ -148,7 +148,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
     spaceLog.stop()
   }
   try {
-    // Inspect the folder before the stores create any files in it.
+    // Inspect the data folder before the log and state stores create any files in it.
     const founding = await foundingOf(folder.path)
     if (founding.state === 'none' || founding.state === 'begun') throw interrupted(folder.path)
     const logStore = await openSegmentedLogStore({

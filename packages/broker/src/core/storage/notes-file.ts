@@ -4,11 +4,11 @@ import type { NotesFile } from '@millrace/topics'
 import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 export const NOTES = {
-  /** Record ages for retention. Deleting the file only makes records stay longer. */
+  /** The file in which retention tracks the age of records. Deleting it only makes records stay longer. */
   recordAges: 'record-ages.json',
   /**
-   * Raft groups that this node has seen in the catalogue. Without the file, the node does not create its initial
-   * replica of a new partition that has already been moved to other nodes.
+   * The file that lists the Raft groups that this node has seen in the catalogue. Without it, the node does not create
+   * its initial replica of a new partition that has already been moved to other nodes.
    */
   noticedGroups: 'noticed-groups',
   /**

@@ -9,7 +9,7 @@ import type { Logger } from 'pino'
 import { formatSize } from '../../base/text/quantity.ts'
 
 const MIB = 1_048_576
-/** Minimum interval between two log lines. */
+/** Minimum interval between two log lines about disk space. */
 const PAUSE_MS = 10_000
 
 export class SpaceLog {

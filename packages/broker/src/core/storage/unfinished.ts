@@ -16,7 +16,7 @@ const UNFINISHED_FILE = 'unfinished'
 export interface UnfinishedWork {
   /** Name of the operation for error messages, such as `a restore`. */
   readonly what: string
-  /** Remedy after an interruption, such as `empty the folder, and restore again`. */
+  /** Advice to the operator if the operation was interrupted, such as `empty the folder, and restore again`. */
   readonly advice: string
 }
 
@@ -26,8 +26,9 @@ export async function beginWork(dataDir: string, work: UnfinishedWork): Promise<
 }
 
 /**
- * Allows only software with at least this feature level to run in the folder from now on. Durable when it resolves. A higher mark
- * stays, since a node that replays its catalogue passes earlier levels again. Calls for one folder must not overlap.
+ * Records that the data folder requires software with at least this feature level. Durable when it resolves. The
+ * recorded level never decreases, since a node that replays its catalogue passes earlier levels again. Calls for one
+ * folder must not overlap.
  */
 export async function markFeatureLevel(dataDir: string, featureLevel: number): Promise<void> {
   const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
@@ -67,13 +68,13 @@ export async function checkFinished(dataDir: string, except?: string): Promise<v
   throw new StartError('FOLDER_EMPTY', `data folder ${dataDir}: ${what} was interrupted there; ${advice}`)
 }
 
-/** Parses the marker file. An unparsable one counts as unfinished work, so it also blocks startup. */
+/** Parses the file that marks a data folder as unfinished. An unparsable one also blocks startup. */
 function workOf(text: string): UnfinishedWork & Partial<LevelMark> {
   try {
     const { what, advice, ...rest } = JSON.parse(text) as Partial<LevelMark>
     if (what !== undefined && advice !== undefined) return { what, advice, ...rest }
   } catch {
-    // Invalid JSON falls through to the generic description, like a file with missing fields.
+    // A marker file with invalid JSON, like one with missing fields, is reported as an interrupted restore or recovery.
   }
   return { what: 'a restore or a recovery', advice: 'run it again, or use another folder' }
 }

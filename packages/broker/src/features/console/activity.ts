@@ -20,10 +20,10 @@ export interface ActivityEvent {
 type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topics'>
 
 const EVENTS_MAX = 1_000
-/** Estimated memory of one event, including its strings. */
+/** Estimated memory of one event in the console's activity list, including its strings. */
 const EVENT_BYTES = 300
 
-/** Request fields that select between two actions of the same method. */
+/** Request fields that decide how the console's activity list names a call, such as "drop" or "retry". */
 interface Choices {
   readonly drop?: boolean
   readonly undo?: boolean
@@ -46,12 +46,12 @@ export class Activity {
   readonly #lost = new Set<number>()
   #leads = 0
 
-  /** Recorded events, oldest first. */
+  /** The events of the console's activity list, oldest first. */
   get list(): readonly ActivityEvent[] {
     return this.#events
   }
 
-  /** Estimated memory of the recorded events. */
+  /** Estimated memory of the console's activity list. */
   get bytes(): number {
     return this.#events.length * EVENT_BYTES
   }

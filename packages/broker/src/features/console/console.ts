@@ -44,7 +44,7 @@ export class NodeConsole {
 
   #sample(): void {
     this.activity.watch(this.#context)
-    // Align samples to wall-clock intervals, so that sums across nodes stay correct after a leader moves.
+    // Align metric samples to wall-clock intervals, so that sums across nodes stay correct after a leader moves.
     const nowMs = wallMs()
     const step = Math.floor(nowMs / SHORT.stepMs)
     if (step === this.#step || this.#context.settings.console.historyBytesMax === 0) return

@@ -7,7 +7,7 @@ import type { RecordData } from '@millrace/record'
 import { recordMessage } from '../../core/read/read-stream.ts'
 import { copyOf } from '../../core/read/record-copy.ts'
 
-/** Bytes that are shown before the first match. */
+/** Bytes of a record's value that the console shows before the first search match. */
 const BEFORE_MATCH = 100
 
 export interface PlacedData {

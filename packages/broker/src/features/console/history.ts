@@ -2,12 +2,12 @@
 import { SERIES_BYTES, Series, SHORT } from './series.ts'
 
 export interface Sample {
-  /** Series name, such as `topic/orders/appended`. */
+  /** Name of the time series, such as `topic/orders/appended`. */
   readonly series: string
   readonly value: number
 }
 
-/** Whether a series aggregates by maximum. Others are summed across nodes and averaged over time. */
+/** Whether a time series aggregates by maximum. Others are summed across nodes and averaged over time. */
 export function isMaximum(series: string): boolean {
   return /\/(oldest|members|p99)$/.test(series)
 }
@@ -21,7 +21,7 @@ export class History {
     this.#seriesMax = Math.floor(bytesMax / SERIES_BYTES)
   }
 
-  /** Whether any series was evicted for lack of memory. */
+  /** Whether any time series was evicted for lack of memory. */
   get isCut(): boolean {
     return this.#isCut
   }
@@ -34,14 +34,14 @@ export class History {
     return this.#series.get(name)
   }
 
-  /** Mean of a series over its last two intervals; 0 without data. */
+  /** Mean of a time series over its last two sampling intervals; 0 without data. */
   recent(name: string, nowMs: number): number {
     const steps = this.#series.get(name)?.read(SHORT, nowMs - SHORT.stepMs, nowMs) ?? []
     const known = steps.filter(value => !Number.isNaN(value))
     return known.reduce((sum, value) => sum + value / known.length, 0)
   }
 
-  /** Appends samples. A series is created on its first non-zero value. */
+  /** Appends metric samples. A time series is created on its first non-zero value. */
   add(timeMs: number, samples: Iterable<Sample>): void {
     for (const { series: name, value } of samples) {
       let series = this.#series.get(name)

@@ -13,9 +13,9 @@ import { copyOf } from '../../core/read/record-copy.ts'
 const WINDOW_RECORDS_MIN = 16
 const WINDOW_RECORDS_MAX = 1_024
 const WINDOW_BYTES_MAX = 1_048_576
-/** Factor by which the offset window grows after one that lacked the key. */
+/** Factor by which a backward search widens its next offset range after one without records of the key. */
 const GROWTH = 8
-/** Key reads are kept small, because they can overshoot the end of the window. */
+/** Reads by key are kept small, because they can overshoot the offset range being searched. */
 const READ_BYTES_MAX = 16_384
 
 type IndexedPartition = Pick<Partition, 'latest' | 'readKey' | 'logStartOffset'>
@@ -43,8 +43,8 @@ export async function* newestFirst(
   let length = 1
   let yielded = 0
   /**
-   * Offset at which reading stopped in a window with too many records of the key. Later windows bisect the range above
-   * it.
+   * Offset at which reading stopped because an offset range had too many records of the key. Later reads bisect the
+   * range above it.
    */
   let crowded = Number.POSITIVE_INFINITY
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * One time-limited step of a search over local replicas. A search by key uses the key index, and scans only if the
- * index is missing or not ready.
+ * Searches local replicas for one time-limited SearchRecords call. A search by key uses the key index, and scans only
+ * if the index is missing or not ready.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -23,12 +23,12 @@ import { SearchPace } from './search-pace.ts'
 
 const RECORDS_DEFAULT = 100
 const VALUE_BYTES_DEFAULT = 2_048
-/** Time budget of one search call. */
+/** Time budget of one SearchRecords call. */
 const SEARCH_MS = 400
 const READ_BYTES = 1_048_576
 /** Read size of a live search by key index, where each record may require reading its batch. */
 const KEY_READ_BYTES = 16_384
-/** A backward search scans slices of about this size. */
+/** A backward record search scans about this many bytes of the log at a time. */
 const PIECE_BYTES = 2 * READ_BYTES
 const PIECE_RECORDS_MAX = 65_536
 /** A search stops collecting results at this size, however few records it has found. */
@@ -166,13 +166,14 @@ export class PartitionSearch {
   }
 
   /**
-   * Scans a slice at the end of a range.
+   * Searches the newest records of an offset range.
    * @returns the unsearched remainder: two ranges if the scan stopped early
    */
   async #scanBack(range: SearchRange, ranges: number): Promise<SearchRange[]> {
     const { partition, first, end } = range
     const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
-    // Size the slice from the match rate so far. The first slices split the wanted results evenly across partitions.
+    // Choose how many records to scan from the match rate so far. The first scans split the wanted matches evenly
+    // across partitions.
     const share = (this.#found.length + 1) / (this.#lookedAt + 1)
     const isFirst = range.reachedMs === Number.POSITIVE_INFINITY
     const wanted = (this.#recordsMax - this.#found.length) / (isFirst ? ranges : 1)
@@ -195,7 +196,7 @@ export class PartitionSearch {
   }
 
   /**
-   * Searches a range backwards through the key index.
+   * Searches an offset range backwards through the key index.
    * @returns the unsearched remainder
    */
   async #lookUpKey(range: SearchRange, ranges: number): Promise<SearchRange[]> {
@@ -264,7 +265,7 @@ export class PartitionSearch {
     for (const frame of frames) {
       const records = new FrameRecords(frame)
       const [first, last] = [records.indexFrom(from), records.indexFrom(end)]
-      // Count compaction gaps as scanned, so that slices grow where few records remain.
+      // Count compacted offsets as scanned, so that the search takes wider offset ranges where few records remain.
       this.#lookedAt += Math.max(0, Math.min(records.end, end) - Math.max(records.first, from)) - (last - first)
       for (let i = first; i < last; i++) {
         const { set } = records

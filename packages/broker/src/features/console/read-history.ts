@@ -15,8 +15,8 @@ export const readHistory: ScatterGatherMethod<typeof ConsoleService.method.readH
     for (const name of series) checkSeries(name, access)
     const { history } = context.features.console
     const nowMs = wallMs()
-    // Use the fine resolution if it covers the requested period. Allow two intervals of slack for the time that the
-    // request spent in transit.
+    // Use the fine-grained time series if it covers the requested period. Allow two sampling intervals of slack for the
+    // request's time in transit.
     const steps = nowMs - Number(from) <= SHORT.stepMs * (SHORT.count + 2) ? SHORT : LONG
     const firstMs = Math.max(Number(from), nowMs - steps.stepMs * steps.count)
     return create(ReadHistoryResponseSchema, {
@@ -28,7 +28,8 @@ export const readHistory: ScatterGatherMethod<typeof ConsoleService.method.readH
   },
   others: otherNodes,
   join: (_context, _request, [own, ...others]) => {
-    // Align the series: another node's start time differs if its clock is skewed or it just entered a new interval.
+    // Align the time series: another node's start time differs if its clock is skewed or it just entered a new sampling
+    // interval.
     const shiftOf = (firstTime: bigint): number => Number(firstTime - own.firstTime) / own.stepMs
     for (const { firstTime, series, stepMs, isCut } of others) {
       own.isCut ||= isCut

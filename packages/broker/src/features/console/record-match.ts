@@ -3,7 +3,7 @@ import type { RecordHeader } from '@millrace/record'
 import { isStepEnd, type Steps } from '../../base/slicing/run-sliced.ts'
 import { textFinder } from './text-finder.ts'
 
-/** Parts of a record, read when they are needed. */
+/** Lazy access to the key, value and headers of a record being searched. */
 export interface MatchedRecord {
   key(): Uint8Array | null
   value(): Uint8Array | null
@@ -17,7 +17,10 @@ export interface MatchedRecord {
 type Term = (record: OpenedRecord) => Steps<number | undefined>
 
 const COMPARISON = /^(\S+) +(==?|!=|<=?|>=?) +([^ ].*)$/
-/** A comparison without surrounding spaces, such as `token=abc`, which may also be meant as literal text. */
+/**
+ * Matches a search term that is a comparison without spaces, such as `token=abc`, and so may also be meant as literal
+ * text.
+ */
 const CLOSE_COMPARISON = /^([^\s=!<>]+) *(==?|!=|<=?|>=?) *([^ ].*)$/
 
 export function parseTerms(texts: readonly string[]): readonly Term[] {
@@ -38,7 +41,7 @@ function comparisonIn(text: string, form: RegExp): Term | undefined {
   return path === undefined ? undefined : fieldTerm(path, operator as Operator, unquoted(value!))
 }
 
-/** @returns the first term's match position in the value, or undefined unless all terms match */
+/** @returns where the first search term matches in the record's value, or undefined unless all search terms match */
 export function* matchAll(terms: readonly Term[], record: MatchedRecord): Steps<number | undefined> {
   const opened = new OpenedRecord(record)
   let first: number | undefined
@@ -51,10 +54,13 @@ export function* matchAll(terms: readonly Term[], record: MatchedRecord): Steps<
   return first ?? 0
 }
 
-/** How values are decoded for matching. `latin1` is faster, and its character positions equal byte positions. */
+/**
+ * How record values are decoded for a text search. `latin1` is faster, and its character positions equal byte
+ * positions.
+ */
 type Reading = 'latin1' | 'utf8'
 
-/** Decodes and parses the value once for all terms. */
+/** Decodes and parses a record's value once for all search terms. */
 class OpenedRecord {
   readonly parts: MatchedRecord
   readonly #texts: Partial<Record<Reading, string>> = {}
@@ -97,7 +103,7 @@ function parsed(value: Uint8Array | null): unknown {
   }
 }
 
-/** Builds a term that matches a substring of the key, the value or a header, ignoring case. */
+/** Builds a search term that matches a substring of a record's key, value or headers, ignoring case. */
 function textTerm(text: string): Term {
   const reading = /^[\0-\x7f]*$/.test(text) ? 'latin1' : 'utf8'
   const find = textFinder(lower(text, reading))
@@ -119,14 +125,16 @@ function textTerm(text: string): Term {
 type Operator = '=' | '==' | '!=' | '<' | '<=' | '>' | '>='
 
 /**
- * Builds a term that compares a JSON field; in an array, any item may match. Iterative, since JSON may nest deeper than
- * the stack.
+ * Builds a search term that compares a JSON field; in an array, any element may match. Iterative, since JSON may nest
+ * deeper than the stack.
  */
 function fieldTerm(path: string, operator: Operator, wanted: string): Term {
   const names = path.split('.')
   const number = Number(wanted)
   return function* ({ tree }) {
-    /** Stack of open arrays, each with the number of path segments consumed. */
+    /**
+     * Stack of the JSON arrays being traversed, each with the number of names of the dotted search path matched so far.
+     */
     const open = [{ items: [tree].values(), depth: 0 }]
     for (let step = 0; open.length > 0; step++) {
       if (isStepEnd(step)) yield

@@ -4,7 +4,7 @@ import { checkNumber, MillraceError } from '@millrace/record'
 
 const SIZE_DEFAULT = 100
 
-/** Sort key of each column. Rows without a value come last. */
+/** Sort key of each column of a console table. Rows without a value come last. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => string | number | bigint | undefined>>
 
 export function isWanted(name: string, page: RowPage | undefined): boolean {

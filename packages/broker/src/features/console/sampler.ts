@@ -24,7 +24,10 @@ export class Sampler {
     this.#appendCounts = context.counters.appendSeconds.counts()
   }
 
-  /** @param nowMs monotonic time */
+  /**
+   * Samples all of the console's time series.
+   * @param nowMs monotonic time
+   */
   async sample(nowMs: number): Promise<readonly Sample[]> {
     const before = this.#totals
     const totals = new Map<string, number>()
@@ -52,7 +55,10 @@ export class Sampler {
     return samples
   }
 
-  /** @param isFirst whether this is the first sample, which has no baseline */
+  /**
+   * Samples the node-wide metrics.
+   * @param isFirst whether this is the first sample, which has no baseline
+   */
   #ofNode(rate: Add, value: Add, isFirst: boolean): void {
     const { counters, logStore, nodeId } = this.#context
     const name = `node/${nodeId}`

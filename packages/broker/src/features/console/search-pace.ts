@@ -34,7 +34,7 @@ export class SearchPace {
   }
 
   /**
-   * Runs a generator, sleeping between its steps whenever the work slice is used up.
+   * Runs a search's generator, pausing between yields whenever its time slice is used up.
    * @throws MillraceError CANCELLED
    */
   async run<T>(steps: Steps<T>): Promise<T> {

@@ -1,4 +1,4 @@
-/** Searches a topic in time-limited steps, each partition on a node that has a replica of it. */
+/** Searches a topic's records for a limited time per call, each partition on a node that has a replica of it. */
 import { create } from '@bufbuild/protobuf'
 import {
   type ConsoleService,
@@ -17,7 +17,7 @@ import { searches } from './search-pace.ts'
 
 type Search = typeof ConsoleService.method.searchRecords
 
-/** Timeout of a search step forwarded to another node. */
+/** Timeout of a record search that is forwarded to another node. */
 const OTHERS_MS = 3_000
 const MEMORY_WAIT_MS = 10_000
 
@@ -56,7 +56,7 @@ async function searchAnywhere(
         const own = { ...request, topicId: BigInt(topic.id), ranges: some }
         return await call.pass(node, own, { signal: call.signal, timeoutMs: OTHERS_MS })
       } catch (error) {
-        // Report the ranges as unsearched: another replica may serve them in the next call.
+        // Report the offset ranges as unsearched: another replica may serve them in the next call.
         if (error instanceof MillraceError && error.retryable) return unanswered(some, node)
         throw error
       }
@@ -94,7 +94,7 @@ async function searchHere(
   return new PartitionSearch(request, topic.config.keys === true, signal).run(here)
 }
 
-/** Builds a response that reports all the ranges as still unsearched. */
+/** Builds a SearchRecords response that reports all the offset ranges as still unsearched. */
 function unanswered(ranges: OffsetRange[], node: number): SearchRecordsResponse {
   const left = ranges.reduce((sum, { first = 0n, end = 0n }) => sum + (end > first ? end - first : 0n), 0n)
   const partitionsMissing = [...new Set(ranges.map(({ partition }) => partition))]

@@ -8,14 +8,14 @@ export interface Resolution {
 export const SHORT: Resolution = { stepMs: 30_000, count: 360 }
 export const LONG: Resolution = { stepMs: 300_000, count: 288 }
 
-/** Estimated memory of one series, including its name. */
+/** Estimated memory of one time series, including its name. */
 export const SERIES_BYTES: number = 4 * (SHORT.count + LONG.count) + 300
 
-/** Ring buffer with one value per interval; NaN marks a missing value. */
+/** Ring buffer with one metric value per sampling interval; NaN marks a missing value. */
 class Ring {
   readonly #steps: Resolution
   readonly #values: Float32Array
-  /** Index of the latest interval with a value, counted from the Unix epoch. */
+  /** Index of the latest sampling interval with a value, counted from the Unix epoch. */
   #last = Number.NEGATIVE_INFINITY
 
   constructor(steps: Resolution) {
@@ -42,15 +42,15 @@ class Ring {
 export class Series {
   readonly #short = new Ring(SHORT)
   readonly #long = new Ring(LONG)
-  /** Index and running aggregates of the current coarse interval. */
+  /** Number and running aggregates of the 5 min interval that is being downsampled. */
   #step = Number.NEGATIVE_INFINITY
   #sum = 0
   #count = 0
   #max = 0
-  /** When the series last had a value above 0. */
+  /** When the time series last had a value above 0. */
   activeMs = 0
 
-  /** @param byMax aggregate coarse intervals by maximum instead of mean */
+  /** @param byMax downsample the time series by maximum instead of mean */
   put(timeMs: number, value: number, byMax: boolean): void {
     const step = Math.floor(timeMs / LONG.stepMs)
     if (step !== this.#step) {
@@ -67,7 +67,7 @@ export class Series {
     if (value > 0) this.activeMs = timeMs
   }
 
-  /** Returns one value per interval from `fromMs` to `toMs`, inclusive. */
+  /** Returns the time series' values from `fromMs` to `toMs`, inclusive, one per sampling interval. */
   read(steps: Resolution, fromMs: number, toMs: number): number[] {
     const ring = steps === SHORT ? this.#short : this.#long
     const values: number[] = []

@@ -3,7 +3,7 @@
  * both lengths, which is billions of steps for a long word in a large record.
  */
 
-/** Length of the prefix that is located with `indexOf`, which skips ahead faster. */
+/** Length of the search word's prefix that is located with the native `indexOf`, which skips ahead faster than KMP. */
 const HEAD_CHARACTERS = 4
 
 /** @returns a function like `text.indexOf(word)` */

@@ -1,6 +1,6 @@
 /**
- * The contract of a broker feature. No member is optional, so that the compiler forces a decision on each. A value that
- * ends in `yet` marks a known gap; `all-features.test.ts` lists them all.
+ * The contract of a broker feature. No property is optional, so that the compiler forces a decision on each. A
+ * placeholder string that ends in `yet` marks a known omission; `all-features.test.ts` lists them all.
  */
 import type { Topics } from '@millrace/topics'
 import type { RestoreRule } from '@millrace/topics/offline'
@@ -21,7 +21,7 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
    * `REPLICA_MEMORY` of the topics package, and memory held by calls counts towards `limits.heldBytesMax`.
    */
   readonly memoryBytes: Holdings | 'only in its replicas'
-  /** The feature's share of the logs on the node, apart from ordinary records. */
+  /** Bytes that the feature's data takes in the node's Raft logs, excluding ordinary records. */
   readonly logBytes: Holdings | 'holds nothing'
   /**
    * Reconciles each partition after `backup restore` and `cluster recover`, where the partitions' logs end at different

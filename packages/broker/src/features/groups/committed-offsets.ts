@@ -85,7 +85,10 @@ async function inPartition(
   }
 }
 
-/** The consumer group of an offset commit, and the term and generation that fence it. */
+/**
+ * The consumer group of an offset commit, and the catalogue term and Kafka rebalance generation that fence off stale
+ * commits.
+ */
 type Commit = Pick<MessageInitShape<typeof CommitOffsetsRequestSchema>, 'group' | 'term' | 'generation'>
 
 /**
@@ -129,7 +132,7 @@ async function askNode<M extends Calls['commitOffsets'] | Calls['committedOffset
   return (await forwarder.run(node, clients => clients.call(method, request, options))).positions
 }
 
-/** Sends the request for a subset of the positions to one node. */
+/** Sends one node the offset commit or fetch for a subset of the partitions. */
 type Ask = (node: number, positions: readonly GroupPosition[]) => Promise<readonly GroupPosition[]>
 
 /** Calls each partition's leader, batched per node, retrying until all have responded or the deadline passes. */
@@ -140,7 +143,7 @@ async function askLeaders(
   askOn: Ask,
 ): Promise<readonly GroupPosition[]> {
   const answers = wanted.map(position => create(GroupPositionSchema, position))
-  /** Leader hints from NOT_LEADER errors, by index of the position. */
+  /** Leader hints from NOT_LEADER errors, by the partition's index in the request. */
   const named = new Map<number, number>()
   let left = answers.map((position, at) => ({ at, position }))
   for (let attempt = 0; ; attempt++) {
@@ -181,7 +184,7 @@ function mayFollowLeader({ error }: GroupPosition): boolean {
   return ERRORS[error.code].otherNodeMayHelp
 }
 
-/** Rebuilds the error that the partition's leader reported for a position, if any. */
+/** Rebuilds the error that a partition's leader reported for a consumer group's offset, if any. */
 export function positionError({ error }: GroupPosition): MillraceError | undefined {
   if (error === undefined) return undefined
   return new MillraceError(isErrorCode(error.code) ? error.code : 'INTERNAL', error.message)

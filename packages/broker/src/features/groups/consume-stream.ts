@@ -135,7 +135,10 @@ async function* forward(
   }
 }
 
-/** Fixed cost of one list item or outgoing message on a member's stream, where processing one offset costs 1. */
+/**
+ * Estimated CPU cost of one request list element or response message of a Consume call, where processing one offset
+ * costs 1.
+ */
 const MESSAGE_WORK = 32
 /**
  * A member's request that names up to about this many offsets is processed without yielding, and so becomes one log
@@ -337,8 +340,8 @@ class MemberStream {
   }
 
   #changeCredit({ withdraw, grant }: ConsumeRequest): void {
-    // Apply a withdrawal of credit before a grant. A member that divides its capacity between several nodes may send
-    // both in one message.
+    // Apply a withdrawal of flow-control credit before a grant. A member that divides its capacity between several
+    // nodes may send both in one message.
     if (withdraw > 0) {
       const given = Math.min(withdraw, this.credit.left)
       this.credit.left -= given

@@ -112,7 +112,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
     const key = `${topic.id} ${request.group}`
     const running = context.features.groups.creations
     const other = running.get(key)
-    // Other callers may share this creation, so the first caller's abort must not cancel it.
+    // Other callers may share this CreateGroup request, so the first caller's abort must not cancel it.
     const creation = other ?? create(context, request, { ...call, signal: context.stopping })
     if (other === undefined) running.set(key, creation)
     try {

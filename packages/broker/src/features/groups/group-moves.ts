@@ -85,7 +85,10 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
   return { released, more }
 }
 
-/** Error for a partial release. Its outcome `unknown` stops clients from retrying on another node. */
+/**
+ * Error for a call that failed after retrying or dropping some parked records. Its outcome `unknown` stops clients from
+ * repeating it on another node.
+ */
 function partlyReleased(error: MillraceError, records: number): MillraceError {
   const message = `${error.message} (records that are not parked any more: ${records}; call again for the others)`
   return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })

@@ -12,7 +12,7 @@ export interface GroupTotals {
   readonly group: string
   /** Records that the consumer group has completed under this node's leadership since the node started. */
   readonly doneHere: number
-  /** Failed attempts under this node's leadership since the node started. */
+  /** The consumer group's failed attempts to process records, under this node's leadership since the node started. */
   readonly failedHere: number
   readonly isPaused: boolean
   partitions: number
@@ -28,7 +28,7 @@ export interface GroupTotals {
   removed: number
   heldBack: number
   stopped: number
-  /** Sum of the high watermarks. */
+  /** Sum of the partitions' high watermarks. */
   appended: number
   /** Append time of the oldest record that is neither done nor parked; Infinity if there is none. */
   oldestMs: number

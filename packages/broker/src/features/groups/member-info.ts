@@ -4,7 +4,7 @@ import { type MemberInfo as MemberInfoMessage, MemberInfoSchema } from '@millrac
 import type { MemberInfo } from '@millrace/topics/consumers'
 import type { CallRights } from '../../access/call-rights.ts'
 
-/** Longer member names are truncated. */
+/** Consumer group member names are truncated to this length. */
 const NAME_CHARACTERS_MAX = 256
 
 export interface MemberCall {

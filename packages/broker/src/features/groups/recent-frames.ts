@@ -53,7 +53,7 @@ interface Run {
   /** The partition's compaction boundary when the frames were read. A later fold invalidates them. */
   readonly compactedBelow: number
   readonly frames: readonly Frame[]
-  /** Lazily created decoders, parallel to `frames`. */
+  /** The lazily created record decoder of each cached frame. */
   readonly opened: (OpenedFrame | undefined)[]
   readonly start: number
   readonly end: number
@@ -64,7 +64,7 @@ const BYTES_MAX = 16 * 1_048_576
 const RUNS_MAX = 64
 
 export class RecentFrames {
-  /** Cached runs of frames, least recently used first. */
+  /** Cached sequences of contiguous frames, least recently used first. */
   readonly #runs: Run[] = []
   #bytes = 0
 

@@ -62,7 +62,7 @@ export const RESULTS: BrokerFeature<'results'> = {
   },
   metrics: addResultMetrics,
   memoryBytes: 'only in its replicas',
-  // Result commands are counted under the consumer groups feature.
+  // The log bytes of result commands are reported with those of consumer groups.
   logBytes: 'holds nothing',
   restore: reconcileResults,
 }

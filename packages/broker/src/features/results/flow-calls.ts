@@ -99,7 +99,7 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
   split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
   handle: async (context, partition, request, call) => {
-    // Catch up first: the cancellation must reach all consumer groups and partitions that exist now.
+    // Catch up with the catalogue first: the cancellation must reach all consumer groups and partitions that exist now.
     if (request.cancelJobs) await catchUp(context)
     const { flow, ended } = await inTime(partition.results.flows.end(request), cutoffsOf(call))
     return { ended, ...(flow && { flow }) }

@@ -17,7 +17,7 @@ import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-l
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 
-/** Timeout that guards against a frozen leader. The calls are idempotent. */
+/** Timeout of outbox and flow calls, which guards against a frozen leader. These calls are idempotent. */
 const ANSWER_TIMEOUT_MS = 2_000
 
 export async function sendTransfer(context: BrokerContext, request: TransferRequest): Promise<LastTransfer> {
@@ -60,7 +60,7 @@ export const closeJobs: PartitionMethod<typeof FlowService.method.closeJobs> = {
   split: (context, request) => toPartition(context, request, request.topicId),
   handle: async (context, partition, { closed }, call) => {
     if (closed === undefined) throw new MillraceError('INVALID_ARGUMENT', 'closed: is missing')
-    // Catch up first: a cancellation propagates to nested flows and must reach all their partitions.
+    // Catch up with the catalogue first: a cancellation propagates to nested flows and must reach all their partitions.
     if (closed.flows.some(({ rights }) => rights.length > 0)) await catchUp(context)
     const topicId = BigInt((await findTopic(context, closed.topic, closed.topicId)).id)
     return await inTime(partition.results.closeJobs({ ...closed, topicId }), cutoffsOf(call))

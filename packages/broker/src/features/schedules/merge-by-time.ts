@@ -21,7 +21,7 @@ export type ListNext = (request: {
 
 interface PartitionList {
   readonly partition: number
-  /** Records fetched but not yet merged into the page. */
+  /** Scheduled records fetched from the partition but not yet merged into the listing. */
   readonly records: ScheduledRecord[]
   readonly more: boolean
 }
@@ -30,8 +30,8 @@ const CONCURRENT_PARTITIONS = 16
 const SHARE_MIN = 4
 
 /**
- * Each listed record costs its leader a log read. So each partition first supplies roughly its share of the page, and
- * more only on demand.
+ * Lists one page of scheduled records by due time. Each listed record costs its leader a log read, so each partition
+ * first supplies roughly its share of the page, and more only on demand.
  *
  * @returns the page, with a `next` cursor if more records follow
  */
@@ -63,7 +63,8 @@ export async function mergeByTime(
 
 const LAST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER)
 /**
- * Attempts to get a non-empty list. A list comes back empty if all its records were released while it was being read.
+ * Maximum attempts to list a partition's scheduled records. A list comes back empty if all its records were released
+ * while it was being read.
  */
 const ATTEMPTS_MAX = 3
 
@@ -76,7 +77,7 @@ async function read(listNext: ListNext, partition: number, place: TimeCursor, si
   }
 }
 
-/** The list whose first record is due earliest, or undefined if all are empty. */
+/** The partition listing whose first scheduled record is due earliest, or undefined if all are empty. */
 function earliest(lists: readonly PartitionList[]): PartitionList | undefined {
   let found: PartitionList | undefined
   for (const list of lists) {

@@ -27,8 +27,8 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
 }
 
 /**
- * Feature level required for cancellation by prefix. Otherwise an older leader could fail the call after other
- * partitions have cancelled.
+ * Feature level required to cancel scheduled records by id prefix. Otherwise an older leader could fail the call after
+ * other partitions have cancelled.
  */
 const PREFIX_LEVEL = 12
 

@@ -15,7 +15,7 @@ export interface SharedAnswer<Answer> {
 export interface CallSource<Request, Call, Answer> {
   readonly requests: AsyncIterable<Request>
   readonly callsOf: (request: Request) => readonly Call[]
-  /** Executes one call. Must not reject. */
+  /** Executes one of the calls multiplexed on a streaming RPC. Must not reject. */
   readonly run: (call: Call) => Promise<SharedAnswer<Answer>>
   /** Reading of requests pauses while this many calls are running or have unsent responses. */
   readonly callsMax: number

@@ -1,6 +1,6 @@
 /**
- * Scans a partition's log backwards for the records that created streams. Decodes only the index part of record sets,
- * and reads a bounded number of bytes per call.
+ * Scans a partition's log backwards for the records that created streams. Decodes only keys and metadata, and reads a
+ * bounded number of bytes per call.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -22,7 +22,10 @@ import type { PerLeaderRead } from '../../core/cluster/node-call.ts'
 const CONCURRENT_PARTITIONS = 4
 const READ_BYTES_MAX = 262_144
 const FIRST_WINDOW_RECORDS = 256
-/** Fraction of a read that an offset window aims to fill, so that it usually fits despite varying record sizes. */
+/**
+ * Fraction of the read size limit that each scanned offset range aims to fill, so that it usually fits one read despite
+ * varying record sizes.
+ */
 const WINDOW_SHARE = 0.75
 
 export const findCreations: PerLeaderRead<typeof StreamService.method.findCreations> = {
@@ -40,7 +43,7 @@ export const findCreations: PerLeaderRead<typeof StreamService.method.findCreati
   },
   handle: async (_context, partitions, request) => {
     const ends = new Map(request.ends.map(({ partition, end }) => [partition, end]))
-    // Only the first page depends on the current high watermark and needs a read barrier.
+    // Only the first page of a stream listing depends on the current high watermark and needs a read barrier.
     if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(partitions)
     const found = await mapConcurrently(partitions, CONCURRENT_PARTITIONS, partition =>
       creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
@@ -57,8 +60,8 @@ type ScannedPartition = Pick<
 type Search = Pick<FindCreationsRequest, 'prefix' | 'since' | 'creationsMax' | 'bytesMax'>
 
 /**
- * The log reads only forwards, so this scans offset windows from newest to oldest. A window too large for one read is
- * narrowed to its later part. Every call completes at least one window.
+ * Finds stream creation records, newest first. The log reads only forwards, so this scans offset ranges from newest to
+ * oldest. A range too large for one read is narrowed to its later part. Every call completes at least one range.
  */
 export async function creationsBelow(
   partition: ScannedPartition,

@@ -1,11 +1,14 @@
-/** Finds where a read of the last items of a stream begins. */
+/** Finds where a read of a stream's last N chunks or JSON messages begins. */
 import type { StreamView } from '@millrace/topics'
 import type { StepRouter } from './step-router.ts'
 import { partsOf, siblingOf } from './stream-pages.ts'
 import { offsetIn } from './stream-timelines.ts'
 import type { LastItems, StreamRef } from './streams.ts'
 
-/** Walks back `count` items, yielding between steps. Stops early at the beginning of the stream or at the log start. */
+/**
+ * Walks back `count` chunks or JSON messages from a stream's end, yielding between calls to the leader. Stops early at
+ * the beginning of the stream or at the log start.
+ */
 export async function* findLastItems(
   router: StepRouter,
   stream: StreamRef,

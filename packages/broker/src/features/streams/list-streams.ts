@@ -23,9 +23,12 @@ import { streamInfoMessage } from './stream-service.ts'
 import type { Streams } from './streams.ts'
 
 const SIZE_DEFAULT = 100
-/** Bytes that one call scans across all partitions. */
+/** Log bytes that one ListStreams call scans across all partitions. */
 const SCAN_BYTES = 8_388_608
-/** Extra stream creations requested from each partition beyond its even share, so that the page fills despite skew. */
+/**
+ * Extra stream creation records requested from each partition beyond its even share, so that a ListStreams page fills
+ * despite skew.
+ */
 const SPARE_CREATIONS = 4
 const CONCURRENT_DESCRIBES = 256
 
@@ -69,9 +72,9 @@ export const listStreams: Run<typeof StreamService.method.listStreams> = async (
 
 interface Page {
   readonly creations: readonly StreamCreation[]
-  /** Per-partition offsets from which the next page scans backwards. */
+  /** Per-partition offsets from which the next ListStreams call scans backwards. */
   readonly rest: PartitionEnd[]
-  /** Number of records that remain to be scanned. */
+  /** Number of records that the stream listing has yet to scan. */
   readonly left: bigint
 }
 
@@ -127,7 +130,7 @@ function readCursor(bytes: Uint8Array): StreamListCursor {
   const message = 'cursor: pass on the one of the last answer as it is, or none to begin the list'
   let cursor: StreamListCursor
   try {
-    // The cursor takes at most 16 bytes per partition.
+    // A valid pagination cursor takes at most 16 bytes per partition.
     if (bytes.length > 16 * (LIMITS.partitionsPerTopicMax + 1)) throw new RangeError('too long')
     cursor = fromBinary(StreamListCursorSchema, bytes)
   } catch (cause) {

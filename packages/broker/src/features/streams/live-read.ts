@@ -19,16 +19,18 @@ export interface LiveReadOptions extends FollowOptions {
   readonly stream: StreamRef
   readonly from: string
   readonly feed: StreamFeed
-  /** Reads a page that never exceeds `bytesMax`; see `PageLimit`. */
+  /** Fetches a stream's next chunks, never more than `bytesMax` bytes; see `PageLimit`. */
   readonly findChunks: (from: ReadStart, bytesMax: number) => Promise<FoundChunks>
-  /** Reports the chunk count and size of each page, for metrics. */
+  /** Reports the number and size of the chunks passed to the reader, for metrics. */
   readonly count: (chunks: number, bytes: number) => void
   readonly onClose: (read: LiveRead) => void
 }
 
 const PAGE_BYTES = 65_536
 const PAGE_CHUNKS_MAX = 256
-/** Chunk bytes buffered, outside any memory budget, while the reader is busy with the previous page. */
+/**
+ * Chunk bytes that a live stream read buffers, outside any memory budget, while its reader is busy with earlier chunks.
+ */
 const KEPT_BYTES_MAX = 4_096
 const MEMORY_WAIT_MS = 30_000
 /** Minimum interval between expiry checks of a stream. */
@@ -37,21 +39,27 @@ const CHECK_MS_MIN = 250
 export class LiveRead implements StreamFollower, FeedListener {
   isBehind = true
   readonly #options: LiveReadOptions
-  /** Stream offset after the last delivered page. */
+  /** Stream offset after the last chunks delivered to the reader. */
   #offset: string
-  /** The stream's state as of the last accepted record. Undefined before the first page. */
+  /** The stream's state as of the last record that this read accepted. Undefined until the leader first responds. */
   #state: StreamState | undefined
   /**
    * Offsets of the stream's newest record that this read has accepted or skipped, and of the newest one known to exist.
    */
   #taken = -1
   #announced = -1
-  /** Whether the node's shared read of the partition has skipped records since the last page request to the leader. */
+  /**
+   * Whether the node's shared read of the partition has skipped records since this reader last fetched chunks from the
+   * leader.
+   */
   #hasMissed = false
   #chunks: StreamChunk[] = []
   #bytes = 0
   #hold: Hold | undefined
-  /** The memory that is reserved for a page. It grows to the size of the largest chunk, until the reader has caught up. */
+  /**
+   * Memory reserved for each fetch of stream chunks. It grows to the size of the largest chunk, until the reader has
+   * caught up.
+   */
   #pageBytes = PAGE_BYTES
   #idleAtMs = 0
   /** When to next contact the leader, to refresh the stream's TTL or to check its expiry. */
@@ -156,7 +164,10 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#hold?.resize(bytes)
   }
 
-  /** Builds a page from the buffered chunks. Returns undefined if there is nothing to send and no heartbeat is due. */
+  /**
+   * Takes the buffered chunks for the stream's reader. Returns undefined if there is nothing to send and no heartbeat
+   * is due.
+   */
   #takeBuffered(): StreamPage | undefined {
     this.#wake = undefined
     if (!this.#hasOutput && performance.now() < this.#idleAtMs) return undefined
@@ -188,7 +199,8 @@ export class LiveRead implements StreamFollower, FeedListener {
     let found: FoundChunks
     try {
       found = await findChunks(parseStreamOffset(this.#offset), this.#pageBytes)
-      // Charge the chunks before releasing the reservation, or a waiting reader would get that memory.
+      // Charge the chunks to the memory budget before releasing their reservation, or a waiting reader would get that
+      // memory.
       if (!this.#isOver) this.#holdBytes(chunkBytes(found.chunks))
     } catch (error) {
       const neededBytes = neededBytesIn(error)
@@ -213,7 +225,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   }
 
   /**
-   * Reserves memory for a page. Returns undefined if the read ended meanwhile.
+   * Reserves memory for the next fetch of stream chunks. Returns undefined if the read ended meanwhile.
    * @throws MillraceError THROTTLED
    */
   async #reservePage(): Promise<Hold | undefined> {
@@ -241,7 +253,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     return page
   }
 
-  /** Refreshes the stream's TTL for a reader that is still busy with its previous page. */
+  /** Refreshes the stream's TTL for a reader that is still busy with earlier chunks. */
   async #checkWhileBusy(): Promise<void> {
     const { findChunks, stream } = this.#options
     const { state } = (await findChunks('now', 1)).view

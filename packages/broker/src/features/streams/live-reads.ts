@@ -15,7 +15,7 @@ const UNUSED_MS = 10_000
 
 export class LiveReads {
   readonly #context: BrokerContext
-  /** The shared read of each partition, by Raft group id. */
+  /** The partition reads that this node's live stream readers share, by Raft group id. */
   readonly #feeds = new Map<number, { readonly feed: StreamFeed; usedAtMs: number }>()
   /** Open live reads, each with the handle that counts it towards the node's read limit. */
   readonly #reads = new Map<LiveRead, Disposable>()

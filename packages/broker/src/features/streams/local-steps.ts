@@ -43,8 +43,8 @@ export async function* runSteps(
   signal: AbortSignal,
   held: Allowance,
 ): AsyncGenerator<MessageInitShape<typeof RunStepsResponseSchema>> {
-  // Count memory without waiting: the forwarding node has reserved it for each page, and waiting here too could
-  // deadlock both.
+  // Charge response memory without waiting: the forwarding node has already reserved memory for each read, and waiting
+  // here too could deadlock both nodes.
   const hold = held.count('answer', 0)
   let unsentBytes = 0
   const count = (bytes: number): void => {

@@ -11,7 +11,7 @@ import type { PeerClients } from '../../core/cluster/node-directory.ts'
 import { answerOf, type StepInit, stepFields } from './step-messages.ts'
 import type { StreamRef } from './streams.ts'
 
-/** Maximum encoded size of a fork's reference to one source, excluding the source's name. */
+/** Maximum encoded size of a fork's reference to one stream that it inherits from, excluding that stream's name. */
 const PART_BYTES = 36
 
 export interface ForwardedStep {

@@ -152,7 +152,7 @@ export function answerOf(message: AnswerMessage): StepAnswer {
   const chunks = message.chunks.map(({ offset, timestamp, data, isPacked, continues }) => ({
     offset: Number(offset),
     timestamp: Number(timestamp),
-    // Avoid pinning the whole message, which may hold the pages of many readers.
+    // Avoid pinning the whole RPC message in memory, since it may hold the chunks of many readers.
     data: retainable(data),
     isPacked,
     continues,

@@ -17,7 +17,10 @@ import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 100
 
-/** Errors that prove that no earlier attempt was stored, because the leader deduplicates before raising them. */
+/**
+ * Errors that prove that no earlier attempt of a stream write was stored, because the leader deduplicates before
+ * raising them.
+ */
 const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'STREAM_CLOSED',
   'STREAM_CONFLICT',
@@ -30,7 +33,7 @@ const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
 interface Attempt {
   readonly stream: StreamRef
   readonly node: number
-  /** The leader known when the attempt started, or 0. */
+  /** Node id of the partition's leader as known when this attempt started, or 0. */
   readonly knownLeader: number
   readonly deadline: number
   readonly reject: (error: unknown) => void
@@ -100,7 +103,7 @@ export class StepRouter {
   }
 
   /**
-   * Runs an attempt under the shared timer.
+   * Runs one attempt of a stream operation, whose deadline a shared timer enforces.
    * @param start may return a function that cancels the attempt
    */
   #watched(

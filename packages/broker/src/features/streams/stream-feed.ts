@@ -24,7 +24,7 @@ export interface FeedRecord {
 }
 
 export interface FeedListener {
-  /** Whether the listener is catching up, and so needs only the offsets of new records. */
+  /** Whether the stream reader is catching up, and so needs only the offsets of new records. */
   readonly isBehind: boolean
   onRecord(record: FeedRecord): void
   /** Announces a new record's offset to a listener that is catching up. */
@@ -44,12 +44,12 @@ const CHECK_MS = 1_000
 const CONTRARY_CHECKS_MAX = 3
 
 export class StreamFeed {
-  /** Resolves when the shared read is following the partition, or has failed. */
+  /** Resolves when the partition read that live stream readers share has started, or has failed. */
   readonly started: Promise<void>
   readonly #context: BrokerContext
   readonly #topic: TopicInfo
   readonly #partition: number
-  /** Listeners by stream name. */
+  /** The live readers that share this partition read, by stream name. */
   readonly #listeners = new Map<string, Set<FeedListener>>()
   #isOver = false
   /** Whether to read from the local replica rather than from the leader. */

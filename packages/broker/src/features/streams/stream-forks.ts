@@ -32,7 +32,7 @@ export function askedOrigin({ source, offset = '', subOffset = 0 }: ForkPoint): 
   return { source, offset, subOffset }
 }
 
-/** Plans a new fork's inherited parts and settings, without storing anything. */
+/** Determines the offset ranges and settings that a new fork inherits, without storing anything. */
 export async function planFork(
   router: StepRouter,
   source: StreamRef,
@@ -40,7 +40,7 @@ export async function planFork(
   asked: Omit<StreamOrigin, 'parts'>,
 ): Promise<{ readonly sourceId: number; readonly step: Omit<CreateStep, 'id'> }> {
   const from = parseStreamOffset(asked.offset || 'now')
-  // Read from the beginning, so that this fails if retention has removed the source's start.
+  // Read from the beginning, so that forking fails if retention has removed the start of the source stream.
   const { view } = await findChunks(router, source, 'beginning', 1)
   const { state } = view
   if ((request.fork?.sourceId ?? state.id) !== state.id) throw replacedStream(source.name)
@@ -52,7 +52,7 @@ export async function planFork(
   const all = partsOf(source, view)
   const place = placeIn(source.name, all, from)
   const parts = [...all.slice(0, place.generation), { ...all[place.generation]!, end: place.offset }]
-  // This read also validates the fork position.
+  // Reading the source stream also validates the position at which it is forked.
   const following = from === 'now' ? [] : await nextAppend(router, source, place, asked.subOffset > 0)
   const { ttlSeconds, expireTimeMs } = (request.ttlSeconds ?? request.expireTimeMs) === undefined ? state : request
   return {
@@ -69,7 +69,7 @@ export async function planFork(
   }
 }
 
-/** Reads the chunks of the append that follows a position: all of them if `isWhole`, otherwise only the first. */
+/** Reads the chunks of the next append after a stream position: all of them if `isWhole`, otherwise only the first. */
 async function nextAppend(
   router: StepRouter,
   source: StreamRef,
@@ -125,7 +125,7 @@ export async function releaseForks(router: StepRouter, stream: StreamRef, id: nu
     try {
       await router.run(stream, { type: 'release', from, to })
     } catch (error) {
-      // If the disk is full, the name stays reserved and the caller reports the stream as deleted.
+      // If the disk is full, the deleted stream's name stays reserved and the caller reports the stream as deleted.
       if (error instanceof MillraceError && error.code === 'DISK_FULL') return false
       throw error
     }

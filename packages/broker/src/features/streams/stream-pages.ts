@@ -1,4 +1,7 @@
-/** Reads a stream in pages: first the records inherited from its sources' partitions, then its own. */
+/**
+ * Reads a stream in pages of chunks: first those that it inherits as a fork, from their streams' partitions, then its
+ * own.
+ */
 import { MillraceError } from '@millrace/record'
 import {
   foreignOffset,
@@ -14,18 +17,16 @@ import type { StepRouter } from './step-router.ts'
 import { checkTimeline, isPartLost, offsetIn } from './stream-timelines.ts'
 import type { StreamChunk, StreamPage, StreamRef } from './streams.ts'
 
-/** Chunks from one part of a stream: its own records, or those inherited from one source. */
+/** Chunks that were all stored by one stream: the one being read, or one that it inherits from as a fork. */
 export interface FoundChunks {
   readonly stream: StreamRef
   readonly view: StreamView
   readonly chunks: readonly StoredChunk[]
-  /**
-   * Identifies the part of the stream that contains the chunks: its own records, or those inherited from one source.
-   */
+  /** Identifies which stream in the fork's ancestry stored the chunks, possibly the stream itself. */
   readonly of: Omit<StreamPlace, 'offset'>
   /** The stream that stored the chunks; for inherited chunks, a source of the fork. */
   readonly owner: StreamRef
-  /** Position after the last chunk. */
+  /** Stream position after the last chunk that was read. */
   readonly next: StreamPlace
 }
 
@@ -33,7 +34,7 @@ export function siblingOf({ topic }: StreamRef, name: string): StreamRef {
   return { topic, name, partition: partitionOfStream(topic, name) }
 }
 
-/** Reads a page of at least one chunk, unless `from` is the end of the stream. */
+/** Reads a stream's next chunks: at least one, unless `from` is the end of the stream. */
 export async function findChunks(
   router: StepRouter,
   stream: StreamRef,
@@ -71,12 +72,17 @@ export async function findChunks(
   return ownChunks([])
 }
 
-/** The size of the chunk that exceeded a strict page limit, or undefined for any other error. */
+/**
+ * Extracts the chunk size from the error of a stream read that exceeded its strict size limit. Undefined for any other
+ * error.
+ */
 export function neededBytesIn(error: unknown): number | undefined {
   return error instanceof MillraceError && error.code === 'RECORD_TOO_LARGE' ? Number(error.details.size) : undefined
 }
 
-/** The reader of a fork may have no permission for its source, so errors about an inherited part name the fork. */
+/**
+ * The reader of a fork may have no permission for the original stream, so errors about inherited data name the fork.
+ */
 function asErrorOf(fork: string, place: StreamPlace, error: unknown): unknown {
   if (!(error instanceof MillraceError) || error.details.stream === undefined) return error
   if (error.code === 'STREAM_GONE') return removed(fork, String(error.details.offset))
@@ -84,7 +90,7 @@ function asErrorOf(fork: string, place: StreamPlace, error: unknown): unknown {
 }
 
 /**
- * A stream's inherited parts, followed by its own records.
+ * The offset ranges that make up a stream: those inherited by forking, followed by its own.
  * @throws MillraceError STREAM_GONE
  */
 export function partsOf(stream: StreamRef, { state, origin }: StreamView): readonly StreamPart[] {
@@ -99,7 +105,9 @@ export function partsOf(stream: StreamRef, { state, origin }: StreamView): reado
   return [...(origin?.parts ?? []), { name, id, created, end }]
 }
 
-/** @throws MillraceError INVALID_ARGUMENT if the position lies in none of the stream's parts */
+/**
+ * @throws MillraceError INVALID_ARGUMENT if the position is in neither the stream's own records nor its inherited ones
+ */
 export function placeIn(name: string, parts: readonly StreamPart[], start: ReadStart): StreamPlace {
   if (start === 'beginning') return { generation: 0, id: parts[0]!.id, offset: parts[0]!.created }
   if (start === 'now') return { generation: parts.length - 1, id: parts.at(-1)!.id, offset: parts.at(-1)!.end }

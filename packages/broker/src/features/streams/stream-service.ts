@@ -112,7 +112,7 @@ export const describeStream: Handler<Methods['describeStream']> = async (context
 }
 
 /**
- * Streams pages with backpressure: the next is fetched only after the previous one was sent.
+ * Serves ReadStream with backpressure: more chunks are fetched only after the previous ones were sent.
  *
  * @param signal fires when the caller disconnects or the node stops
  */
@@ -154,7 +154,7 @@ export async function* serveStreamRead(
 }
 
 /**
- * Runs a search, yielding a keep-alive response after each step.
+ * Runs the search for a stream read's start, sending a keep-alive response whenever it yields.
  * @returns the result, or undefined if the signal has fired
  */
 async function* withKeepAlives<T>(

@@ -28,7 +28,7 @@ export interface StreamInfo {
   /** Size of the stream's data, excluding inherited data. Undefined for streams created before feature level 17. */
   readonly bytes: number | undefined
   readonly ttlSeconds: number | undefined
-  /** All times are milliseconds since 1970. */
+  /** When the stream expires. This and the stream's other times are milliseconds since 1970. */
   readonly expireTimeMs: number | undefined
   readonly createTimeMs: number
   /** Timestamp of the stream's newest record. */
@@ -103,7 +103,7 @@ export interface AppendedToStream {
 export interface StreamChunk {
   /** One message of a JSON stream as it was sent, or raw bytes of a non-JSON stream. */
   readonly data: Uint8Array
-  /** `data` is a JSON array of several messages, without space around its brackets. */
+  /** Whether the chunk's data is a JSON array of several messages, without space around its brackets. */
   readonly isPacked: boolean
   /** The offset at which to resume after this chunk. */
   readonly offset: string
@@ -115,11 +115,11 @@ export interface StreamPage {
   readonly id: number
   readonly contentType: string
   readonly chunks: readonly StreamChunk[]
-  /** The offset at which the next page starts. */
+  /** The stream offset at which the next read starts. */
   readonly offset: string
-  /** Whether the page reaches the current end of the stream. */
+  /** Whether this page of chunks reaches the current end of the stream. */
   readonly isUpToDate: boolean
-  /** Whether the page reaches the end of a closed stream. */
+  /** Whether this page of chunks reaches the end of a closed stream. */
   readonly isClosed: boolean
   /** Set with `isClosed` if the stream was closed because its writer's lease ended. */
   readonly isAbandoned?: boolean
@@ -128,21 +128,21 @@ export interface StreamPage {
 export interface LastItems {
   /** The offset at which the read begins. */
   readonly start: string
-  /** Surplus messages at the start of the first chunk, which the reader must skip. */
+  /** JSON messages at the start of the first chunk that precede the requested last N, and that the reader must skip. */
   readonly skipped: number
 }
 
 export interface FollowOptions {
-  /** Memory budget that each page is charged to until the next one is requested. */
+  /** Memory budget that returned chunks are charged to until the reader requests more. */
   readonly held: Allowance
-  /** Idle time after which `next` returns an empty page as a heartbeat. Accurate to 250 ms. */
+  /** Idle time after which a live stream read returns no chunks, as a heartbeat. Accurate to 250 ms. */
   readonly idleMs: number
 }
 
-/** A live read. It has no timer and no connection of its own. */
+/** A live read of a stream. It has no timer and no connection of its own. */
 export interface StreamFollower {
   /**
-   * Returns the next page; the first one immediately, even if empty. Calls must not overlap.
+   * Returns the stream's next page of chunks; the first one immediately, even if empty. Calls must not overlap.
    *
    * @returns undefined after a page with `isClosed`, and after `close`
    * @throws MillraceError SHUTTING_DOWN and the errors of {@link Streams.read}, including when the stream is deleted or
@@ -154,7 +154,11 @@ export interface StreamFollower {
 }
 
 export interface Streams {
-  /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC; UNSUPPORTED without `keys`, or below the feature level */
+  /**
+   * Resolves a stream name to its topic and partition.
+   * @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC; UNSUPPORTED without the topic setting `keys`, or below the
+   * feature level of streams
+   */
   find(topic: string, name: string): Promise<StreamRef>
 
   /**
@@ -192,16 +196,16 @@ export interface Streams {
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
 
   /**
-   * Finds where a stream's last `count` items start, yielding between search steps.
+   * Finds where a stream's last `count` chunks or JSON messages start, yielding periodically.
    * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE, UNSUPPORTED
    */
   findLast(stream: StreamRef, count: number): AsyncGenerator<void, LastItems>
 
   /**
-   * Reads one page, which has at least one chunk unless the reader is up to date.
+   * Reads a stream's next chunks: at least one, unless the reader is up to date.
    *
    * @param from a stream offset, `-1` for the beginning, or `now`
-   * @param bytesMax page size, which one chunk may exceed
+   * @param bytesMax size limit, which one chunk may exceed
    * @param isStrict never exceed `bytesMax` (see `PageLimit`), for callers that have reserved the memory
    * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; INVALID_ARGUMENT for an offset of another stream
    */

@@ -26,7 +26,10 @@ export const viewStream: Handler<typeof ConsoleService.method.viewStream> = asyn
   return { ...state, id: BigInt(id), chunks: chunks.map(chunk => viewed(chunk, id)), offset, isUpToDate, hasGap }
 }
 
-/** Reads a page, skipping ranges that retention has removed. A fork may have such a gap in each of its sources. */
+/**
+ * Reads a stream's next chunks, skipping ranges that retention has removed. A fork may have such a gap in each stream
+ * that it inherits from.
+ */
 async function readWhatIsLeft(
   streams: Streams,
   stream: StreamRef,

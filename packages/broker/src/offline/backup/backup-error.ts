@@ -4,7 +4,7 @@ export type BackupErrorCode =
   | 'OUT_EXISTS'
   /** There is no backup, or an incomplete one. */
   | 'NOT_A_BACKUP'
-  /** A file differs from what was written. */
+  /** A backup file differs from what was written. */
   | 'DAMAGED'
   /** The cluster has no topic of a requested name. */
   | 'UNKNOWN_TOPIC'

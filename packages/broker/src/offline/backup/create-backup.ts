@@ -65,7 +65,10 @@ export interface CreateBackupOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Attempts over all nodes of a Raft group. Including the backoff, they span more than two elections. */
+/**
+ * How many times a backup tries all nodes of a Raft group. Including the backoff, the attempts span more than two
+ * elections.
+ */
 const ROUNDS_MAX = 6
 const ROUND_PAUSE_MS = 1_000
 
@@ -90,7 +93,7 @@ class BackupRun {
   readonly #options: CreateBackupOptions
   readonly #folder: PartialFolder
   readonly #signal: AbortSignal
-  /** Finished copies by Raft group id. */
+  /** The Raft groups that are already backed up, by id. */
   readonly #groups = new Map<number, BackupGroup>()
   #addresses: ClusterAddresses = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
   #bytes = 0
@@ -184,7 +187,7 @@ class BackupRun {
     let failure = await this.#tryNodes(plan)
     for (let round = 1; failure !== undefined && round < ROUNDS_MAX; round++) {
       await sleep(ROUND_PAUSE_MS, this.#signal)
-      // Refresh the plan: the partition may have moved to other nodes.
+      // Copy the catalogue again: the partition may have moved to other nodes.
       const plans = plansOf(await this.#copyCatalogue(), topics, this.#addresses)
       const now = plans.find(({ group }) => group === plan.group)
       if (now === undefined) return

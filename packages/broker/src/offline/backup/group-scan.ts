@@ -30,16 +30,16 @@ import { type BackupGroup, groupFiles } from './manifest.ts'
 
 const CHUNK_BYTES = 1_048_576
 
-/** The range of the log that the files must have. */
+/** The log range and state hash that a Raft group's backup files must have. */
 export interface GroupExtent {
   readonly group: number
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
   readonly hasKept?: boolean
-  /** If set, the scan lists the flows whose state was dropped at or after this time. */
+  /** If set, the backup scan lists the flows whose state was dropped at or after this time. */
   readonly forgottenSinceMs?: number
-  /** If set, the scan lists the stream forks that inherit records beyond these end offsets. */
+  /** If set, the backup scan lists the stream forks that inherit records beyond these partition end offsets. */
   readonly topicEnds?: TopicEnds
 }
 
@@ -196,7 +196,10 @@ class FramesScan {
     }
   }
 
-  /** Returns descriptions of the damage found. Must be called after the last chunk. */
+  /**
+   * Returns descriptions of the damage found in a backup's frames file. Must be called after the whole file was
+   * scanned.
+   */
   end(): string[] {
     const { point, stateHash } = this.#extent
     this.#scanner.end()

@@ -25,7 +25,10 @@ export interface GroupCopy {
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
-  /** `state`, `kept` and `frames` share one stream and must be read to their ends in this order. */
+  /**
+   * The replica's serialised state. `state`, `kept` and `frames` share one RPC stream and must be read to their ends in
+   * this order.
+   */
   readonly state: AsyncIterable<Uint8Array>
   /** The kept files. Undefined unless the partition is compacted. */
   readonly kept: AsyncIterable<Uint8Array> | undefined
@@ -134,7 +137,7 @@ class Parts {
   readonly #responses: AsyncIterator<BackUpGroupResponse>
   readonly #silence: SilenceTimer
   readonly #url: string
-  /** Look-ahead: a message that was received while another kind of part was being read. */
+  /** A backup message that was read ahead and belongs to the next section: state, kept files or frames. */
   #held: Part | undefined
 
   constructor(responses: AsyncIterator<BackUpGroupResponse>, silence: SilenceTimer, url: string) {

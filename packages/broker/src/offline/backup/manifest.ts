@@ -21,7 +21,7 @@ export interface BackupGroup {
   /** Topic name; empty for the catalogue. */
   readonly topic: string
   readonly partition: number
-  /** Base of the log; the frames begin after it. The configuration is in base64. */
+  /** Base of the backed-up log; the frames begin after it. The Raft configuration is in base64. */
   readonly base: LogPosition & { readonly configuration: string; readonly configurationIndex: number }
   /** Position of the last frame in the backup. */
   readonly point: LogPosition

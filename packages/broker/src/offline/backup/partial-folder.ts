@@ -68,7 +68,10 @@ export class PartialFolder {
     await rm(join(this.path, name), { force: true })
   }
 
-  /** Makes everything durable, and gives the folder its final name. @param folders names of the folders in it */
+  /**
+   * Syncs the backup folder and renames it to its final name.
+   * @param folders names of its subfolders
+   */
   async finish(folders: readonly string[]): Promise<void> {
     for (const name of folders) await nodeDisk.syncFolder(join(this.path, name))
     await nodeDisk.syncFolder(this.path)

@@ -139,7 +139,7 @@ class GroupRestore {
   }
 }
 
-/** Size of one durable write. */
+/** Bytes of a backup that are restored per durable write. */
 const CHUNK_BYTES = 4_194_304
 
 function streamOf(dir: string, file: string): AsyncIterable<Buffer> {

@@ -36,7 +36,7 @@ import { catalogueOf, checkpointOf, examine, newestConfiguration, type Survivor 
 type Findings = Pick<SurvivingPartitions, 'mismatches' | 'lostForks' | 'unreconciled'>
 
 export interface RecoverOptions {
-  /** If false, nothing is changed, and the result describes what could be recovered. */
+  /** If false, the recovery is a dry run: nothing is changed, and the result describes what could be recovered. */
   readonly acceptDataLoss: boolean
 }
 
@@ -152,7 +152,7 @@ async function makeOnlyReplica(
 async function settleState(log: GroupLog, storage: Storage): Promise<void> {
   const { stateStore, snapshots } = storage
   try {
-    // As at node startup, this replaces an unusable checkpoint with a snapshot.
+    // As at node startup, loading the replica's state replaces an unusable checkpoint with a snapshot.
     await loadState({ stateStore, log: () => undefined }, await snapshots.open(log.group), log)
   } catch (error) {
     // Tolerate corrupt snapshots too: the next start reports them and runs without this replica.

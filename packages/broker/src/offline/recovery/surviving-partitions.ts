@@ -35,7 +35,7 @@ export interface SurvivingPartitions {
   readonly lostForks: readonly LostFork[]
   /** Raft groups that are not reconciled, because damaged or inapplicable entries make their state unknown. */
   readonly unreconciled: readonly number[]
-  /** Adds the reconciling entries for one Raft group. */
+  /** Adds the entries that make one recovered Raft group consistent with the other partitions. */
   reconcile(group: number, entries: LogContinuation): void
 }
 

@@ -240,7 +240,10 @@ async function* messages<Input extends DescMessage>(
   }
 }
 
-/** Converts a stream error using connect-es's wording, so that both implementations return the same errors. */
+/**
+ * Converts a request stream's error using connect-es's wording, so that calls get the same errors whether or not
+ * connect-es serves them.
+ */
 function streamError(error: unknown): ConnectError {
   if (error instanceof EnvelopeTooLongError) {
     const text = `message size ${error.length} is larger than configured readMaxBytes ${error.lengthMax}`

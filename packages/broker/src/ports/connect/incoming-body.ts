@@ -9,9 +9,9 @@ import type { CallHolds } from '../../access/call-holds.ts'
 import { STREAM_WINDOW_BYTES } from '../../base/support/http2-limits.ts'
 import { announcedBytes, type NodeRequest } from '../../base/support/node-http.ts'
 
-/** Bytes buffered for the reader before the request is paused. */
+/** Request body bytes buffered for the handler before the request is paused. */
 const AHEAD_BYTES_MAX = 1_048_576
-/** Minimum size charged per chunk, so that a flood of tiny chunks is bounded too. */
+/** Minimum memory charged per received buffer of a request body, so that a flood of tiny ones is bounded too. */
 const CHUNK_BYTES_MIN = 128
 
 export interface BodyForm {
@@ -20,8 +20,8 @@ export interface BodyForm {
   /** Whether messages are length-prefixed. */
   readonly isEnveloped?: boolean
   /**
-   * Whether each message is released once the handler has consumed it. Otherwise the body is charged until the call
-   * ends.
+   * Whether each request message's memory is released once the handler has consumed it. Otherwise the whole body stays
+   * charged until the call ends.
    */
   readonly isStream?: boolean
   /** Whether a slow body times out even while memory is available. */

@@ -37,7 +37,7 @@ export class LargeMessages {
   readonly #access: CallRights
   readonly #response: NodeResponse
   /**
-   * One slot per request message that connect-es has not delivered yet: the original bytes if a large message was
+   * One element per request message that connect-es has not delivered yet: the original bytes if a large message was
    * replaced by an empty placeholder, else undefined.
    */
   readonly #requests: (Uint8Array | undefined)[] = []

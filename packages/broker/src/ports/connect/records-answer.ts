@@ -16,7 +16,10 @@ import type { EncodedAnswer } from './large-messages.ts'
 
 const { getRecords } = ConsoleService.method
 
-/** Records up to this total size are cached from the first pass instead of being fetched twice. */
+/**
+ * Records fetched to compute the response length are cached up to this total size, instead of being fetched again for
+ * sending.
+ */
 const KEPT_BYTES_MAX = 1_048_576
 /** Memory reserved per call: one record's batch plus the encoded record. */
 const HELD_BYTES = 2 * LIMITS.recordSetBytesMax
@@ -40,7 +43,7 @@ export async function recordsAnswer(
   access.countRequest()
   const { id } = await findTopic(context, given.topic, given.topicId)
   const request = { ...given, topicId: BigInt(id) }
-  // The reservation is released automatically when the call ends.
+  // The memory reservation is released automatically when the call ends.
   const hold = await access.held.waitToHold('answer', HELD_BYTES, { ms: MEMORY_WAIT_MS, signal })
 
   const encode = async (address: RecordAddress, call: CallOptions): Promise<Chunks> => {
@@ -63,7 +66,7 @@ export async function recordsAnswer(
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield Buffer.from(opening)
     for (const [at, { address, bytes, kept }] of found.entries()) {
-      // Refetch without the caller's access: the first pass already charged the record to its rate limit.
+      // Refetch without the caller's rate limit, which the first fetch of this record was already charged to.
       const record = kept ?? (await encode(address, options))
       access.recheck()
       if (record.bytes !== bytes)

@@ -29,7 +29,7 @@ import { fieldOf, ValueCounter } from '../../base/slicing/value-counter.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../calls/request-limits.ts'
 
-/** Values decoded in one synchronous step. */
+/** Message fields and list items decoded between two yields to the event loop. */
 const STEP_VALUES = 4_096
 const PIECE_BYTES = 2 * STEP_VALUES
 const ITEMS_PER_STEP = 64
@@ -41,7 +41,10 @@ export class RequestDecoder<Desc extends DescMessage> {
   readonly #type: Desc
   readonly #access: Pick<CallRights, 'held'>
   readonly #signal: AbortSignal
-  /** Values decoded since the last yield to the event loop: a stream may deliver many small messages together. */
+  /**
+   * Message fields and list items decoded since the last yield to the event loop: a streaming call may deliver many
+   * small messages together.
+   */
   #values = 0
   #hold: Hold | undefined
 
@@ -110,7 +113,10 @@ export class RequestDecoder<Desc extends DescMessage> {
     this.#hold = await reserveForValues(this.#access.held, values, this.#signal)
   }
 
-  /** Charges a medium-sized message without waiting. The caller's later requests wait or are rejected instead. */
+  /**
+   * Charges a medium-sized message to the memory budget without waiting. The caller's later requests wait or are
+   * rejected instead.
+   */
   #count(values: number): void {
     if (values > FEW_VALUES) this.#hold = this.#access.held.count('unpacked', values * VALUE_BYTES)
   }
@@ -123,7 +129,7 @@ function undecodable(prefix: string, error: unknown): Error {
   return new ConnectError(`${prefix}${reason}`, Code.InvalidArgument)
 }
 
-/** Decodes incrementally by merging runs of fields, recursing into long nested messages. */
+/** Decodes a protobuf message a few fields at a time, recursing into long nested messages. */
 function* fromBytes(type: DescMessage, bytes: Uint8Array, message: Message = create(type)): Steps<Message> {
   const reader = new BinaryReader(bytes)
   let start = 0

@@ -2,7 +2,7 @@
 import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
 
 type Body = AsyncIterable<Uint8Array>
-/** @returns the bytes that replace the message */
+/** Maps an encoded request message to the bytes that replace it in the request body. */
 type Replace = (message: Uint8Array) => Uint8Array
 
 /** Builds the flags and length prefix that precede a message in gRPC and in Connect streams. */
@@ -12,7 +12,10 @@ export function envelopeHead(flags: number, length: number): Uint8Array {
   return head
 }
 
-/** Substitutes a body that is a single message. One above `bytesMax` passes unchanged, for the reader to reject. */
+/**
+ * Applies `replace` to a request body that is a single message. One above `bytesMax` passes unchanged, for the reader
+ * to reject.
+ */
 export async function* replaceWhole(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0
@@ -24,7 +27,10 @@ export async function* replaceWhole(body: Body, bytesMax: number, replace: Repla
   if (bytes <= bytesMax) yield replace(Buffer.concat(chunks.splice(0)))
 }
 
-/** Substitutes each length-prefixed message. An incomplete one, or one above `bytesMax`, passes unchanged. */
+/**
+ * Applies `replace` to each length-prefixed message of a request body. An incomplete message, or one above `bytesMax`,
+ * passes unchanged.
+ */
 export async function* replaceEnveloped(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
   let chunks: Uint8Array[] = []
   let bytes = 0

@@ -7,8 +7,8 @@ import { toConnectError } from '../../base/support/connect-error.ts'
 import { protocolError } from '../../base/support/protocol-error.ts'
 
 /**
- * Adds the detail to an error that connect-es sent without one. Leaves answers of other protocols and of streams as
- * they are.
+ * Adds an `ErrorDetail` to an error that connect-es sent without one. Leaves streaming responses and those of other
+ * protocols unchanged.
  */
 export async function withErrorDetail(answer: UniversalServerResponse): Promise<UniversalServerResponse> {
   if (answer.status < 400) return answer
@@ -55,7 +55,7 @@ function parseError(text: string): ConnectError {
   const tree: unknown = JSON.parse(text)
   if (typeof tree !== 'object' || tree === null || !('code' in tree)) return new ConnectError('', Code.Unknown)
   const message = 'message' in tree ? String(tree.message) : ''
-  // An error with details came from a handler.
+  // An error with details came from an RPC handler, not from connect-es.
   if ('details' in tree) return new ConnectError(message, Code.Unknown)
   const codes: Readonly<Record<string, Code>> = {
     invalid_argument: Code.InvalidArgument,

@@ -9,7 +9,10 @@ import type { CallHolds } from '../../access/call-holds.ts'
 import { isClosed, type NodeResponse, writeAll } from '../../base/support/node-http.ts'
 import type { IncomingBody } from './incoming-body.ts'
 
-/** Charges unsent bytes to `holds`, and discards the rest of the request. Returns early if the client disconnects. */
+/**
+ * Writes a response, charging unsent bytes to the call's memory budget, and discards the rest of the request. Returns
+ * early if the client disconnects.
+ */
 export async function writeResponse(
   answer: UniversalServerResponse,
   response: NodeResponse,
@@ -32,7 +35,8 @@ export async function writeResponse(
     lastBytes = Math.min(chunk.length, PIECE_BYTES)
   }
   request.discard()
-  // The last slice is written without backpressure, so it stays charged until the client reads it.
+  // The end of the response is written without backpressure, so it stays charged to the memory budget until the client
+  // reads it.
   holds.answered(lastBytes)
   writeHead()
   if (answer.trailer !== undefined) response.addTrailers(Object.fromEntries(answer.trailer))

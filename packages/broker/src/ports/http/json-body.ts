@@ -1,4 +1,4 @@
-/** Parses and validates request bodies that consist of one JSON object with known members. */
+/** Parses and validates request bodies that consist of one JSON object with known fields. */
 
 import { isUtf8 } from 'node:buffer'
 import type { DescField } from '@bufbuild/protobuf'
@@ -46,7 +46,7 @@ type Members<F extends Fields> = {
   readonly [name in keyof F]: v.OptionalSchema<v.GenericSchema<ValueOf<F[name]>>, undefined>
 }
 
-/** Derives optional body members from a table of field definitions. */
+/** Derives the schemas of a request body's optional JSON fields from setting definitions. */
 export function membersOf<const F extends Fields>(fields: F): Members<F> {
   return mapFields(fields, name => v.optional(memberOf(name, fields[name]!))) as Members<F>
 }
@@ -59,10 +59,11 @@ function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
 }
 
 /**
+ * Reads and validates a JSON request body.
  * @param example a sample body for error messages
  * @param list the RPC list field whose limit applies to all arrays of the body together
- * @param recordDepth nesting depth of record members, whose `value` is kept as JSON text
- * @throws MillraceError INVALID_ARGUMENT naming the member and the violated rule
+ * @param recordDepth nesting depth of records' fields, of which `value` is kept as JSON text
+ * @throws MillraceError INVALID_ARGUMENT naming the field and the violated rule
  */
 export async function readObject<const Entries extends v.ObjectEntries>(
   call: BodyCall,
@@ -86,7 +87,7 @@ export async function readObject<const Entries extends v.ObjectEntries>(
 }
 
 /**
- * Schema for a nested object that rejects unknown members.
+ * Schema for a nested JSON object that rejects unknown fields.
  * @param example a sample for error messages
  */
 export function closedObject<const Entries extends v.ObjectEntries>(

@@ -65,7 +65,10 @@ function isLink({ method, path, origin, secFetchMode }: OriginFacts): boolean {
   return method === 'GET' && path === '/' && secFetchMode === 'navigate' && origin === undefined
 }
 
-/** Whether a page came from this node, as far as its host tells. TLS may have ended at a proxy, so either scheme fits. */
+/**
+ * Whether a web page came from this node, judging by its origin's host. TLS may have ended at a proxy, so http and
+ * https both match.
+ */
 function isOwnOrigin({ allowedHosts }: OriginRules, host: string | undefined, origin: string): boolean {
   const page = URL.parse(origin)
   if (page === null || !/^https?:$/.test(page.protocol)) return false

@@ -71,7 +71,10 @@ export function numberParameter(
   throw new MillraceError('INVALID_ARGUMENT', `parameter ${name}: ${JSON.stringify(text)} is not ${value}`)
 }
 
-/** A parameter without a value is true. @throws INVALID_ARGUMENT */
+/**
+ * Parses a boolean query parameter; one without a value is true.
+ * @throws INVALID_ARGUMENT
+ */
 export function booleanParameter(query: Query, name: string): boolean {
   const text = query[name]
   if (text === undefined) return false

@@ -107,7 +107,9 @@ function startOf(
   )
 }
 
-/** Partitions without an offset in the vector begin at their log start. */
+/**
+ * Converts a reader's per-partition offsets to start positions. Partitions without an offset begin at their log start.
+ */
 function fromVector(
   topic: TopicInfo,
   { offsets, timelines }: ParsedPositions,

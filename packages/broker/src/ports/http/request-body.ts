@@ -7,7 +7,7 @@ import { type LIMITS, MillraceError } from '@millrace/record'
 import { header, type NodeRequest } from '../../base/support/node-http.ts'
 import { IncomingBody } from '../connect/incoming-body.ts'
 
-/** Bytes above the limit that are read and discarded at most. */
+/** Maximum excess bytes of an oversized request body that are read and discarded. */
 const DISCARD_BYTES_MAX = 16 * 1_048_576
 
 /**

@@ -17,8 +17,8 @@ const TICK_MS = 100
 /** Interval for expelling members with revoked identities and expiring standalone consumers. */
 const REVOKED_CHECK_MS = 500
 /**
- * Generation ids reserved per catalogue term. They are positive int32 values, and each term starts higher until they
- * wrap around.
+ * Kafka rebalance generation ids reserved per Raft term of the catalogue. They are positive int32 values, and each term
+ * starts higher until they wrap around.
  */
 const GENERATIONS_OF_TERM = 2 ** 17
 const TERMS = 2 ** 14
@@ -37,9 +37,12 @@ export class GroupCoordinator {
   readonly #timer: NodeJS.Timeout
   /** The catalogue term in which this node leads, or 0 if it does not lead. */
   #term = 0
-  /** The first generation id of the current term. */
+  /** The first Kafka rebalance generation id of the catalogue's current Raft term. */
   #firstGeneration = 0
-  /** Generation counter shared by all consumer groups, so that a dropped and recreated group never reuses an id. */
+  /**
+   * Rebalance generation counter shared by all Kafka consumer groups, so that a recreated group never reuses a
+   * generation id.
+   */
   #generation = 0
   #revokedCheckMs = 0
 
@@ -88,7 +91,7 @@ export class GroupCoordinator {
   }
 
   /**
-   * Maps a generation to the term and generation that order offset commits.
+   * Maps a Kafka rebalance generation to the catalogue term and generation that order offset commits.
    * @param generation negative for an admin tool, which counts as the latest
    */
   fenceOf(generation: number): { readonly term: number; readonly generation: number } {
@@ -108,7 +111,7 @@ export class GroupCoordinator {
     this.standalone.expire(Number.POSITIVE_INFINITY)
   }
 
-  /** Suffix of the member ids issued in the current term. */
+  /** Suffix of the Kafka member ids issued in the catalogue's current Raft term. */
   get #idEnd(): string {
     return `-${this.#term}`
   }

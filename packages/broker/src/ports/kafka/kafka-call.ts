@@ -29,7 +29,7 @@ export interface KafkaCall {
   readonly clientId: string
   /** Keeps the connection's Produce requests in order. */
   readonly sequencer: Sequencer
-  /** The connection's work meter, so that back-to-back requests also yield to the event loop. */
+  /** Counts CPU work per connection, so that back-to-back requests also yield to the event loop. */
   readonly work?: WorkMeter
   /** The request's memory accounting. Undefined for a call without a connection, which is not counted. */
   readonly budget?: RequestBudget

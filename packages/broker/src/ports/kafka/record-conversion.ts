@@ -30,7 +30,7 @@ import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { KafkaRefusal } from './kafka-error.ts'
 import type { WorkMeter } from './work-meter.ts'
 
-/** Bytes that are converted at a time, which takes about two milliseconds. */
+/** Record bytes converted into one Kafka batch at a time, which takes about two milliseconds. */
 const PIECE_BYTES = 262_144
 /** Conversion cost per record and per header, as an equivalent number of value bytes. */
 const RECORD_COST_BYTES = 100
@@ -46,7 +46,7 @@ const KEYLESS_NAMED_MAX = 100
 
 /** As in Kafka, a compacted topic refuses a whole batch that has records without a key. */
 export class KeylessRecords extends KafkaRefusal {
-  /** Batch indexes of the first records without a key. */
+  /** Positions within the Kafka batch of the first few records that have no key. */
   readonly indexes: readonly number[]
 
   constructor(indexes: readonly number[]) {
@@ -67,7 +67,7 @@ export function receivedBatch(bytes: Uint8Array): RecordBatch {
   return batch
 }
 
-/** The memory that the conversion may take: the unpacked records, and the record set. */
+/** The memory that converting a Kafka batch may take: the decompressed records, and the resulting record set. */
 export function conversionBytes({ compression, length }: RecordBatch): number {
   return compression === 'none' ? length : 2 * LIMITS.recordSetBytesMax
 }
@@ -131,7 +131,7 @@ export interface SentBatch {
   readonly bytes: Uint8Array
   /** The offset after the batch's last record. */
   readonly nextOffset: number
-  /** The work spent converting the batch, in the units of {@link WorkMeter}. */
+  /** The CPU cost of converting the batch, which counts towards the next yield to the event loop. */
   readonly costBytes: number
 }
 

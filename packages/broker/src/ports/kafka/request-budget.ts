@@ -65,7 +65,7 @@ export class RequestBudget {
     return this.#lists
   }
 
-  /** Releases the raw request's charge, once it is counted as decoded memory or is exempt. */
+  /** Releases the memory charged for the request's raw bytes, once they are charged as decoded memory or are exempt. */
   releaseReceived(): void {
     this.#request?.release()
   }

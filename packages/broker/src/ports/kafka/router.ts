@@ -75,8 +75,8 @@ export function servedApi({ apiKey, version }: RequestHeader): Api {
 }
 
 /**
- * Calls the handler synchronously and encodes its response incrementally. Returns no parts if the client expects no
- * response.
+ * Calls a Kafka request's handler synchronously and encodes its response incrementally. Returns no buffers if the
+ * client expects no response.
  */
 export async function answerOf(
   api: Api,

@@ -2,13 +2,13 @@
 export class Sequencer {
   readonly #last = new Map<string, Promise<void>>()
 
-  /** Joins the named queue, in call order. The caller must call `end` on every path. */
+  /** Queues an operation behind earlier ones with the same name. The caller must call `end` on every code path. */
   take(name: string): { readonly before: Promise<void>; end(): void } {
     const before = this.#last.get(name) ?? Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#last.set(name, promise)
     const end = (): void => {
-      // An operation that fails while it prepares must not let its successor overtake its predecessor.
+      // Wait for the previous queued operation even if this one failed early, or the next one could overtake it.
       void before.then(() => {
         if (this.#last.get(name) === promise) this.#last.delete(name)
         resolve()

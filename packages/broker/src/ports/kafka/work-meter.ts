@@ -12,8 +12,8 @@ export class WorkMeter {
   #bytes = 0
 
   /**
-   * Counts work.
-   * @returns a promise to await before continuing, if it is time to yield
+   * Counts CPU work.
+   * @returns a promise to await if it is time to yield to the event loop
    */
   spend(bytes: number): Promise<void> | undefined {
     this.#bytes += bytes

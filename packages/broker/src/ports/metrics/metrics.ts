@@ -37,7 +37,7 @@ export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'>
 type Snapshots = ReturnType<RaftNode['snapshots']>
 
 export interface Metrics {
-  /** The whole page in Prometheus' text format. */
+  /** Renders all metrics in Prometheus' text format. */
   render(): Promise<string>
   readonly contentType: string
   close(): void
@@ -268,7 +268,8 @@ function addProcessMetrics(registry: Registry): void {
 }
 
 function addLoopGauges(registry: Registry, oldNames: boolean): { disable(): void } {
-  // The resolution is in milliseconds. Each sample wakes the process, so a finer one would cost an idle node CPU time.
+  // The event loop delay's sampling resolution is in milliseconds. Each sample wakes the process, so a finer one would
+  // cost an idle node CPU time.
   const delay = monitorEventLoopDelay({ resolution: 50 })
   delay.enable()
   const { name, newName, help } = OLD_LOOP_METRIC

@@ -54,7 +54,7 @@ export function clientPortHandler(
       if (hasBody && !isKept) entrance.dismiss(request, response)
       // Unauthenticated calls have their own limits and must not use the memory budget of authenticated callers.
       if (!isKept) holds.end()
-      // Reject even empty requests once the budget is overdrawn: small unread responses add up too.
+      // Reject even empty requests once the memory budget is overdrawn: small unread responses add up too.
       if (!holds.hasSpareRoom('request', 0)) access.refuse(holds.refusal())
       if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))
         response.writeContinue()

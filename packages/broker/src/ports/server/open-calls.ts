@@ -20,7 +20,9 @@ const BODY_CHECKS = 10
 const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
 /** A caller is allowed one open call per this many bytes of its memory budget. */
 const SHARE_BYTES_PER_CALL = 16_384
-/** Headroom for other calls on top of the maximum number of reads or `take` calls. */
+/**
+ * A caller may always open this multiple of the maximum number of reads or `take` calls, as headroom for other calls.
+ */
 const OTHER_CALLS_FACTOR = 1.25
 /**
  * Fraction of a signer's open-call limit that its signed tokens for one stream name prefix may use, so that one user of
@@ -140,7 +142,9 @@ class Progress {
 }
 
 class StallCounter {
-  /** The progress counter at the last check; undefined if the node was not waiting for the client then. */
+  /**
+   * The client's progress counter at the last stall check; undefined if the node was not waiting for the client then.
+   */
   #steps: number | undefined
   #checks = 0
 

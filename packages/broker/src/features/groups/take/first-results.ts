@@ -1,6 +1,7 @@
 /**
- * Caches a checksum of the first results submitted for each recent receipt. A partition remembers only that a receipt's
- * results were stored, so it would mistake different results for a successful retry.
+ * Caches a checksum of the first job results submitted for each recent receipt (the handle of a leased record). A
+ * partition remembers only that a receipt's results were stored, so it would mistake different results for a successful
+ * retry.
  *
  * Evicting a checksum only makes that response less precise: the partition still stores a receipt's results once.
  */
@@ -9,14 +10,17 @@ import { crc32, MillraceError, RecordSetReader } from '@millrace/record'
 import { isStepEnd } from '../../../base/slicing/run-sliced.ts'
 import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 
-/** The node remembers at least this many receipts, and at most twice as many. */
+/** The node remembers the job result checksums of at least this many leases, and at most twice as many. */
 const GENERATION_RECEIPTS = 8_192
 
 export class FirstResults {
   #newer = new Map<string, number>()
   #older = new Map<string, number>()
 
-  /** Compares a checksum with the receipt's first one, storing it if there is none yet. */
+  /**
+   * Compares a checksum of job results with the first one submitted for the same lease, storing it if there is none
+   * yet.
+   */
   compare(receipt: string, checksum: number): 'first' | 'same' | 'other' {
     const first = this.#newer.get(receipt) ?? this.#older.get(receipt)
     if (first !== undefined) return first === checksum ? 'same' : 'other'
@@ -28,7 +32,10 @@ export class FirstResults {
     return 'first'
   }
 
-  /** Forgets the results checksum of a receipt. Must be called if the partition did not accept those results. */
+  /**
+   * Forgets the checksum of the job results submitted for a leased record. Must be called if the partition did not
+   * accept those results.
+   */
   forget(receipt: string): void {
     this.#newer.delete(receipt)
     this.#older.delete(receipt)

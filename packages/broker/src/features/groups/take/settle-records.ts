@@ -103,7 +103,7 @@ async function checkOneOutcome(settlements: readonly ReceiptSettlement[]): Promi
   }
 }
 
-/** Normalises a receipt, whose numbers may have leading zeros. */
+/** Normalises the receipt string that identifies a leased record, since its numbers may have leading zeros. */
 function canonicalReceipt({ receipt }: ReceiptSettlement): string {
   return formatReceipt(parseReceipt(receipt))
 }

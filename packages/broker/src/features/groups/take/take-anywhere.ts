@@ -63,7 +63,7 @@ class ClusterTake {
   readonly #request: TakeRecordsRequest
   readonly #call: Call
   readonly #waitUntil: number
-  /** Requests in flight, by node. */
+  /** TakeRecords requests in flight, by node. */
   readonly #pending = new Map<number, PendingTake>()
   /** The error of each node whose last request failed. */
   readonly #nodeErrors = new Map<number, MillraceError>()

@@ -68,13 +68,13 @@ export async function takeHere(
     const before = unreadable.size
     const records = await new LocalTake(context, target, { ...request, waitMs }, unreadable).run(over)
     if (records.length > 0 || unreadable.size === 0) return records
-    // Retry whenever another partition turns out to be unreadable: its hand-out used up the call's credit, while other
-    // partitions may have readable records.
+    // Retry whenever another partition turns out to be unreadable: its hand-out used up the call's record limit, while
+    // other partitions may have readable records.
     if (unreadable.size === before) throw unreadable.values().next().value
   }
 }
 
-/** Connects the temporary member to one partition's consumer host. */
+/** Connects a TakeRecords call's temporary consumer group member to one partition's consumer host. */
 interface JoinedPartition {
   readonly partition: Partition
   readonly host: ConsumerHost
@@ -123,8 +123,8 @@ class LocalTake {
       await this.#finish()
       return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithinBudget()
     } finally {
-      // The caller gets no records from the partitions that are still joined, so leave them and free any leased records
-      // immediately.
+      // Leave the consumer group in all partitions still joined: the caller gets none of their records, so any leases
+      // must end immediately.
       for (const link of this.#open.values()) this.#leave(link, true)
     }
   }
@@ -169,8 +169,8 @@ class LocalTake {
       end: reason => {
         this.#open.delete(partition.partition)
         if (reason.code === 'GROUP_DELETED') this.#deleted = reason
-        // End the long poll if any of the call's credit is spent: a partition that this node no longer leads never
-        // refunds its part.
+        // End the long poll if part of the call's record limit is used up: a partition that this node no longer leads
+        // never refunds what it used.
         if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
       },
     }
@@ -183,11 +183,13 @@ class LocalTake {
     await Promise.allSettled(Array.from(this.#open.values(), ({ host }) => host.committed(this.#target.group)))
   }
 
-  /** Withdraws the remaining credit and verifies that every planned hand-out has been received. */
+  /**
+   * Withdraws the member's remaining flow-control credit and verifies that every planned hand-out has been received.
+   */
   async #finish(): Promise<void> {
     const credit = this.#credit
     let planned = this.#request.recordsMax
-    // Loop, because credit planned for trimmed records is refunded and must be withdrawn again.
+    // Loop, because flow-control credit that was spent on trimmed records is refunded and must be withdrawn again.
     do {
       planned -= credit.left
       credit.left = 0
@@ -201,7 +203,8 @@ class LocalTake {
   }
 
   /**
-   * Reads the records under a memory reservation, held until the port has charged the response.
+   * Reads the handed-out records under a memory reservation, which lasts until the server has charged the response
+   * itself.
    * @throws MillraceError THROTTLED
    */
   async #recordsWithinBudget(): Promise<readonly TakenRecord[]> {

@@ -17,13 +17,16 @@ export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   'x-accel-buffering': 'no',
 }
 
-/** Many proxies close connections that were silent for 50 or 60 s. The standard recommends a comment every 15 s. */
+/**
+ * Many proxies close connections that were silent for 50 or 60 s. The SSE standard recommends a keep-alive comment
+ * every 15 s.
+ */
 const SILENCE_MS_MAX = 15_000
 
 /** Minimum EventSource reconnect delay. Jitter of up to the same amount keeps clients from reconnecting together. */
 const RETRY_MS = 2_000
 
-/** Whether the client accepts events, as EventSource does. */
+/** Whether the client accepts server-sent events, as EventSource does. */
 export function wantsEvents(request: NodeRequest): boolean {
   const reads = request.method === 'GET' || request.method === 'HEAD'
   return reads && accepts(header(request, 'accept'), 'text/event-stream')
@@ -38,9 +41,9 @@ export function accepts(accept: string | undefined, type: string): boolean {
 }
 
 /**
- * An event named `error`.
+ * Renders a server-sent event named `error`.
  *
- * @param id position at which the stream continues. Default: the client keeps its last id
+ * @param id read position at which the client resumes. Default: it keeps its last event id
  */
 export function errorEvent(error: MillraceError, id?: string): string {
   return `${id === undefined ? '' : `id: ${id}\n`}event: error\ndata: ${JSON.stringify(errorBody(error))}\n\n`
@@ -86,7 +89,7 @@ export class EventStream {
     }
   }
 
-  /** Stops the keep-alive comments. */
+  /** Stops sending SSE keep-alive comments. */
   [Symbol.dispose](): void {
     clearInterval(this.#timer)
   }

@@ -5,7 +5,8 @@ import type { Query } from '../query.ts'
 import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
 
 /**
- * The offset after which the key must have no record; undefined without `expect`.
+ * Parses a conditional append's `expect` parameter: the offset after which the key must have no record. Undefined if
+ * absent.
  *
  * @throws MillraceError INVALID_ARGUMENT
  */

@@ -1,5 +1,5 @@
 /**
- * Parses records given as JSON objects, each with its topic. Pure. The members match those that reads return, and
+ * Parses records given as JSON objects, each with its topic. Pure. The fields match those that reads return, and
  * `value` is kept as the original JSON text (see `quoteMembers`).
  */
 import { checkRecordBytes, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
@@ -17,7 +17,7 @@ const members = {
   encoding: v.optional(v.picklist(['text', 'base64'], 'must be "text" or "base64"')),
   tombstone: v.optional(v.boolean('must be true or false')),
   contentType: v.optional(text),
-  // Avoids `v.record`, which silently drops keys such as "constructor".
+  // Avoids valibot's `record` schema, which silently drops keys such as "constructor".
   headers: v.optional(
     v.custom<Readonly<Record<string, unknown>>>(isObject, 'must be an object such as {"name":"text"}'),
   ),
@@ -38,7 +38,7 @@ export interface JsonRecord {
   readonly contentType?: string | undefined
   readonly headers?: Readonly<Record<string, unknown>> | undefined
   readonly partOf?: RecordInput['partOf']
-  /** The offset after which the key must have no record. */
+  /** Makes the append conditional: the key must have no record after this offset. */
   readonly expect?: number | 'none' | undefined
 }
 

@@ -19,7 +19,8 @@ export interface RecordFormat {
   /** @param positions the next offset of every partition after this record */
   record(line: string, positions: PositionVector): string
   /**
-   * Renders a position update after skipping other keys or control records. Absent if the format carries no positions.
+   * Renders the reader's new offsets after records of other keys or control records were skipped. Absent if the
+   * response format carries no offsets.
    */
   position?(positions: PositionVector): string
   error(error: MillraceError, positions: PositionVector): string
@@ -33,7 +34,7 @@ export interface RecordStream {
   readonly topic: string
   readonly reads: readonly OpenRead[]
   readonly live: boolean
-  /** Records of partitions that are added to the topic meanwhile. */
+  /** Records of partitions that are added to the topic during the read. */
   readonly added?: AsyncIterator<MergedEvent> | undefined
   /** Maximum number of records to send. */
   readonly max: number
@@ -98,8 +99,8 @@ async function sendBatches(
 }
 
 /**
- * The offset after an event. For frames it comes from the last frame, since `nextOffset` may lie beyond the end of the
- * read.
+ * The reader's next offset after a read event. For frames it comes from the last frame, since the event's `nextOffset`
+ * may lie beyond the end of the read.
  */
 function offsetAfter(event: ReadEvent): number | undefined {
   const lastFrame = event.type === 'frames' ? event.frames.at(-1) : undefined
@@ -142,7 +143,7 @@ class PositionUpdates {
   }
 
   /**
-   * Sends the positions if they have moved.
+   * Sends the reader its partition offsets if they have advanced.
    * @param afterMs minimum time since the previous update
    */
   async report(afterMs: number): Promise<void> {

@@ -34,7 +34,7 @@ const LINE_TYPES: ReadonlySet<string> = new Set([
 
 const LF = 0x0a
 const CR = 0x0d
-/** Bytes of text split into lines per step. */
+/** Bytes of a request body that are split into lines between two yields. */
 const PIECE_BYTES = 8_192
 
 /** The splitter needs no size limit: record sizes are checked when the batch is encoded. */
@@ -168,7 +168,7 @@ function declaredEncoding(body: Uint8Array, contentType: string | undefined): st
   if (charset === undefined) return undefined
   const encoding = encodingNamed(charset)
   if (encoding === 'utf-8') return undefined
-  // Ignore the label if the body is valid UTF-8: some clients declare ISO-8859-1 or US-ASCII for everything.
+  // Ignore the declared charset if the body is valid UTF-8: some clients declare ISO-8859-1 or US-ASCII for everything.
   if ((encoding === undefined || encoding === 'windows-1252') && isUtf8(body)) return undefined
   if (encoding !== undefined) return encoding
   throw new MillraceError('INVALID_ARGUMENT', `body: charset ${charset} is not known here: send it as UTF-8`)

@@ -80,7 +80,10 @@ function whenOf(query: Query, name: (typeof WHEN)[number]): MessageInitShape<typ
   }
 }
 
-/** Parses `until`, `times`, `overlap` and `atLatest`. The leader checks that they suit the kind of schedule. */
+/**
+ * Parses a schedule's query parameters `until`, `times`, `overlap` and `atLatest`. The leader checks that they suit the
+ * kind of schedule.
+ */
 function rulesOf(query: Query): ScheduleRules {
   const { id, until, overlap } = query
   const times = numberParameter(query, 'times')

@@ -20,7 +20,7 @@ import type { RouteCall } from '../route-call.ts'
 const bodySchema = v.object({
   records: v.pipe(v.array(conditionalSchema, 'must be a list of records'), v.nonEmpty('there is none to append')),
 })
-/** Nesting depth of a record's members in the body: `{"records":[{`. */
+/** JSON nesting depth of a record's fields in the request body: `{"records":[{`. */
 const RECORD_DEPTH = 3
 
 export async function appendAllRoute(route: RouteCall): Promise<void> {

@@ -59,7 +59,7 @@ export async function listGroupsRoute({ call, topic, query, response }: RouteCal
 const { order, paused, ...settings } = membersOf(GROUP_FIELDS)
 const createSchema = v.object({
   group: v.optional(v.string('must be text')),
-  /** Deprecated alias of the body member `group`. */
+  /** Deprecated alias of the JSON field `group`. */
   name: v.optional(v.string('must be text')),
   start: v.optional(v.string('must be text'), 'earliest'),
   order,

@@ -69,10 +69,10 @@ export async function readRoute({
 }
 
 /**
- * Finds the topic that a position belongs to. If another topic has its name now, an event stream continues with that
+ * Finds the topic that a read position belongs to. If another topic has its name now, an SSE read continues with that
  * one.
  *
- * @throws MillraceError UNKNOWN_TOPIC; TOPIC_REPLACED except for events
+ * @throws MillraceError UNKNOWN_TOPIC; TOPIC_REPLACED except for SSE
  */
 async function findRequested(
   context: BrokerContext,

@@ -20,7 +20,7 @@ const SIZE = 100
 
 interface Page {
   readonly records: readonly ScheduledRecord[]
-  /** Cursor of the next page, if there is one. */
+  /** Cursor of the next page of scheduled records, if there is one. */
   readonly next: string | undefined
 }
 

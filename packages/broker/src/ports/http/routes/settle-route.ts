@@ -24,7 +24,7 @@ const failureObject = v.object(
   },
   'must be a receipt, or {"receipt":…,"delayMs":5000,"reason":"…"}',
 )
-/** Avoids `v.union`, whose error message would not say what is wrong inside the object. */
+/** Avoids valibot's `union` schema, whose error message would not say what is wrong inside the object. */
 const failure = v.lazy(entry => (typeof entry === 'string' ? receipt : failureObject))
 const releaseObject = v.object({ ...failureObject.entries, key: v.optional(v.unknown()) }, failureObject.message)
 const released = v.lazy(entry => (typeof entry === 'string' ? receipt : releaseObject))
@@ -37,7 +37,7 @@ const reportObject = closedObject(
   { receipt, percent: v.optional(numberOf('percent')), note: v.optional(v.string('must be text'), '') },
   '{"receipt":…,"percent":40,"note":"…"}',
 )
-/** Nesting depth of a result's members in the body: `{"ack":[{"append":[{`. */
+/** JSON nesting depth of a job result's fields in the request body: `{"ack":[{"append":[{`. */
 const RESULT_DEPTH = 5
 const settleSchema = v.object({
   ack: v.optional(v.array(done), []),

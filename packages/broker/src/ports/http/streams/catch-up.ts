@@ -25,8 +25,8 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
   const page = await pages.read(read.from)
   const isJson = isJsonType(page.contentType)
   const isLong = !page.isUpToDate || chunkBytes(page.chunks) >= GZIP_BYTES_MIN
-  // Do not gzip a multi-page HTTP/1.0 response: its length comes from a first pass, whose pages may compress
-  // differently.
+  // Do not gzip an HTTP/1.0 response that takes several reads: the stream is read once for the Content-Length and again
+  // for the body, and the two may compress differently.
   const isGzip =
     isLong &&
     (page.isUpToDate || call.request.httpVersion !== '1.0') &&
@@ -50,14 +50,14 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
   call.response.end()
 }
 
-/** Looks up the stream's end offset, which the response headers must state before the pages are read. */
+/** Looks up the stream's end offset, which the response headers must state before all its data is read. */
 async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
   const info = await call.context.features.streams.describe(stream)
   if (info.id !== first.id) throw replaced(stream)
   return { ...info, isUpToDate: true }
 }
 
-/** Yields the response body page by page, stopping early if the client disconnects. */
+/** Yields a stream's data as the response body, one read at a time, stopping early if the client disconnects. */
 async function* bodyUpTo({ call, stream }: StreamRead, pages: Pages, first: StreamPage, end: string) {
   const isJson = isJsonType(first.contentType)
   for (let page = first; ; page = await pages.read(page.offset)) {
@@ -87,11 +87,14 @@ function replaced({ name }: StreamRef): MillraceError {
   return new MillraceError('UNKNOWN_STREAM', `stream ${name} was deleted meanwhile`)
 }
 
-/** Reads pages within the caller's memory budget. Each is charged until the next is requested or the call ends. */
+/**
+ * Reads a stream's chunks within the caller's memory budget. They stay charged until the next read or the end of the
+ * call.
+ */
 class Pages {
   readonly #read: StreamRead
   #hold: Hold | undefined
-  /** Memory reserved per page; grows to the size of the largest chunk. */
+  /** Memory reserved for each read of stream chunks; grows to the size of the largest chunk. */
   #pageBytes = PAGE_BYTES
   #gone: AbortSignal | undefined
 

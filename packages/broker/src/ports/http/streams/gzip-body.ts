@@ -1,4 +1,7 @@
-/** Gzips a stream's catch-up response. Each page is deflated independently, so a slow reader holds no zlib state. */
+/**
+ * Gzips the response to a non-live stream read. Each page of chunks is deflated independently, so a slow reader holds
+ * no zlib state.
+ */
 import { constants, crc32, deflateRawSync } from 'node:zlib'
 import { isJsonType, mediaTypeOf } from '@millrace/topics'
 

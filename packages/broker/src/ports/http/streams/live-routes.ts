@@ -1,6 +1,6 @@
 /**
- * Live stream reads by long polling and server-sent events. They need no timers: an idle `StreamFollower` returns an
- * empty page.
+ * Live stream reads by long polling and server-sent events. They need no timers, because an idle read periodically
+ * returns an empty result.
  */
 
 import { PIECE_BYTES } from '@millrace/connect-stream'
@@ -55,7 +55,10 @@ export async function answerLongPoll(read: StreamRead): Promise<void> {
   }
 }
 
-/** Serves server-sent events. Headers wait for the first page, so that an earlier error gets its HTTP status. */
+/**
+ * Serves a stream as server-sent events. Headers wait for the first read, so that an earlier error gets its HTTP
+ * status.
+ */
 export async function answerEvents(read: StreamRead): Promise<void> {
   const { call } = read
   const { access, request, response } = call
@@ -77,7 +80,7 @@ export async function answerEvents(read: StreamRead): Promise<void> {
       access.recheck()
       events ??= beginEvents(read, page)
       const sent = sendEvents(call, events.render(page))
-      // Drop the reference, or the page would stay in memory while waiting for the next one.
+      // Drop the reference, or the sent chunks would stay in memory while waiting for the next ones.
       page = undefined
       if (!(await sent)) break
       if (access.isLimited) await access.pace(0)

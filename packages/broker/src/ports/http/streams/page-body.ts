@@ -8,7 +8,7 @@ export function pageBody(chunks: readonly StreamChunk[], isJson: boolean): Buffe
   return isJson ? joinMessages('[', chunks, ']') : Buffer.concat(chunks.map(({ data }) => data))
 }
 
-/** Joins JSON messages with commas. `before` and `after` must be ASCII. */
+/** Joins JSON messages with commas, between the ASCII prefix `before` and suffix `after`. */
 export function joinMessages(before: string, chunks: readonly StreamChunk[], after: string): Buffer {
   let size = before.length + Math.max(0, chunks.length - 1) + after.length
   for (const { data, isPacked } of chunks) size += isPacked ? data.length - 2 : data.length

@@ -1,5 +1,6 @@
 /**
- * Renders one reader's server-sent events: per page, a `data` event and a `control` event with the next offset.
+ * Renders a stream reader's server-sent events: for each page of chunks, a `data` event and a `control` event with the
+ * next offset.
  *
  * That offset is also the event id. The id is on the `data` event, so that an EventSource that disconnects between the
  * two does not receive the data twice. Durable Streams clients ignore ids.
@@ -20,7 +21,7 @@ export class PageEvents {
   readonly #cursor: string
   readonly #isJson: boolean
   readonly #text: TextPages | undefined
-  /** The offset and up-to-date flag of the last `control` event. */
+  /** The stream offset and up-to-date flag of the last SSE `control` event. */
   #offset: string | undefined
   #isUpToDate = false
 
@@ -34,7 +35,7 @@ export class PageEvents {
     return !this.#isJson && this.#text === undefined
   }
 
-  /** Renders a page as complete server-sent events. */
+  /** Renders a stream's next chunks as complete server-sent events. */
   render(page: StreamPage): string {
     if (this.#text !== undefined) {
       const part = this.#text.take(page)

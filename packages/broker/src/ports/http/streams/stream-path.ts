@@ -49,7 +49,8 @@ export function sourceName(topic: string, source: string): string {
 }
 
 /**
- * Durable Streams reserves `__ds` under the stream root. Clients may use any path as their root, so match any segment.
+ * Durable Streams reserves the path `__ds` under the root URL. Clients may use any path as their root, so match any
+ * path segment.
  */
 export function isSubscriptionPath(name: string): boolean {
   return /(^|\/)__ds(\/|$)/.test(name)

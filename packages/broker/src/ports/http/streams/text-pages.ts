@@ -1,12 +1,13 @@
 /**
- * Decodes a text stream's pages for server-sent events. A chunk may end inside a UTF-8 character, but an event cannot.
- * Such a chunk is held until the next arrives, so that an event's offset marks exactly the end of its text and a
- * resuming reader loses nothing.
+ * Decodes a text stream for server-sent events. A chunk may end inside a UTF-8 character, but an event cannot. Such a
+ * chunk is held until the next arrives, so that an event's offset marks exactly the end of its text and a resuming
+ * reader loses nothing.
  */
 import type { StreamPage } from '../../../features/streams/streams.ts'
 
 /**
- * Maximum size of held-back chunks. Beyond it, or when the stream is idle, only the incomplete character is held back.
+ * Maximum size of the chunks held back because they end inside a UTF-8 character. Beyond it, or when the stream is
+ * idle, only the incomplete character is held back.
  */
 const WAITING_BYTES_MAX = 65_536
 const NOTHING = new Uint8Array(0)
@@ -20,11 +21,14 @@ export class TextPages {
   #waiting: Uint8Array = NOTHING
   #endedWithCr = false
 
-  /** @returns the text to send, or undefined if the whole page is held back */
+  /**
+   * Decodes a text stream's next chunks.
+   * @returns the text to send, or undefined if all of it must wait for the rest of a UTF-8 character
+   */
   take(page: StreamPage): TextPart | undefined {
     const bytes = Buffer.concat([this.#waiting, ...page.chunks.map(({ data }) => data)])
     const { end, offset } = cutOf(page, bytes)
-    // Copy the remainder, so that it does not pin the page in memory.
+    // Copy the unsent bytes, so that they do not pin the whole buffer in memory.
     this.#waiting = end === bytes.length ? NOTHING : new Uint8Array(bytes.subarray(end))
     if (offset === undefined) return undefined
     // Treat CR LF as one line ending, even when it is split across two events.

@@ -16,15 +16,15 @@ import type { RequestBudget } from '../request-budget.ts'
 /** Estimated memory per list item, including handler state and its part of the response. */
 const ITEM_BYTES = 200
 /**
- * Requests with at most this many items reserve no memory, so that they are served even if the caller's budget is
- * exhausted.
+ * Kafka requests with at most this many array elements reserve no memory, so that they are served even if the caller's
+ * memory budget is exhausted.
  */
 const FREE_ITEMS = 128
 /** Roughly the most list items that the request limits allow. */
 const ITEMS_MAX = 140_000
 /**
- * Largest request whose raw bytes are moved from the memory budget's `request` stage to its `decoded` stage. Exceeds a
- * Fetch of all possible partitions.
+ * Largest Kafka request whose raw bytes are charged as decoded memory instead of receive memory. Exceeds a Fetch of all
+ * possible partitions.
  */
 const MOVED_BYTES_MAX = 4 * 1_048_576
 
@@ -77,8 +77,8 @@ export async function decodeLong(api: Api, { message, budget }: Received, signal
 }
 
 /**
- * Raw request bytes to charge to the memory budget's `decoded` stage. Left in the `request` stage, the bytes of a
- * long-waiting Fetch or JoinGroup would block Produce requests.
+ * Raw request bytes to charge as decoded memory instead of receive memory. A long-waiting Fetch or JoinGroup that held
+ * receive memory would block Produce requests.
  */
 function movedBytes(api: Api, { length }: Uint8Array): number {
   return api === APIS.produce || length > MOVED_BYTES_MAX ? 0 : length

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { MessageSplitter } from '@millrace/kafka'
 import { performance } from '@millrace/record/real-timers'
 
-/** Bytes of a request that must arrive to count as progress. */
+/** Bytes of a Kafka request that must arrive to reset its stall timer. */
 const PROGRESS_BYTES = 262_144
 
 export class RequestIntake {

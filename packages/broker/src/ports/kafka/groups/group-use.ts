@@ -38,7 +38,8 @@ export function recordMembers({ context: { topics, log }, coordinator }: KafkaNo
     for (const topic of subscribed) {
       const group = topics.consumers.find(knownTopic(topics, topic)?.id ?? 0, name)
       if (group === undefined) continue
-      // A failure is harmless: the next periodic call retries, here or on the next coordinator.
+      // Failing to record the consumer group's use is harmless: the next periodic call retries, here or on the next
+      // coordinator.
       topics.consumers.recordKafkaUse(group).catch((error: unknown) => {
         log.debug(`the use of group ${name} was not recorded: ${toMillraceError(error).message}`)
       })

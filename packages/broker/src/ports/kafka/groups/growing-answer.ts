@@ -14,7 +14,10 @@ export class GrowingAnswer {
     this.#call = call
   }
 
-  /** @returns false if the memory budget is exhausted, in which case the client must request this part again */
+  /**
+   * Charges more bytes of a growing response.
+   * @returns false if the memory budget is exhausted, in which case the client must request the omitted data again
+   */
   add(moreBytes: number): boolean {
     const { access, budget } = this.#call
     const bytes = this.#bytes + moreBytes

@@ -84,7 +84,7 @@ export class StandaloneConsumers {
   }
 }
 
-/** The map key is unambiguous, because topic names contain no slash. */
+/** The map key `topic/group` is unambiguous, because topic names contain no slash. */
 function keyOf(topic: string, group: string): string {
   return `${topic}/${group}`
 }

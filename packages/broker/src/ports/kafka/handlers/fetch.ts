@@ -135,7 +135,7 @@ class Reads {
       if (!(await budget.forAnswer(this.bytes, moreBytes, { ms: LIMITED_WAIT_MS, signal }))) return false
     }
     for (const read of this.#open.values()) {
-      // Skip records that arrived after the reservation: the next pass reserves memory for them.
+      // Skip records that arrived after memory was reserved: the Fetch reserves more before it reads again.
       if (wantedBytes === 0 && read.wantedBytes > 0) continue
       this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
       const pause = this.#work.spend(ITEM_COST_BYTES / 8)

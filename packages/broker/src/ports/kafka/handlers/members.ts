@@ -127,7 +127,7 @@ async function askGroup<A>(
   }
 }
 
-/** Maps an error to a Kafka code. These responses have no message field, so an exceeded limit is logged. */
+/** Maps an error to a Kafka code. Group membership responses have no message field, so an exceeded limit is logged. */
 function codeOf({ node }: KafkaCall, group: string, error: unknown): KafkaError {
   if (!(error instanceof KafkaRefusal || error instanceof MillraceError)) throw error
   if (error instanceof KafkaRefusal || error.code === 'THROTTLED') node.logWaiting(`group ${group}: ${error.message}`)

@@ -40,7 +40,7 @@ function memberRefusal(call: KafkaCall, request: CommitRequest): KafkaError | un
   return classic.checkCommit({ memberId, instanceId, generation }, performance.now()) || undefined
 }
 
-/** Stores a commit. Must be called in request order, which is preserved per member. */
+/** Stores the offsets of an OffsetCommit. Must be called in request order, which is preserved per member. */
 async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPartition<KafkaError>> {
   const { groupId: group, memberId, generationIdOrMemberEpoch: own, topics } = request
   const { coordinator, context } = call.node

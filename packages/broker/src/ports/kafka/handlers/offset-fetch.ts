@@ -14,7 +14,7 @@ import { mapRequestItems } from './request-items.ts'
 
 /** OffsetFetch version from which one request may cover several consumer groups. */
 const GROUPS_VERSION = 8
-/** Means that no offset is committed, so the client applies its own reset policy. */
+/** The offset value that tells a Kafka client that nothing is committed, so that it applies its own reset policy. */
 const NO_OFFSET = -1
 /** Estimated memory of one committed offset, excluding its metadata. */
 const POSITION_BYTES = 64
@@ -74,7 +74,7 @@ function saysSomething({ isStored, errorCode }: PositionAnswer): boolean {
   return isStored === true || errorCode !== KafkaError.NONE
 }
 
-/** Merges entries that name the same topic. */
+/** Merges the partition lists of topics that an OffsetFetch names more than once. */
 function merged(topics: readonly AskedTopic[]): readonly AskedTopic[] {
   return Array.from(
     Map.groupBy(topics, ({ name }) => name),

@@ -40,7 +40,7 @@ export class PartitionFetch {
     return this
   }
 
-  /** Bytes that this read would still accept; 0 if no records are available. */
+  /** Bytes that the Fetch would still accept from this partition; 0 if no records are available. */
   get wantedBytes(): number {
     const hasRecords = this.#partition !== undefined && this.#partition.highWatermark > this.#offset
     return hasRecords ? Math.max(1, this.#wanted.partitionMaxBytes - this.bytes) : 0

@@ -73,7 +73,8 @@ function checkedConfig(
 }
 
 /**
- * Counts nodes from the directory, because a new cluster may not register them in the catalogue until its first topic.
+ * Counts the cluster's nodes by their known addresses, because a new cluster may not register them in the catalogue
+ * until its first topic.
  */
 function memberCount({ members, directory }: BrokerContext): number {
   const removed = new Set(members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
@@ -88,7 +89,7 @@ function described(config: TopicConfig) {
   }
 }
 
-/** Validates a count and maps Kafka's default, -1, to Millrace's default, 0. */
+/** Validates a partition count or replication factor, and maps Kafka's default, -1, to Millrace's default, 0. */
 function countOf(count: number, code: KafkaError, what: string): number {
   if (count === DEFAULT) return 0
   if (count > 0) return count

@@ -10,7 +10,7 @@ import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
 const KEPT_BYTES_MAX = 32 * 1_048_576
 /** Estimated overhead of a cache entry, excluding its batches. */
 const ENTRY_BYTES = 768
-/** Fixed cost of starting a compression, as an equivalent number of converted bytes. */
+/** Fixed CPU cost of starting a compression, as the number of record bytes that could be converted in that time. */
 const START_COST_BYTES = 2_048
 /** Clients that send an earlier version of Fetch do not know zstd. */
 const ZSTD_VERSION = 10

@@ -32,7 +32,10 @@ export interface KnownSetting {
   /** The config's type id in the Kafka protocol. */
   readonly type: number
   judge(text: string, topic: Judged): Verdict
-  /** Renders the value that clients see. Absent for configs that have no meaning here and are not listed. */
+  /**
+   * Renders the config value that Kafka clients see. Absent for configs that have no meaning in Millrace and are not
+   * listed.
+   */
   readonly show?: (topic: Described) => string
   /** The default value. Set only for configs that actually change a topic. */
   readonly initial?: string
@@ -155,7 +158,7 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   'remote.storage.enable': fixed(BOOLEAN, 'false', is => !is, 'records are stored on the nodes only'),
   'leader.replication.throttled.replicas': NOT_THROTTLED,
   'follower.replication.throttled.replicas': NOT_THROTTLED,
-  // This config was removed in Kafka 4.
+  // `message.timestamp.difference.max.ms` was removed in Kafka 4.
   'message.timestamp.difference.max.ms': setting(LONG, (ms, topic) => ANY_TIMES.judge(String(ms), topic)),
   ...withoutEffect(INT, ['segment.bytes', 'segment.index.bytes', 'index.interval.bytes']),
   ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),

@@ -3,7 +3,7 @@
 export interface SettingType<T> {
   /** The config type's id in the Kafka protocol. */
   readonly id: number
-  /** Describes the valid values, for error messages. */
+  /** Describes a Kafka config type's valid values, for error messages. */
   readonly expected: string
   /** @returns undefined if the text is not a valid value of this type */
   read(text: string): T | undefined
