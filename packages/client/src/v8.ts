@@ -9,7 +9,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
  * stderr, which is better than a silent slowdown.
  */
 const V8_MAJOR_MIN = 13
-/** From the V8 of Node 26 on, buffers have a growth factor of their own. */
+/** The V8 version of Node 26, from which on the garbage collector has a separate growth factor for buffers. */
 const BUFFER_FACTOR_V8 = { major: 14, minor: 6 } as const
 /** How far the heap, including buffers, may grow beyond its size after the last full collection. */
 const GROWTH_PERCENT = 200

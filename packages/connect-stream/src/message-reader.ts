@@ -5,7 +5,7 @@
 import type { Http2Stream } from 'node:http2'
 import { type Envelope, EnvelopeReader } from './envelope-reader.ts'
 
-/** Counted for each message in addition to its bytes, so that many tiny messages are bounded, too. */
+/** Overhead charged for each buffered message, so that the byte limit also bounds many tiny messages. */
 const MESSAGE_OVERHEAD_BYTES = 128
 
 export interface MessageReaderOptions {
@@ -118,7 +118,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
     try {
       this.#onHeld({ bytes: this.#aheadBytes + this.#envelopes.pendingBytes, isIncomplete, isPaused })
     } catch (error) {
-      // When `onHeld` throws, discard everything, even complete messages.
+      // If the callback that accounts for buffered bytes throws, discard everything, even complete messages.
       this.#ahead.length = 0
       this.#aheadBytes = 0
       this.#end(error instanceof Error ? error : new Error(String(error)))

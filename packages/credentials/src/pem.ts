@@ -4,7 +4,7 @@
  */
 
 export interface PemBlock {
-  /** The block's label, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
+  /** The PEM block's label, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
   readonly label: string
   readonly text: string
   readonly isEncrypted: boolean

@@ -43,7 +43,8 @@ export class TlsAcceptor {
 
   /** Takes over a socket whose first bytes begin a handshake. */
   accept(socket: Socket): void {
-    // Otherwise a client that half-closes during the handshake would hold the connection until the handshake times out.
+    // Disallow half-open sockets, or a client that half-closes during the TLS handshake would hold the connection until
+    // it times out.
     socket.allowHalfOpen = false
     this.#server.emit('connection', socket)
   }

@@ -5,7 +5,7 @@ export function encodeValues(values: readonly number[]): number[] {
   return values.slice(0, 1)
 }
 
-/** The value of record `i`; 0 where the list has none. */
+/** Returns element `i` of a per-record list that may have been collapsed to one shared value; 0 if it is missing. */
 export function valueAt(values: readonly number[], i: number): number {
   return (values.length === 1 ? values[0] : values[i]) ?? 0
 }

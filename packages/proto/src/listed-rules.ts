@@ -5,12 +5,12 @@ import type { ScheduledRecord } from './gen/millrace/v1alpha1/log_pb.ts'
 export interface ListedRules {
   readonly until?: number
   readonly times?: number
-  /** Remaining releases out of `times`. */
+  /** Remaining occurrences of a recurring schedule that is limited by `times`. */
   readonly timesLeft?: number
   readonly overlap?: { readonly group: string }
-  /** With `overlap`: the occurrences skipped since the last release. */
+  /** Occurrences of a recurring schedule that the `overlap` option has skipped since the last release. */
   readonly skipped?: number
-  /** The latest possible due time, set by `atLatest`. */
+  /** The time beyond which a scheduled record cannot be postponed, set by the `atLatest` option. */
   readonly latestDue?: number
 }
 

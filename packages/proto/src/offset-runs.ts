@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf'
 import { type OffsetRuns, OffsetRunsSchema } from './gen/millrace/v1alpha1/groups_pb.ts'
 
-/** Maximum length of one run, which is a uint32. */
+/** Maximum run length in the run-length encoding of offsets: a uint32. */
 const RUN_MAX = 0xffff_ffff
 
 /** @param offsets in ascending order */
@@ -16,7 +16,8 @@ export function encodeOffsets(offsets: readonly number[]): OffsetRuns {
     else if (offset === last + 1) runs[runs.length - 1]! += 1
     else {
       let gap = offset - last - 1
-      // Split a gap beyond 32 bits with empty runs. Parked records of a large partition may be that far apart.
+      // Run lengths have 32 bits, so split a longer offset gap with zero-length runs. Parked records may be that far
+      // apart.
       for (; gap > RUN_MAX; gap -= RUN_MAX) runs.push(RUN_MAX, 0)
       runs.push(gap, 1)
     }
@@ -55,7 +56,7 @@ export function encodeSpans(spans: readonly OffsetSpan[]): OffsetRuns {
   return create(OffsetRunsSchema, { first: BigInt(spans[0]?.[0] ?? 0), runs })
 }
 
-/** Adjacent spans are merged. */
+/** Decodes run-length encoded offsets into ranges, merging adjacent ones. */
 export function decodeSpans({ first, runs }: OffsetRuns): readonly OffsetSpan[] {
   const spans: OffsetSpan[] = []
   let next = Number(first)

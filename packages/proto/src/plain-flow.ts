@@ -33,7 +33,7 @@ export interface JobCounts {
   readonly removed: number
   /** Jobs that are currently parked. They have not ended, unless they count as `failed`. */
   readonly parked: number
-  /** The parked jobs with `onParked: 'count'`, otherwise 0. */
+  /** Number of parked jobs if `onParked: 'count'` counts them as ended, otherwise 0. */
   readonly failed: number
 }
 
@@ -52,7 +52,7 @@ export interface FlowProgress extends JobCounts {
    * `unscheduled`.
    */
   readonly needed: number
-  /** Whether the condition was given with `jobs` or with `done`. */
+  /** Whether the flow's condition waits for all jobs (`jobs`) or for a given number of them (`done`). */
   readonly kind: 'jobs' | 'done'
   readonly onParked: OnParked
   /** Partitions with open jobs. Only `flows.get` lists them, and only until the flow ends. */
@@ -64,7 +64,10 @@ export interface Flow {
   readonly topic: string
   readonly id: string
   readonly state: FlowState
-  /** The progress of each condition. An `unscheduled` flow has one item for each consumer group with its jobs. */
+  /**
+   * The progress of each of the flow's conditions. An `unscheduled` flow instead lists each consumer group that has
+   * jobs of it.
+   */
   readonly after: readonly FlowProgress[]
   /** When the flow's last record was scheduled, in Unix milliseconds. */
   readonly startTime: number | undefined

@@ -16,7 +16,7 @@ export function encodeHeaders(headers: readonly Header[]): {
   readonly headerList: Header[]
 } {
   const map = Object.fromEntries(headers.map(({ name, value }) => [name, value]))
-  // Compare the order too, since JavaScript objects reorder numeric keys.
+  // Compare the headers' order too, since JavaScript objects reorder numeric keys.
   const names = Object.keys(map)
   const isWhole = headers.every(({ name, isNull }, i) => name === names[i] && isNull !== true)
   return { headers: map, headerList: isWhole ? [] : [...headers] }

@@ -7,13 +7,13 @@ import { toBinary } from '@bufbuild/protobuf'
 import { type ReflectList, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { STORED_LEVELS } from './gen/stored-levels.ts'
 
-/** A field, or a value of an enum. */
+/** A protobuf field or enum value. */
 export type StoredPart = DescField | DescEnumValue
 
 /** A message uses a field or enum value above the cluster's feature level. */
 export class AboveLevelError extends Error {
   override name = 'AboveLevelError'
-  /** A field, such as `ConsumerGroupSettings.rate_per_second`, or a value of an enum. */
+  /** Name of the offending protobuf field or enum value, such as `ConsumerGroupSettings.rate_per_second`. */
   readonly what: string
   /** The required feature level; Infinity if the field or enum value is never stored. */
   readonly needed: number

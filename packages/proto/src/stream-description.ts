@@ -16,7 +16,7 @@ export interface StreamDescription {
    */
   readonly bytes: number | undefined
   readonly ttlMs: number | undefined
-  /** All times are milliseconds since 1970. */
+  /** When the stream expires. Like all times here, in milliseconds since 1970. */
   readonly expireTime: number | undefined
   readonly createTime: number
   /** The time of the stream's newest record. */

@@ -19,7 +19,7 @@ export interface AppendPlan extends Load {
   readonly warmUpMs: number
 }
 
-/** A run's acknowledged records, compared with the growth of the topic's offsets. */
+/** A benchmark's acknowledged records, compared with the growth of the topic's offsets. */
 export interface Stored {
   /** Acknowledged records, including the warm-up. */
   readonly acknowledged: number
@@ -39,7 +39,7 @@ const NO_VALUE = new Uint8Array(0)
 const FOLLOWER_LAG_MS = 5_000
 
 export class AppendBench implements Caller {
-  /** Counters of the measured phase. */
+  /** Counters of the benchmark's measured phase. */
   readonly tally: Tally = new Tally()
   readonly records: StampedRecords
   readonly #plan: AppendPlan
@@ -114,13 +114,16 @@ export class AppendBench implements Caller {
     try {
       await waitFor(enough, { what: 'all acknowledged records to be visible', timeoutMs: FOLLOWER_LAG_MS })
     } catch (error) {
-      // A timeout is not an error: the result reports the missing records.
+      // A timeout is not an error: the benchmark's report shows the missing records.
       if (!(error instanceof CliError)) throw error
     }
     return { acknowledged, unknown, stored }
   }
 
-  /** Reads back what this run appended. @returns `ok`, or what is wrong */
+  /**
+   * Reads back what the benchmark appended.
+   * @returns `ok`, or what is wrong
+   */
   async check(signal: AbortSignal, onProgress: (records: number) => void): Promise<string> {
     const { callRecords } = this.#plan
     const warmCalls = this.#warmUp.calls

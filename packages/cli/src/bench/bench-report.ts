@@ -15,7 +15,7 @@ const BAR_COLUMNS = 40
 
 type TopicFacts = Pick<BenchTopic, 'name' | 'ranges' | 'replication'>
 
-/** One measurement of appends. */
+/** The result of one append benchmark. */
 export interface AppendResult {
   readonly topic: TopicFacts
   readonly plan: AppendPlan

@@ -17,7 +17,7 @@ import { BenchRecordCheck } from './bench-records.ts'
 type Handle = SdkTopic<Uint8Array | null>
 
 export interface TopicRequest {
-  /** Defaults to a random topic name. */
+  /** The benchmark topic's name. Default: random. */
   readonly name?: string | undefined
   /** Partition count, if the topic is created. */
   readonly partitions?: number | undefined
@@ -37,11 +37,11 @@ const LEADERS_TIMEOUT = { ms: 15_000, msPerPartition: 100 }
 
 export class BenchTopic {
   readonly name: string
-  /** Whether this run created the topic. */
+  /** Whether this benchmark run created the topic. */
   readonly created: boolean
   readonly replication: number
   readonly handle: Handle
-  /** Each partition's offset range at the start of the run. */
+  /** Each partition's offset range at the start of the benchmark. */
   readonly ranges: readonly PartitionRange[]
   readonly #cluster: ClusterTarget
 
@@ -84,7 +84,7 @@ export class BenchTopic {
     return rangesOf(await describeTopic(this.#cluster, this.name))
   }
 
-  /** Deletes the topic if this run created it. */
+  /** Deletes the topic if this benchmark run created it. */
   async remove(): Promise<void> {
     if (this.created) await change(this.#cluster, TopicService.method.deleteTopic, { name: this.name })
   }

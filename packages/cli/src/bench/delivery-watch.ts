@@ -15,7 +15,7 @@ const ARRIVAL_MS = 5_000
 export class DeliveryWatch {
   readonly latencies: Histogram = new Histogram()
   readonly #dueMs = new Map<number, number>()
-  /** Records with a lower sequence number belong to the warm-up. */
+  /** Sequence number of the first measured record. Earlier ones belong to the benchmark's warm-up. */
   #firstMeasured = Number.POSITIVE_INFINITY
   #failure: unknown
 

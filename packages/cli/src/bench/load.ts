@@ -10,18 +10,18 @@ import { Histogram } from './histogram.ts'
 export interface Load {
   readonly callRecords: number
   readonly callsInFlight: number
-  /** Length of the period in which calls start or become due. */
+  /** Length of the period in which the benchmark's calls start or become due. */
   readonly durationMs: number
-  /** The run ends early after sending this many records. */
+  /** The benchmark ends early after sending this many records. */
   readonly recordsMax: number
-  /** Target rate in records per second. If absent, a call starts as soon as a slot is free. */
+  /** Target rate in records per second. If absent, calls start as fast as the in-flight limit allows. */
   readonly ratePerSecond?: number | undefined
 }
 
 /** A monotonic millisecond clock that can also sleep. */
 export interface Clock {
   now(): number
-  /** Returns early when the signal aborts. */
+  /** Sleeps for `ms`, or until the signal aborts. */
   sleep(ms: number, signal: AbortSignal): Promise<unknown>
 }
 
@@ -35,14 +35,16 @@ export interface Caller {
   outcomeOf(error: unknown): FailedBatch
 }
 
-/** How long overdue calls may still wait for a slot after the run's duration has passed. */
+/** How long after a benchmark's planned end overdue calls may still wait to be sent. */
 const LATE_MS = 5_000
-/** A failed call holds its slot for this long, so that immediate failures do not cause a busy loop. */
+/** A failed benchmark call counts as in flight for this long, so that immediate failures do not cause a busy loop. */
 const AFTER_FAILURE_MS = 100
 
 /** Counters of a benchmark run. They may be read while the run is in progress. */
 export class Tally {
-  /** Time from each call's planned start to its acknowledgement, or to the end of the run if it was never sent. */
+  /**
+   * Time from each call's planned start to its acknowledgement, or to the end of the benchmark if it was never sent.
+   */
   readonly latencies: Histogram = new Histogram()
   /** Number of calls started. */
   calls = 0
@@ -52,16 +54,17 @@ export class Tally {
   acknowledged = 0
   notStored = 0
   unknown = 0
-  /** Records that were due but never sent, because no slot became free in time. */
+  /** Benchmark records that were due but never sent, because too many calls were in flight. */
   unsent = 0
   /** The error of the first failed call. */
   error: unknown
-  /** Time from the start of the run to the last response. */
+  /** Time from the start of the benchmark to the last response. */
   ms = 0
 }
 
 /**
- * Runs the load, and resolves when every call has succeeded or failed. An abort ends the run early without an error.
+ * Runs the benchmark load, and resolves when every call has succeeded or failed. An abort ends it early without an
+ * error.
  */
 export async function runLoad(
   load: Load,
@@ -116,8 +119,8 @@ class LoadRun {
   }
 
   /**
-   * Waits until the next call is due and a slot is free.
-   * @returns the call's due time, or undefined if the run has ended
+   * Waits until the next call is due and the in-flight limit allows it.
+   * @returns the call's due time, or undefined if the benchmark has ended
    */
   async #nextDueTime(): Promise<number | undefined> {
     const { ratePerSecond, callRecords, callsInFlight, durationMs } = this.#load

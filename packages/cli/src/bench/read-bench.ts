@@ -10,12 +10,12 @@ export interface Pass {
   readonly ms: number
   /** Time until the first batch arrived. */
   readonly firstMs: number
-  /** False if the time limit or an abort cut the pass short. */
+  /** Whether the benchmark read the topic to its end. False after the time limit or an abort. */
   readonly whole: boolean
 }
 
 export class ReadBench {
-  /** Records and value bytes read in all passes, including the current one. */
+  /** Records and value bytes that the benchmark has read, over all its passes through the topic. */
   records = 0
   bytes = 0
   /** Records that `millrace bench` did not append. */
@@ -28,7 +28,10 @@ export class ReadBench {
     this.#topic = topic
   }
 
-  /** @param durationMs time after which the current pass is cut short; 0 runs one complete pass */
+  /**
+   * Reads the topic repeatedly.
+   * @param durationMs time after which reading stops; 0 reads the whole topic once
+   */
   async run(durationMs: number, signal: AbortSignal): Promise<void> {
     const endMs = durationMs === 0 ? Number.POSITIVE_INFINITY : performance.now() + durationMs
     do {

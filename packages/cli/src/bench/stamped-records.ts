@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto'
 const HEAD_BYTES = 8
 const TAIL_BYTES = 4
 const SHORT_BYTES = 256
-/** The shortest record: one that has no filler. */
+/** Minimum size of a benchmark record: its head and tail, without filler bytes. */
 export const RECORD_BYTES_MIN: number = HEAD_BYTES + TAIL_BYTES
 
 /** Generates and recognises the record values of one benchmark run. */
@@ -28,7 +28,7 @@ export class StampedRecords {
     this.#template = template
   }
 
-  /** Returns a newly allocated value stamped with `sequence`. */
+  /** Allocates a benchmark record's value, stamped with its sequence number. */
   make(sequence: number): Buffer {
     const value = Buffer.allocUnsafe(this.recordBytes)
     this.#template.copy(value)
@@ -37,7 +37,7 @@ export class StampedRecords {
     return value
   }
 
-  /** Returns a value's sequence number, or undefined if the value is corrupt or from another run. */
+  /** Returns a value's sequence number, or undefined if the value is corrupt or from another benchmark run. */
   sequenceOf(value: Uint8Array): number | undefined {
     if (value.length !== this.recordBytes) return undefined
     const sequence = readU32(value, 4)
@@ -95,7 +95,7 @@ export class SequenceCheck {
     this.#seen = new Uint8Array(Math.ceil(count / 8))
   }
 
-  /** All records seen so far. */
+  /** Number of benchmark records read back so far. */
   get total(): number {
     return this.#distinct + this.#duplicated + this.#foreign
   }

@@ -12,13 +12,13 @@ const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMOR
 /** A node that another one cannot reach. */
 export interface UnreachableNode {
   readonly node: number
-  /** The node that tried to connect. */
+  /** The node that failed to connect to the unreachable one. */
   readonly from: number
   readonly peerAddress: string
 }
 
 export interface ClusterExpectation {
-  /** Undefined if no node could list the topics. */
+  /** The cluster's topics. Undefined if no node could list them. */
   readonly topics: readonly Topic[] | undefined
   readonly unreachable: readonly UnreachableNode[]
 }

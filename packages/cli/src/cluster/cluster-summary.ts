@@ -6,7 +6,7 @@ export interface NodeReport {
   readonly node: number
   readonly url: string
   readonly status: NodeStatusResponse | undefined
-  /** The address through which the status was fetched, if not `url`. */
+  /** The address through which the node's status was fetched, if not the node's own. */
   readonly through?: string
   /**
    * For a node whose status could not be fetched: whether another node is connected to it, which proves that it runs.

@@ -17,7 +17,7 @@ export interface ClusterAccess<Token extends TokenSource = string> {
 export interface ClusterTarget<Token extends TokenSource = TokenSource> {
   /** Client addresses of nodes. Any node will do: the others are found through it. */
   readonly urls: readonly string[]
-  /** Omits a token that a function supplies; {@link currentCredentials} includes it. */
+  /** The static credentials. They omit a token that a function supplies; {@link currentCredentials} includes it. */
   readonly credentials: Credentials
   /** The credentials in the form of SDK options. */
   readonly clientOptions: ClusterAccess<Token>

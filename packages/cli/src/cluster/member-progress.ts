@@ -3,7 +3,7 @@ import type { DescribeMembersResponse, NodeStatusResponse, ReplicaStatus } from 
 import { TOPIC_LIMITS } from '@millrace/topics'
 
 export interface MemberProgress {
-  /** The node waits for a new data folder to join. */
+  /** Whether the cluster waits for this node to join with a new data folder. */
   readonly admits: boolean
   /** Number of Raft groups that should have a replica on the node, or still have an old one there. */
   readonly groups: number
@@ -79,7 +79,7 @@ function isAccepted({ replica }: PlacedReplica, desired: number | undefined, { s
 interface PlacedReplica {
   readonly replica: number
   readonly learner: boolean
-  /** Entries behind the leader. */
+  /** Number of entries by which the replica lags behind the leader. */
   readonly lag: bigint
 }
 

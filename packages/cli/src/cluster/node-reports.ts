@@ -7,7 +7,10 @@ import type { NodeReport } from './cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
 import { statusOf } from './node-api.ts'
 
-/** @throws MillraceError PERMISSION_DENIED */
+/**
+ * Fetches every node's status.
+ * @throws MillraceError PERMISSION_DENIED
+ */
 export function nodeReports(target: ClusterTarget, cluster: DescribeClusterResponse): Promise<readonly NodeReport[]> {
   return Promise.all(cluster.nodes.map(node => reportOf(target, cluster, node)))
 }

@@ -39,7 +39,8 @@ export interface StopQuestion {
    */
   readonly earlier?: Commits | undefined
   /**
-   * True if the node will stop regardless of the verdict. A mere query must not approve stopping the last serving node.
+   * True if the node will stop even if that is found unsafe. A mere query must not approve stopping the last serving
+   * node.
    */
   readonly isStopping?: boolean
 }

@@ -30,7 +30,7 @@ export interface StopWait {
 export class StopRequest {
   readonly #target: ClusterTarget
   readonly #node: number
-  /** Commit indexes at the last check. Undefined before the first check. */
+  /** The Raft groups' commit indexes at the last check whether the node may stop. Undefined before the first. */
   #commits: Commits | undefined
   /** URL for stop announcements. Undefined if the node does not support them, or no other node is running. */
   #noticeUrl: string | undefined
@@ -120,7 +120,7 @@ export class StopRequest {
     return own === undefined ? [...reports, await this.#removedNode(cluster.clusterId)] : reports
   }
 
-  /** A node that is being removed is no longer listed, and may still vote. */
+  /** Fetches the status of a node that is being removed: the cluster no longer lists it, but it may still vote. */
   async #removedNode(clusterId: string): Promise<NodeReport> {
     const node = this.#node
     for (const url of this.#target.urls) {

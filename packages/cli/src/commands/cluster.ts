@@ -15,7 +15,7 @@ import { upgradeCommand } from './cluster/upgrade.ts'
 
 interface StatusOptions extends ClusterFlags {
   readonly json?: boolean
-  /** Maximum wait in milliseconds. */
+  /** How long to wait for a healthy cluster, in milliseconds. */
   readonly wait?: number
 }
 

@@ -55,7 +55,7 @@ export function initCommand(terminal: Terminal): Command {
     })
 }
 
-/** The result of `initNode`. */
+/** The result of initialising a node's data folder. */
 interface Prepared {
   readonly clusterId: string
   /** The first administrator's token, if authentication is on. */

@@ -98,7 +98,7 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
     grants,
     limits: fromJson(IdentityLimitsSchema, limits),
     usesCertificate: certificate,
-    // Omit the field if unset, because an older node rejects unknown fields.
+    // Omit `expireTime` if unset, because an older node rejects unknown fields.
     ...(expires !== undefined && { expireTime: BigInt(expires.getTime()) }),
   }
   const create = (signerKey?: Uint8Array): Promise<unknown> =>

@@ -13,7 +13,7 @@ const MARKER = 'millrace-dev.json'
 const FORMAT = 1
 const MARKER_BYTES = 256
 
-/** Contents of the marker file. */
+/** Contents of the file that marks a folder as created by `millrace dev`. */
 interface DevMarker {
   readonly format: number
   readonly nodes: number
@@ -25,10 +25,10 @@ interface DevMarker {
 
 export interface DevFolder {
   readonly path: string
-  /** Undefined if the folder holds no founded cluster yet. */
+  /** Content of the dev folder's marker file. Undefined if no cluster has been founded there yet. */
   readonly marker: DevMarker | undefined
   writeMarker(marker: Omit<DevMarker, 'format'>): void
-  /** Lets other processes use the folder. */
+  /** Unlocks the dev folder for other processes. */
   release(): Promise<void>
 }
 
@@ -53,7 +53,7 @@ export async function openDevFolder(dir: string, { fresh }: { readonly fresh: bo
     const isNew = fresh || marker?.founded !== true
     if (isNew) {
       emptyFolder(path)
-      // Write the marker first, so that the folder is recognised as ours even if the founding fails.
+      // Write the marker file first, so that `millrace dev` recognises its folder even if founding the cluster fails.
       writeMarker(path, { nodes: 0, founded: false, running: false })
     }
     return {
@@ -77,13 +77,16 @@ function makeFolder(path: string): void {
   }
 }
 
-/** Empties the dev folder. The marker is deleted last, so that an interrupted deletion can be retried. */
+/**
+ * Empties the folder of `millrace dev`. The file that marks it as such is deleted last, so that an interrupted deletion
+ * can be retried.
+ */
 function emptyFolder(path: string): void {
   for (const name of readdirSync(path)) if (name !== MARKER) rmSync(join(path, name), { recursive: true })
   rmSync(join(path, MARKER), { force: true })
 }
 
-/** Overwrites an existing marker in place, so that a cluster can start on a full disk. */
+/** Overwrites the dev folder's marker file in place if it exists, so that a cluster can start on a full disk. */
 function writeMarker(path: string, content: Omit<DevMarker, 'format'>): void {
   const marker: DevMarker = { format: FORMAT, ...content }
   const text = `${JSON.stringify(marker, undefined, 2).padEnd(MARKER_BYTES - 1)}\n`

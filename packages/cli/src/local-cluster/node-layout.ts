@@ -7,7 +7,7 @@ export interface NodePorts {
   readonly client: number
   readonly peer: number
   readonly admin: number
-  /** If absent, the node has no Kafka listener. */
+  /** The node's Kafka port. If absent, it has no Kafka listener. */
   readonly kafka?: number
 }
 

@@ -49,7 +49,7 @@ export class NodeProcess {
     return this.child?.pid ?? 0
   }
 
-  /** Starts the process; does not wait until it serves. */
+  /** Starts the node's process, without waiting until it is ready. */
   async start(): Promise<void> {
     if (this.running) throw new Error(`node ${this.node} is running`)
     const { configFile, logFile } = this.layout

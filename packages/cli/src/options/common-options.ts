@@ -56,7 +56,7 @@ export function addClusterOptions(command: Command): Command {
 }
 
 function addToClusterGroup(command: Command, options: readonly Option[]): Command {
-  // These options are usually set through environment variables.
+  // Cluster options are usually set through environment variables.
   for (const option of options) command.addOption(option.argParser(text => variableText(text)).helpGroup('Cluster:'))
   return command
 }
@@ -145,7 +145,10 @@ export function orderOption(): Option {
   return new Option('--order <WHAT>', text).choices(choices)
 }
 
-/** @throws CliError for an offset, which is only meaningful within one partition */
+/**
+ * Converts `--start` to a consumer group's start.
+ * @throws CliError for an offset, which is only meaningful within one partition
+ */
 export function groupStart(start: From): GroupStart {
   if (typeof start === 'string' || 'time' in start) return start
   throw new CliError('--start: an offset counts within one partition: use millrace groups seek', EXIT.usage)
@@ -178,7 +181,10 @@ export function urlsFrom(
   return urls
 }
 
-/** @param what names the text to be converted, for the help */
+/**
+ * Creates the `--encoding` option.
+ * @param what names the encoded input in the help text
+ */
 export function encodingOption(what: string): Option {
   return new Option(
     '--encoding <NAME>',

@@ -6,7 +6,10 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { setTimeout } from '@millrace/record/real-timers'
 
-/** With a lower threshold, buffers of in-flight appends would survive two minor GCs and be promoted. */
+/**
+ * Buffer growth that forces a minor GC. With less, buffers of in-flight appends would survive two minor GCs and be
+ * promoted.
+ */
 const GROWTH_BYTES_MAX = 24 * 1_048_576
 /** The polling interval backs off while buffer memory hardly changes. */
 const INTERVAL_MS = { min: 10, max: 320 }

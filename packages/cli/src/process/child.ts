@@ -30,7 +30,7 @@ export class Child {
   readonly pid: number
   /** Settles when the process has ended, however it did. */
   readonly exited: Promise<Exit>
-  /** Empty if the child has no log file. */
+  /** Path of the child process's log file, or empty if it has none. */
   readonly logFile: string
   private readonly process: ChildProcess
   private exit: Exit | undefined

@@ -13,7 +13,7 @@ export const FROM_SOURCES: boolean = EXTENSION === '.ts'
 /** Path of this package's `package.json`, which every installation has. The bundle keeps this module two folders below it. */
 export const PACKAGE_FILE: string = fileURLToPath(new URL('../../package.json', import.meta.url))
 
-/** Folder of the entry points. `bundle.ts` creates `program`. */
+/** Folder of the entry points: `src` in a checkout, or `program`, which `bundle.ts` creates. */
 const FOLDER = FROM_SOURCES ? 'src' : 'program'
 
 export interface EntryPoint {

@@ -29,7 +29,7 @@ export async function appendBatch(
   } catch (error) {
     if (error instanceof MillraceError && 'results' in error && Array.isArray(error.results))
       return resultOf(records, error.results, error)
-    // An error without results only counts the records, and does not say which are stored.
+    // An append error without per-record `results` only counts the records, and does not say which are stored.
     const { stored, ...failed } = failedBatch(error, records.length)
     return { stored, partitions: new Map(), bytes: 0, failed, error }
   }

@@ -25,7 +25,10 @@ export interface ConditionalResult {
   readonly place?: RecordPosition | undefined
 }
 
-/** Never rejects: errors are returned in the counts, as a ConditionFailed if the key has a conflicting record. */
+/**
+ * Appends the input under a key condition. Never rejects: the result carries any error, a ConditionFailed if the key
+ * has a conflicting record.
+ */
 export async function appendUnderCondition(
   input: AsyncIterable<readonly Uint8Array[]>,
   options: ConditionalAppendOptions,

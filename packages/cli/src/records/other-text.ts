@@ -3,7 +3,7 @@ import { isAscii, isUtf8 } from 'node:buffer'
 import { describeOtherText, likelyEncoding } from '@millrace/broker/text'
 import { encodingAdvice } from './input-error.ts'
 
-/** Passes the records on as they are. */
+/** Yields the records unchanged, and prints a note about the first one that is not UTF-8. */
 export async function* noteOtherEncoding(
   input: AsyncIterable<Buffer[]>,
   note: (line: string) => void,

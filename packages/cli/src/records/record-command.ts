@@ -32,7 +32,7 @@ const KILL_MS = 5_000
 const REASON_CHARACTERS_MAX = 200
 
 const running = new Set<ChildProcess>()
-/** Running commands that have exceeded their time or output limit. */
+/** Running per-record child processes that have exceeded their time or output limit. */
 const overdue = new Set<ChildProcess>()
 // A forced exit, such as by a second Ctrl-C, also terminates the running commands.
 process.on('exit', () => {
@@ -82,7 +82,7 @@ export async function runForRecord(
     // reused.
     if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
-  // An abort means that this worker has lost the record.
+  // An abort means that the handler has timed out, or that this worker has lost the record.
   const end = (): void => (isTimeLimit(signal) ? terminate() : endGroup(child))
   signal.addEventListener('abort', end, { once: true })
   if (signal.aborted) end()

@@ -9,7 +9,7 @@ export interface ShownRecord {
   /** The record's timestamp in Unix milliseconds. */
   readonly timestamp: number
   readonly keyBytes: Uint8Array | null
-  /** Null for a tombstone. */
+  /** The record's value, or null for a tombstone. */
   readonly valueBytes: Uint8Array | null
   readonly contentType: string
   readonly headers: readonly { readonly name: string; readonly value: Uint8Array }[]
@@ -19,7 +19,7 @@ export interface ShownRecord {
 
 const NEWLINE = Buffer.from('\n')
 
-/** The value's own bytes and a line end. */
+/** Formats a record as its raw value and a newline. */
 export function plainLine({ valueBytes }: ShownRecord): Uint8Array {
   return Buffer.concat([valueBytes ?? new Uint8Array(), NEWLINE])
 }

@@ -23,7 +23,10 @@ export interface ParkedRelease {
 /** Maximum records per list or release request. */
 const PAGE_SIZE = 1_000
 
-/** @returns how many records were released, or would be */
+/**
+ * Retries or drops parked records.
+ * @returns how many were affected, or would be in a dry run
+ */
 export async function releaseParked({ groups }: Client, terminal: Terminal, release: ParkedRelease): Promise<number> {
   const { topic, group, drop, dryRun, chosen } = release
   const run = (options: ParkedRelease['chosen']): Promise<number> =>

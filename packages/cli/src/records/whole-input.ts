@@ -27,7 +27,7 @@ export interface LastRecordOptions
   extends WholeInputOptions,
     Pick<FlowInput<Uint8Array>, 'id' | 'after' | 'onParked'> {}
 
-/** Appends all records or none. Never rejects: errors are returned in the counts. */
+/** Appends all records or none. Never rejects: any error is returned in the append summary. */
 export function appendAtomically(input: Lines, options: AtomicOptions): Promise<AppendCounts> {
   const { client, topic } = options
   return storeWhole(input, options, '--atomic', records => {
@@ -36,7 +36,10 @@ export function appendAtomically(input: Lines, options: AtomicOptions): Promise<
   })
 }
 
-/** Schedules the input's single record as a flow's last record. Never rejects: errors are returned in the counts. */
+/**
+ * Schedules the input's single record as a flow's last record. Never rejects: any error is returned in the append
+ * summary.
+ */
 export async function scheduleLastRecord(
   input: Lines,
   options: LastRecordOptions,
@@ -59,7 +62,10 @@ export async function scheduleLastRecord(
   return { counts, flow }
 }
 
-/** @param store throws only if it has stored nothing */
+/**
+ * Reads the whole input and stores it as one batch.
+ * @param store must throw only if it has stored nothing
+ */
 async function storeWhole(
   input: Lines,
   { parse, signal }: WholeInputOptions,
@@ -100,7 +106,7 @@ export async function collectBatch(
   }
 }
 
-/** Returns the counts for records that were read but never sent. */
+/** Returns the append summary for input records that were read but never sent. */
 export function nothingSent(records: readonly InputRecord[], error: unknown): AppendCounts {
   return { appended: 0, partitions: new Map(), failed: { not_stored: records.length, unknown: 0 }, bytes: 0, error }
 }

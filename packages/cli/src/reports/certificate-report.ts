@@ -11,7 +11,7 @@ export interface CertificateFacts {
   readonly node: number | null
   /** The identity's name, for a client certificate. */
   readonly client: string | null
-  /** Host names and IP addresses. */
+  /** The host names and IP addresses for which the certificate is valid. */
   readonly hosts: readonly string[]
   /** Common name of the issuing CA. */
   readonly issuer: string

@@ -182,7 +182,7 @@ export function statusJson(status: ClusterStatus): object {
       topic: partition.topic === '' ? null : partition.topic,
       partition: partition.partition,
       leaderNode: partition.leader,
-      // The older name of `leaderNode`, kept for scripts.
+      // The older name of the JSON field `leaderNode`, kept for scripts.
       leader: partition.leader === 0 ? null : partition.leader,
       term: partition.term,
       replicas: partition.replicas,

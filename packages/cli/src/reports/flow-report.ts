@@ -92,8 +92,8 @@ function idleGroupLines(topic: string, name: string, groups: readonly ConsumerGr
 }
 
 /**
- * Formats progress such as `31,204 of 50,000, 3 parked`. Without a last record, the total is the number of appended
- * jobs.
+ * Formats a flow's progress, such as `31,204 of 50,000, 3 parked`. Until its last record is scheduled, the total is the
+ * number of appended jobs.
  */
 function progressText({ startTime }: Flow, { ended, needed, appended, parked, failed }: FlowProgress): string {
   const goal = startTime === undefined ? appended : needed

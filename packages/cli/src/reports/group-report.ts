@@ -102,7 +102,7 @@ function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDes
       connected: member.connected || known?.connected === true,
       handedOut: named.handedOut + (other?.handedOut ?? 0),
       heldSince: since.length === 0 ? undefined : Math.min(...since),
-      // Each partition reports the member's total, so do not add the counts.
+      // Each partition reports the member's total of overdue handlers, so do not add the counts.
       overdueHandlers: Math.max(member.overdueHandlers, known?.overdueHandlers ?? 0),
     })
   }

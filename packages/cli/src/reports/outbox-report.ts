@@ -3,7 +3,7 @@ import type { OutboxTarget } from '@millrace/proto'
 import { formatBytes, formatCount, formatCounted, formatDuration } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 
-/** @returns no lines if the outboxes are empty */
+/** Formats undelivered results by target partition. Returns no lines if the outboxes are empty. */
 export function outboxLines(targets: readonly OutboxTarget[], nowMs: number): string[] {
   if (targets.length === 0) return []
   const records = targets.reduce((sum, target) => sum + Number(target.records), 0)

@@ -22,7 +22,7 @@ export interface CodeFlowOptions {
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /** The redirect URI registered with the provider. If it has no port, a free one is chosen. */
   readonly redirectUri?: string | undefined
-  /** Replaces the port of `redirectUri`. */
+  /** Overrides the port of the OAuth redirect URI. */
   readonly port?: number | undefined
   readonly signal: AbortSignal
   /** Directs the user to the provider's login page. Resolves with false to abandon the browser login. */
@@ -30,7 +30,8 @@ export interface CodeFlowOptions {
 }
 
 /**
- * @returns undefined if `show` abandoned the login
+ * Logs in through the browser (OAuth code flow).
+ * @returns undefined if the `show` callback abandoned the login
  * @throws CliError, or the abort reason of `signal`
  */
 export async function codeFlow(

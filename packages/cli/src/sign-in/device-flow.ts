@@ -16,7 +16,7 @@ export interface DeviceFlowOptions {
   readonly parameters?: Readonly<Record<string, string>> | undefined
   readonly signal: AbortSignal
   readonly show: (page: URL, code: string) => void
-  /** Called for each transient failure; polling continues. */
+  /** Called for each transient failure while polling the OpenID provider; polling continues. */
   readonly onProblem: (problem: string) => void
   /** Sleeps between polls. Tests replace it. */
   readonly pause?: (ms: number, signal: AbortSignal) => Promise<void>

@@ -13,7 +13,7 @@ import { EXIT } from '../terminal/exit-code.ts'
 export interface ProviderTrust {
   /** A CA certificate in PEM, trusted in addition to Node's default CAs. */
   readonly ca?: string | undefined
-  /** Whether http:// is allowed beyond this machine. */
+  /** Whether http:// URLs are allowed for hosts other than this machine. */
   readonly plaintext: boolean
 }
 
@@ -60,7 +60,7 @@ export function loginFolder(
   if (chosen) return resolve(chosen)
   const ours = join('millrace', 'logins')
   if (config !== undefined && isAbsolute(config)) return join(config, ours)
-  // Not APPDATA, which is copied to the user's other machines.
+  // Avoid APPDATA, which Windows copies to the user's other machines.
   if (platform === 'win32') return local ? join(local, ours) : undefined
   if (home === undefined || !isAbsolute(home)) return undefined
   return join(home, platform === 'darwin' ? 'Library/Application Support' : '.config', ours)

@@ -41,7 +41,7 @@ async function isAbandoned(path: string, owner: string): Promise<boolean> {
     if (machine === MACHINE) process.kill(Number(pid), 0)
     return Math.abs(wallMs() - (await stat(path)).mtimeMs) > CLAIM_AGE_MAX_MS
   } catch (error) {
-    // The process has ended, its id is another user's by now, or the claim is withdrawn.
+    // The lock's owner has exited, its process id now belongs to another user, or its claim file was removed.
     if (['ESRCH', 'EPERM', 'ENOENT'].includes(errorCodeOf(error) ?? '')) return true
     throw error
   }

@@ -19,7 +19,7 @@ const ENDED = 'your login has ended: run millrace login'
  */
 export async function renewLogin(file: string, closing: AbortSignal, refused?: string): Promise<Tokens> {
   const holds = ({ renewTimeMs, accessToken }: Tokens): boolean => wallMs() < renewTimeMs && accessToken !== refused
-  // Check without the lock first: the folder may be mounted read-only and refreshed externally.
+  // Read the login without its lock first: its folder may be mounted read-only and refreshed externally.
   const stored = readLogin(file)?.tokens
   if (stored !== undefined && holds(stored)) return stored
   using stop = deferStop()
@@ -30,7 +30,7 @@ export async function renewLogin(file: string, closing: AbortSignal, refused?: s
   const { provider, tokens } = login
   if (holds(tokens)) return tokens
   if (tokens.refreshToken === undefined) throw new CliError(ENDED)
-  // This write also proves that the next refresh token can be stored, before the current one is spent.
+  // Writing the login file also proves that the next refresh token can be stored, before the current one is spent.
   await postponeRenewal(login)
   try {
     const renewed = await new ProviderClient(provider, { unlessSent }).refresh(tokens.refreshToken)

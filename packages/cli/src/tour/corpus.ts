@@ -9,7 +9,7 @@ export interface Corpus {
   /** Number of lines in the input file. */
   readonly fileLines: number
   readonly length: number
-  /** Bytes of line `sequence` as they are appended. */
+  /** Returns the record value for an input line: its sequence number, a tab and its text. */
   line(sequence: number): Buffer
 }
 
@@ -26,7 +26,7 @@ export function loadCorpus(file: string, linesMin: number): Corpus {
   }
 }
 
-/** Returns a line's sequence number, or -1 if it has none. */
+/** Parses the sequence number that prefixes a record of `millrace tour`. Returns -1 if there is none. */
 export function sequenceOf(line: Uint8Array): number {
   const tab = line.indexOf(0x09)
   const digits = Buffer.from(line.buffer, line.byteOffset, Math.max(0, tab)).toString('latin1')

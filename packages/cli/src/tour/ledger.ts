@@ -7,9 +7,9 @@ import { once } from 'node:events'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 
-/** One record that was acknowledged or read. */
+/** One record that was acknowledged or read during `millrace tour`. */
 export interface LedgerEntry {
-  /** The line's sequence number, from 0; -1 if the record has none. */
+  /** The record's sequence number in `millrace tour`, from 0; -1 if it has none. */
   readonly sequence: number
   readonly partition: number
   readonly offset: number
@@ -17,14 +17,14 @@ export interface LedgerEntry {
   readonly digest: string
 }
 
-/** 64 bits of SHA-256 in hexadecimal: enough to notice any change of a line. */
+/** Digests a record's bytes: 64 bits of SHA-256 in hexadecimal, enough to notice any change. */
 export function digestOf(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex').slice(0, 16)
 }
 
 export interface LedgerWriter {
   add(entry: LedgerEntry): void
-  /** Resolves when everything is in the file. */
+  /** Resolves when all logged records are written to the file. */
   close(): Promise<void>
 }
 
@@ -41,7 +41,7 @@ export function writeLedger(file: string): LedgerWriter {
   }
 }
 
-/** All entries of a ledger file, in the order they were written. */
+/** Reads the records that a process of `millrace tour` has logged, in the order they were written. */
 export async function readLedger(file: string): Promise<LedgerEntry[]> {
   const entries: LedgerEntry[] = []
   for await (const line of createInterface({ input: createReadStream(file) })) {

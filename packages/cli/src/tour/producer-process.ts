@@ -52,7 +52,7 @@ class TourProducer {
     await sendToTour({ type: 'done', batches: this.sent, failures: this.failures })
   }
 
-  /** Appends every line of a partition in order, with a window of batches. */
+  /** Appends a partition's share of the input lines in order, with a bounded number of batches in flight. */
   private async fillPartition(partition: number): Promise<void> {
     const { length } = this.corpus
     const window = new Set<Promise<void>>()

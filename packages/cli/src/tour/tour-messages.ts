@@ -8,21 +8,24 @@ export interface TourJob {
   readonly partitions: number
   readonly input: string
   readonly lines: number
-  /** Path of the process's ledger file. */
+  /** Path of the file in which the process logs each record that was acknowledged or read. */
   readonly ledger: string
 }
 
 export type ToProducer =
-  /** Lets the producer continue past the halfway point. */
+  /** Lets the tour's producer process continue past the first half of its lines. */
   | { readonly type: 'continue' }
   /** Asks the producer for its unacknowledged batch counts. */
   | { readonly type: 'report' }
 
 export type FromProducer =
-  /** A third of the lines are acknowledged. The producer will pause halfway until it gets `continue`. */
+  /**
+   * The producer of `millrace tour` has a third of its lines acknowledged. It will pause halfway until it gets
+   * `continue`.
+   */
   | { readonly type: 'underway' }
   | { readonly type: 'inflight'; readonly batches: readonly number[] }
-  /** The producer has finished and flushed its ledger file. */
+  /** The producer of `millrace tour` has finished, and flushed its file of acknowledged records. */
   | { readonly type: 'done'; readonly batches: readonly SentBatch[]; readonly failures: readonly string[] }
 
 export type FromConsumer = { readonly type: 'done'; readonly records: number }

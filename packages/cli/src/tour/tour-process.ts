@@ -1,4 +1,4 @@
-/** The parent's handle on the tour's producer or consumer process. */
+/** The parent's handle on the producer or consumer process of `millrace tour`. */
 import { join } from 'node:path'
 import { type Child, describeExit, startChild } from '../process/child.ts'
 import { program } from '../process/entry-point.ts'
@@ -13,13 +13,13 @@ export interface TourProcess<Incoming extends { readonly type: string }> {
    * @throws CliError if the process exits without sending it
    */
   message<Type extends Incoming['type']>(type: Type): Promise<Extract<Incoming, { readonly type: Type }>>
-  /** Forgets a message, so that the next of its type is waited for. */
+  /** Forgets a received IPC message, so that `message` waits for the next of its type. */
   forget(type: Incoming['type']): void
 }
 
 /**
- * Starts `module` (relative to `src/`) as a child process, which the signal terminates. Its log file is next to the
- * ledger.
+ * Starts `module` (relative to `src/`) as a child process, which the signal terminates. Its log goes to the folder of
+ * the file `job.ledger`.
  */
 export async function startTourProcess<Incoming extends { readonly type: string }>(
   name: string,

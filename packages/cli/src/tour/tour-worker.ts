@@ -4,7 +4,7 @@ import { LIFELINE_FD, watchLifeline } from '../process/lifeline.ts'
 import { describeError } from '../terminal/cli-error.ts'
 import type { TourJob } from './tour-messages.ts'
 
-/** Runs the job that this process was started with, then ends its connection to the tour. */
+/** Runs the job of a child process of `millrace tour`, then disconnects from the parent. */
 export async function runTourWorker(work: (job: TourJob) => Promise<void>): Promise<void> {
   watchLifeline(LIFELINE_FD)
   try {

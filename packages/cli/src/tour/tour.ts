@@ -25,7 +25,7 @@ import { verify } from './verifier.ts'
 
 export interface TourOptions {
   readonly input: string
-  /** Minimum number of lines to append. A shorter input is repeated. */
+  /** Minimum number of lines that `millrace tour` appends. A shorter input file is repeated. */
   readonly lines: number
   /** Folder in which to keep the tour's data. By default a temporary folder is used, and removed on success. */
   readonly dir?: string
@@ -197,7 +197,7 @@ function makeFolder(dir: string): string {
   }
 }
 
-/** Prints each step with the seconds since the start. */
+/** Prints each progress line of `millrace tour` with the seconds since the start. */
 function stepPrinter(terminal: Terminal): (line: string) => void {
   const started = performance.now()
   return line => terminal.note(`${((performance.now() - started) / 1000).toFixed(1).padStart(5)} s  ${line}`)

@@ -8,33 +8,33 @@ import { createHash } from 'node:crypto'
 import type { LedgerEntry } from './ledger.ts'
 
 export interface Evidence {
-  /** Digest of each line to append, by sequence. */
+  /** Digest of each line that `millrace tour` appends, by sequence number. */
   readonly expected: readonly string[]
-  /** The producer's ledger, in order of acknowledgement. */
+  /** The records that the producer of `millrace tour` logged as acknowledged, in that order. */
   readonly acknowledged: readonly LedgerEntry[]
-  /** The consumer's ledger, in read order. Partitions may be interleaved. */
+  /** The records that the consumer of `millrace tour` logged, in read order. Partitions may be interleaved. */
   readonly read: readonly LedgerEntry[]
 }
 
 export interface Verdict {
   readonly linesExpected: number
-  /** Lines with an acknowledgement. */
+  /** Number of input lines whose append was acknowledged. */
   readonly linesAppended: number
-  /** Records that were read. */
+  /** Number of records that were read back. */
   readonly linesRead: number
-  /** Records whose line had been read before. */
+  /** Number of records that were read back as duplicates. */
   readonly duplicates: number
-  /** Lines that were acknowledged and not read. */
+  /** Number of records that were acknowledged but not read back. */
   readonly missing: number
   /** Number of records whose content is corrupt or unknown. */
   readonly changed: number
-  /** Records whose sequence does not rise with the offset in their partition. */
+  /** Number of records whose sequence number does not rise with the offset in their partition. */
   readonly outOfOrder: number
-  /** Acknowledged lines that were read at another partition or offset than was acknowledged. */
+  /** Number of records that were read at another partition or offset than was acknowledged. */
   readonly moved: number
   /** Number of gaps between consecutive offsets. */
   readonly offsetGaps: number
-  /** SHA-256 over all lines in sequence order, as expected and as read. */
+  /** SHA-256 over all records of `millrace tour` in sequence order, as expected and as read. */
   readonly hashExpected: string
   readonly hashRead: string
   readonly ok: boolean

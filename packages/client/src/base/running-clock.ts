@@ -54,7 +54,7 @@ export function elapsedMs(): number {
 
 /** A running timeout. */
 export interface TimeLimit {
-  /** Does nothing if the timeout has already fired. */
+  /** Cancels the timeout, unless it has already fired. */
   cancel(): void
 }
 

@@ -29,7 +29,7 @@ export class CallQueues {
   }
 
   /**
-   * Runs `call` when its partition and node have a free slot.
+   * Runs `call` when the concurrency limits of its partition and node allow.
    * @throws CANCELLED if the signal fires first
    */
   run<T>({ topic, partition, node }: CallTarget, call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {

@@ -42,13 +42,13 @@ export class StatusBoard {
     return this.current.state !== 'closed' && this.#lastProblem !== undefined && this.#problems.size === 0
   }
 
-  /** Sets or replaces the problem of `source`. */
+  /** Sets or replaces the problem that a component (`source`) contributes to the client status. */
   report(source: object, problem: Problem): void {
     this.#problems.set(source, problem)
     this.#publish()
   }
 
-  /** Clears the problem of `source`. Its success also proves that the cluster is reachable. */
+  /** Clears a component's problem from the client status. Its success also proves that the cluster is reachable. */
   clear(source: object): void {
     const hasChanged = this.#problems.delete(source) || this.#lastProblem !== undefined || this.current.state === 'idle'
     this.#lastProblem = undefined
@@ -60,7 +60,9 @@ export class StatusBoard {
     this.clear(this)
   }
 
-  /** Removes a component that has stopped. Its `reconnecting` status remains until the cluster responds. */
+  /**
+   * Removes a stopped component from the client status. Its `reconnecting` problem remains until the cluster responds.
+   */
   remove(source: object): void {
     const problem = this.#problems.get(source)
     if (problem === undefined) return
@@ -75,7 +77,7 @@ export class StatusBoard {
     this.#subject.complete()
   }
 
-  /** Publishes the worst problem. `stalled` takes priority, because the application causes it. */
+  /** Publishes the worst problem as the client status. `stalled` takes priority, because the application causes it. */
   #publish(): void {
     if (this.current.state === 'closed') return
     const problems = [...this.#problems.values()]

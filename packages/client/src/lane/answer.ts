@@ -5,7 +5,7 @@ import type { ErrorCode, MillraceError, Outcome, StoredBatch } from '@millrace/r
 interface Stored {
   readonly ok: true
   readonly baseOffset: number
-  /** Leader's time, milliseconds since 1970. */
+  /** The batch's append time on the leader's clock, in milliseconds since 1970. */
   readonly timestamp: number
   /** Records skipped as duplicates because their id is already stored. Absent if there are none. */
   readonly known?: StoredBatch['known']

@@ -63,11 +63,14 @@ export class AppendLane {
   #inFlight = 0
   /** When the oldest in-flight batch was last answered. The next batch's attempt timeout counts from then. */
   #answeredAt = 0
-  /** Set after a rejection: nothing is sent until all in-flight batches are answered. */
+  /** Set after a batch is rejected: the lane sends nothing until all in-flight batches are answered. */
   #draining = false
-  /** Whether to start a new epoch once no numbered batch remains, and with which producer id. */
+  /** Whether to start a new producer epoch once no batch with a sequence number remains, and with which producer id. */
   #newEpochDue: 'no' | 'same-id' | 'fresh-id' = 'no'
-  /** Set while draining if the partition no longer knows the producer. */
+  /**
+   * The rejection by a partition that no longer knows the producer. Kept until the lane's in-flight batches are
+   * answered.
+   */
   #forgotten: Failure | null = null
   /** Whether to look up the leader again after draining, either immediately (on a first failure) or after a backoff. */
   #searchAfterDrain: 'at-once' | 'later' | null = null
@@ -140,7 +143,7 @@ export class AppendLane {
     return true
   }
 
-  /** Called when a link to the leader has completed its handshake. */
+  /** Called when the lane's connection to the leader has completed its handshake. */
   linked(link: number, now: number, inflightBatchesMax: number = this.#config.inflightBatchesMax): void {
     if (this.#link.state !== 'finding') return
     this.#link = { state: 'linked', link, inflightBatchesMax }
@@ -162,14 +165,14 @@ export class AppendLane {
     this.#drain(now)
   }
 
-  /** Switches to a better link: drains the in-flight batches, then looks up the leader again. */
+  /** Moves the lane to a better connection: drains the in-flight batches, then looks up the leader again. */
   relink(now: number): void {
     if (this.#link.state !== 'linked') return
     this.#searchAfterDrain ??= 'at-once'
     this.#drain(now)
   }
 
-  /** Called when the link has closed. The outcome of its in-flight batches becomes uncertain. */
+  /** Called when the lane's connection has closed. The outcome of its in-flight batches becomes uncertain. */
   unlinked(link: number, now: number, why?: Failure): void {
     if (this.#link.state !== 'linked' || this.#link.link !== link) return
     this.#lastFailure = why ?? this.#lastFailure
@@ -262,7 +265,10 @@ export class AppendLane {
     }
   }
 
-  /** Handles failed conditions or rejected jobs. Leader and link are healthy, so no backoff or lookup is needed. */
+  /**
+   * Handles a batch's failed conditions or rejected jobs. Leader and connection are healthy, so no backoff or lookup is
+   * needed.
+   */
   #unmet(slot: Slot, failure: Failure): void {
     this.#failures = 0
     this.#lastFailure = undefined
@@ -339,7 +345,10 @@ export class AppendLane {
     this.#pump(now)
   }
 
-  /** After a drain, keeps a healthy link, or looks up the leader again, immediately or after a backoff. */
+  /**
+   * Once the lane has no batch in flight, keeps a healthy connection, or looks up the leader again, immediately or
+   * after a backoff.
+   */
   #searchIfNeeded(now: number, forgotten: boolean): void {
     const search = this.#searchAfterDrain
     this.#searchAfterDrain = null

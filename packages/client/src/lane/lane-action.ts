@@ -20,7 +20,7 @@ export interface LaneRandom {
 }
 
 export type LaneAction =
-  /** Send the batch on the link, and pass the response to `answer` with the attempt number. */
+  /** Send the batch on the given connection, and pass the response and attempt number to the lane's `answer`. */
   | {
       readonly type: 'send'
       readonly link: number
@@ -38,7 +38,7 @@ export type LaneAction =
   | { readonly type: 'amend'; readonly batch: LaneBatch; readonly failure: Failure }
   /** Free the batch's bytes. */
   | { readonly type: 'release'; readonly batch: LaneBatch }
-  /** Find the leader and open a link to it, then call `linked`, `notFound` or `permanentFailure`. */
+  /** Find the leader and connect to it, then call the lane's `linked`, `notFound` or `permanentFailure`. */
   | { readonly type: 'find' }
-  /** Check the link, which has stopped responding. */
+  /** Check the lane's connection, which has stopped responding. */
   | { readonly type: 'suspect'; readonly link: number }

@@ -12,9 +12,11 @@ export interface LaneBatch {
   readonly id: number
   /** Whether the batch has a condition, and must therefore be the lane's only batch in flight. */
   readonly conditional: boolean
-  /** Blocks this batch and all later ones. The owner clears the flag and then calls `tick`. */
+  /**
+   * Keeps the lane from sending this batch and all later ones. The lane's owner clears the flag and then calls `tick`.
+   */
   readonly isHeld?: boolean
-  /** When the batch times out, on the owner's clock. */
+  /** When the batch times out, on the clock that drives the lane. */
   readonly deadline: number
 }
 
@@ -30,7 +32,7 @@ export interface Slot {
   uncertain: boolean
   /** The caller has already received a timeout, but later batches may still depend on this sequence number. */
   abandoned: boolean
-  /** A permanent failure, reported once the lane has drained. */
+  /** The batch's permanent failure, reported once the lane has no batch in flight. */
   refusal: Failure | null
   /** Number of implausible responses: a sequence gap at the head of the lane, or CORRUPT_BATCH. */
   implausibleAnswers: number
@@ -51,8 +53,8 @@ export function newSlot(batch: LaneBatch): Slot {
 }
 
 /**
- * Number of leading slots that may be stored. No slot after a certainly unstored one can be stored in the same epoch,
- * because the broker rejects sequence gaps.
+ * Number of batches at the head of a lane that may be stored. No batch after a certainly unstored one can be stored in
+ * the same epoch, because the broker rejects sequence gaps.
  */
 export function uncertainPrefix(slots: readonly Slot[]): number {
   const first = slots.findIndex(slot => slot.sequence < 0 || !(slot.uncertain || slot.attempt !== 0))

@@ -15,13 +15,19 @@ export interface PartitionExpectation {
 export interface BatchCondition {
   /** Index of the batch's first record with the key. */
   readonly record: number
-  /** Number of consecutive records, starting at `record`, that the condition covers. */
+  /** Number of consecutive records of the batch that the key condition covers. */
   readonly count: number
   /** The key must have no record after this offset. −1 means no record at all. */
   readonly after: number
-  /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
+  /**
+   * Timeline of the record that the key condition refers to. The condition fails if that record is lost. Undefined
+   * skips this check.
+   */
   readonly timeline?: number | undefined
-  /** When the record at `after` was appended. The condition fails if another record has that offset. Undefined skips this check. */
+  /**
+   * Append time of the record that the key condition refers to. The condition fails if another record has that offset.
+   * Undefined skips this check.
+   */
   readonly timestamp?: number | undefined
 }
 
@@ -34,7 +40,7 @@ export interface BatchRequest {
   readonly producerId: Uint8Array
   readonly epoch: number
   readonly sequence: number
-  /** An earlier attempt may have been stored. */
+  /** Whether an earlier attempt of this batch may have been stored. */
   readonly retry: boolean
   readonly expect: PartitionExpectation | undefined
   readonly conditions: readonly BatchCondition[]
@@ -53,11 +59,13 @@ export interface AppendLink {
   readonly inflightBatchesMax: number
   /** Resolves once batches may be sent. Rejects with a MillraceError if the node is unreachable. */
   readonly ready: Promise<void>
-  /** Sends a batch. Calls `answered` at most once, never synchronously, and not after the link has closed. */
+  /** Sends a batch. Calls `answered` at most once, never synchronously, and not after the connection has closed. */
   send(request: BatchRequest, answered: (answer: Answer) => void): void
-  /** Calls `ended` when the link closes, or immediately if it is already closed. */
+  /** Calls `ended` when the append connection closes, or immediately if it is already closed. */
   onEnd(ended: (reason: MillraceError) => void): void
-  /** Called when a batch's response is overdue. Closes the link if it has received nothing at all meanwhile. */
+  /**
+   * Called when a batch's response is overdue. Closes the append stream if it has received nothing at all meanwhile.
+   */
   suspect(): void
   /** Synchronously fails unsent batches whose deadline has passed as `not_stored`. They are never sent. */
   recall?(now: number): void

@@ -104,7 +104,7 @@ export class AppendStreamLink implements AppendLink {
     }
   }
 
-  /** Yields the hello, then batches as the in-flight byte limit allows. */
+  /** Yields the handshake message, then batches as the in-flight byte limit allows. */
   async *#requests(): AsyncGenerator<AppendStreamRequest> {
     yield create(AppendStreamRequestSchema, { hello: CLIENT_HELLO })
     const canContinue = (): boolean => this.#ended !== null || this.#maySend

@@ -1,4 +1,4 @@
-/** Finds the link for a partition's appends: to its leader, or to a node that forwards them. */
+/** Finds the connection for a partition's appends: to its leader, or to a node that forwards them. */
 import { MillraceError } from '@millrace/record'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import type { Failure } from '../lane/answer.ts'
@@ -19,7 +19,7 @@ export class LeaderSearch {
   readonly #context: LeaderSearchContext
   readonly #topic: string
   readonly #partition: number
-  /** When to try a direct route again. `Infinity` if the route is direct or routing is `any`. */
+  /** When to try a direct connection to the leader again. `Infinity` if the route is direct or `routing` is `any`. */
   #reviewAt = Number.POSITIVE_INFINITY
   #whyForwarded = ''
 
@@ -30,7 +30,7 @@ export class LeaderSearch {
   }
 
   /**
-   * Opens a link towards the partition's leader.
+   * Opens an append connection towards the partition's leader.
    * @throws MillraceError naming the unreachable addresses
    */
   async find(topicId: number): Promise<AppendLink> {

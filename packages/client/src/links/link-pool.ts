@@ -27,7 +27,7 @@ export class LinkPool {
   }
 
   /**
-   * Returns a ready link.
+   * Returns an append connection that is ready for batches.
    * @throws MillraceError if the node is unreachable
    */
   async open(route: NodeRoute): Promise<AppendLink> {

@@ -52,7 +52,7 @@ export class UnaryLink implements AppendLink {
     }
   }
 
-  /** A unary link closes only when the client does. */
+  /** Does nothing: unary appends have no stream that could end before the client closes. */
   onEnd(): void {}
 
   suspect(): void {}

@@ -18,7 +18,7 @@ export interface WindowReport {
   readonly status: StatusBoard
   /** Describes the subscription in the client status, e.g. `observe orders`. */
   readonly what: string
-  /** A full window is reported as stalled if nothing is settled for this long. */
+  /** A subscription at its limit of unsettled deliveries is reported as stalled if nothing is settled for this long. */
   readonly stallMs: number
 }
 
@@ -63,7 +63,10 @@ export class DeliveryWindow {
     this.#change.notify()
   }
 
-  /** Resolves when the window has capacity or is closed. Reports `stalled` after `stallMs`. */
+  /**
+   * Resolves when the limit on unsettled deliveries allows another, or deliveries have stopped. Reports `stalled` after
+   * `stallMs`.
+   */
   async waitForCapacity(): Promise<void> {
     const isOpen = (): boolean => !this.full || this.#closed
     if (isOpen()) return

@@ -121,7 +121,7 @@ async function deliverAll<T, K>(
       isBehind = false
       done()
     },
-    // The read loop reports the same error.
+    // Ignore the rejection: the read loop below reports the same error.
     () => {},
   )
   for await (const batch of read) {

@@ -29,13 +29,13 @@ export interface AppendBatch extends LaneBatch {
   bytes: Uint8Array
   crc: number
   codec: number
-  /** Each record's waiter. `indexes` and `routes` are parallel arrays. */
+  /** The callbacks that receive each record's outcome. `indexes` and `routes` are parallel arrays. */
   waiters: AppendWaiter[]
   indexes: number[]
   routes: Route[]
   /** Bytes reserved in the append buffer. */
   readonly charge: number
-  /** Callbacks to run when every record has its outcome. */
+  /** Callbacks to run when every record of the batch has its outcome. */
   readonly whenSettled: (() => void)[]
   /** Whether every record has its outcome. The lane may still need the batch for its sequence number. */
   isSettled: boolean
@@ -172,7 +172,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Whether all timestamps, including the given range, lie within one maximum delta, so that any record can be removed.
+   * Whether the batch's timestamps and the given range span at most the largest encodable delta, so that any record can
+   * be removed.
    */
   #fitsTimeDelta(oldest: number, newest: number = oldest): boolean {
     return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_DELTA_MS_MAX
@@ -252,7 +253,7 @@ function callBytes(records: readonly RecordInput[]): number {
 }
 
 /**
- * Adds all records to the set.
+ * Adds all records to the record set.
  * @param which describes the records in errors
  * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT if they do not fit
  */

@@ -97,7 +97,7 @@ const SCHEDULE_OPTIONS = ['delayMs', 'at', 'cron', 'everyMs', 'after']
 
 /** @throws INVALID_ARGUMENT if `options` has an option that only `topic.schedule()` accepts */
 export function refuseScheduling(call: string, options: unknown, advice = ''): void {
-  // Arrays have a method `at`.
+  // Skip arrays, whose method `at` would be mistaken for the scheduling option.
   if (typeof options !== 'object' || options === null || Array.isArray(options)) return
   const name = SCHEDULE_OPTIONS.find(key => Reflect.get(options, key) !== undefined)
   if (name === undefined) return

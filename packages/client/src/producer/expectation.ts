@@ -1,4 +1,4 @@
-/** The `expect` option of appends, and its conversion to a route. */
+/** The `expect` option of appends, and its conversion to a target partition and condition. */
 import { isInRange, MillraceError, type RecordInput, splitTopicId, timelinesIn } from '@millrace/record'
 import { keyText } from '../base/key-text.ts'
 import type { KeyCondition, Partitioner, Route } from './route.ts'
@@ -37,7 +37,7 @@ interface ReceivedPosition extends RecordPlace {
 }
 
 /**
- * Builds a route from the options of an append.
+ * Derives an append's target partition and condition from its options.
  * @param records the records that the condition covers, if there is one
  * @throws INVALID_ARGUMENT for an invalid condition, which must be rejected before it joins a batch
  */

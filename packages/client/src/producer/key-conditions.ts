@@ -7,7 +7,10 @@ import { failureError } from '../links/append-failure.ts'
 import type { BatchCondition } from '../links/append-link.ts'
 import type { KeyCondition, Route } from './route.ts'
 
-/** @param routes one for each record of the batch; either all have a condition or none has */
+/**
+ * Collects a batch's key conditions.
+ * @param routes each record's routing options; either all have a condition or none has
+ */
 export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[] {
   const conditions: BatchCondition[] = []
   for (let record = 0; routes[record]?.condition !== undefined; ) {

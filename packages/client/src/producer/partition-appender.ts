@@ -86,7 +86,7 @@ export class PartitionAppender {
   readonly #gatherMs: number
   readonly #batches = new Map<number, AppendBatch>()
   #link: AppendLink | null = null
-  /** The link on which a close callback is registered, or null once it has closed. */
+  /** The append connection on which a close callback is registered, or null once it has closed. */
   #watched: AppendLink | null = null
   #lastBatch = 0
   #sealScheduled = false
@@ -488,7 +488,7 @@ export class PartitionAppender {
   #release(batch: AppendBatch): void {
     this.#batches.delete(batch.id)
     this.#context.buffer.give(batch.charge)
-    // A withdrawn batch gets no `settle` action, so resolve its flushes here.
+    // The lane never settles a withdrawn batch, so resolve the `flush` calls that wait for it here.
     this.#settled(batch)
     if (this.#lane.size === 0) this.#context.status.remove(this)
   }

@@ -1,4 +1,4 @@
-/** Finds the records of a batch that a node has refused for their `partOf`, so that the others can be sent again. Pure. */
+/** Finds the records of a batch that a node has refused as jobs of a flow, so that the others can be resent. Pure. */
 import { type FlowName, type MillraceError, recordSetFlows } from '@millrace/record'
 import type { Failure } from '../lane/answer.ts'
 import { failureError } from '../links/append-failure.ts'

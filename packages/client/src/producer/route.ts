@@ -18,10 +18,10 @@ export interface Route {
   readonly expect: PartitionExpectation | undefined
   /** The key condition, shared by all records of the call. */
   readonly condition?: KeyCondition | undefined
-  /** Set for an atomic call without a condition, and shared by all its records. */
+  /** The atomic append that the record belongs to, unless it has a condition. Shared by all records of that call. */
   readonly together?: AtomicCall | undefined
   readonly partitioner: Partitioner
-  /** Set for a scheduled record. */
+  /** The record's schedule, if it is a scheduled record. */
   readonly schedule?: RecordSchedule | undefined
 }
 
@@ -39,19 +39,25 @@ export interface AtomicCall {
  * A call's records are stored atomically, and only if their partition has no record of their key after a given offset.
  */
 export interface KeyCondition {
-  /** The key, encoded by `keyText`. */
+  /** The record key as a string, with one character per byte. */
   readonly key: string
   /** Number of records in the call. */
   readonly count: number
   /** The key must have no record after this offset. −1 means no record at all. */
   readonly after: number
-  /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
+  /**
+   * Timeline of the record that the key condition refers to. The condition fails if that record is lost. Undefined
+   * skips this check.
+   */
   readonly timeline?: number | undefined
-  /** When the record at `after` was appended. The condition fails if another record has that offset. Undefined skips this check. */
+  /**
+   * Append time of the record that the key condition refers to. The condition fails if another record has that offset.
+   * Undefined skips this check.
+   */
   readonly timestamp?: number | undefined
   /** Whether the key must also be absent from all other partitions. */
   readonly isEverywhere: boolean
-  /** Id of the topic to which `after` refers, or 0 if unknown. */
+  /** Topic id of the record that the key condition refers to, or 0 if unknown. */
   readonly topicId: number
 }
 

@@ -9,9 +9,14 @@ type Kind = 'schedule' | 'cancel'
 /** A run of consecutive `schedule` calls, or consecutive `cancel` calls, for one record. */
 interface Run {
   readonly kind: Kind
-  /** Number of unfinished calls, plus one until the previous run of calls has ended. */
+  /**
+   * Number of unfinished calls in this series of `schedule` or `cancel` calls, plus one until the previous series has
+   * ended.
+   */
   open: number
-  /** Resolves when the previous run of calls ends. Undefined if it has already ended. */
+  /**
+   * Resolves when the record's previous series of `schedule` or `cancel` calls ends. Undefined if it has already ended.
+   */
   turn: Promise<void> | undefined
   readonly ended: PromiseWithResolvers<void>
 }
@@ -19,12 +24,14 @@ interface Run {
 export interface OrderedCall {
   /** Resolves when the call may be sent. Undefined if it may be sent immediately. */
   readonly turn: Promise<void> | undefined
-  /** Must be called when the call is no longer in flight. Idempotent. */
+  /** Marks the schedule or cancel call as no longer in flight. Must be called; idempotent. */
   readonly end: () => void
 }
 
 export class ScheduleOrder {
-  /** The latest run of calls per record. A key hash collision only causes harmless waiting. */
+  /**
+   * The latest series of `schedule` or `cancel` calls per record. A key hash collision only causes harmless waiting.
+   */
   readonly #runs = new Map<string, Run>()
   /** The promises on which `schedule` calls are blocked. `flush` waits for them. */
   readonly turns: Set<Promise<void>> = new Set()

@@ -15,7 +15,7 @@ export interface UnroutedRecord {
 }
 
 interface Entry extends UnroutedRecord {
-  /** Increases with each queued record. 0 for prepended records, which are older than all others. */
+  /** The record's sequence number in the queue. 0 for prepended records, which are older than all others. */
   readonly number: number
   readonly charge: number
 }
@@ -49,7 +49,7 @@ export class UnroutedRecords {
     this.#entries.push(this.#entry({ ...unrouted, record: owned(unrouted.record) }, ++this.#lastNumber))
   }
 
-  /** Queues older records ahead of all others. */
+  /** Queues older records ahead of all others that await a partition. */
   prepend(older: readonly UnroutedRecord[]): void {
     this.#entries = [...older.map(unrouted => this.#entry(unrouted, 0)), ...this.#entries]
   }
@@ -64,7 +64,10 @@ export class UnroutedRecords {
     return taken
   }
 
-  /** Resolves the flushes that waited for removed records. Call it once those records are routed or failed. */
+  /**
+   * Resolves the `flush` calls that waited for dequeued records. Call it once those records have a partition or have
+   * failed.
+   */
   settled(): void {
     const oldest = this.#entries[0]?.number ?? Number.POSITIVE_INFINITY
     const over = this.#flushes.filter(({ upTo }) => upTo < oldest)

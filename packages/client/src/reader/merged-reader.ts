@@ -29,7 +29,7 @@ export class MergedReader {
   readonly #options: StreamOptions
   /** Aborts the current stream when its set of partitions changes. */
   #call: AbortController | null = null
-  /** Partitions that failed and were not opened again since. */
+  /** Partitions whose read has failed and has not been reopened since. */
   readonly #failing = new Set<PartitionCursor>()
   readonly #retry: StreamRetry
 
@@ -164,7 +164,7 @@ export class MergedReader {
     status.report(this, { state: 'reconnecting', what: `read of ${cursor.where}`, reason: error.message })
     sleep(PARTITION_RETRY_MS, call.signal).then(
       () => call.abort(REOPEN),
-      // The stream ended before the retry delay did.
+      // The read stream ended before the retry delay did, so there is nothing to abort.
       () => {},
     )
   }

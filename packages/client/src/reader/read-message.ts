@@ -49,7 +49,7 @@ export function openFrames(frames: Uint8Array, next: number, end: number, where:
   return { runs, baseOffset: next, nextOffset, byteLength: frames.length }
 }
 
-/** Like {@link openFrames}, for records that the broker has decoded. */
+/** Wraps records that the broker has decoded, and checks their offsets for gaps like {@link openFrames}. */
 export function openRecords(given: readonly ReadRecord[], next: number, end: number, where: string): OpenedMessage {
   const records = given.filter(({ offset }) => offset < end)
   const runs: RecordRun[] = []
@@ -70,7 +70,7 @@ export function openRecords(given: readonly ReadRecord[], next: number, end: num
   return { runs, baseOffset: next, nextOffset, byteLength }
 }
 
-/** Like {@link openRecords}, but allows gaps in the offsets. */
+/** Wraps records that the broker has decoded. Unlike {@link openRecords}, allows gaps in the offsets. */
 export function openKeyRecords(given: readonly ReadRecord[], next: number, end: number): OpenedMessage {
   const records = given.filter(({ offset }) => offset >= next && offset < end)
   let byteLength = 0

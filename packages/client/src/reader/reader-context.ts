@@ -10,7 +10,7 @@ export interface ReaderContext {
   readonly directory: ClusterDirectory
   readonly connections: ConnectionPool
   readonly status: StatusBoard
-  /** `frames` are decoded by the client, and `records` by the broker. */
+  /** The format of read responses: `frames` are decoded by the client, and `records` by the broker. */
   readonly format: 'frames' | 'records'
   /** Default name of consumer group members. */
   readonly memberName: string

@@ -170,7 +170,7 @@ export class ReceivedRecord<T, K = string> {
     }
   }
 
-  /** Reads a lazily unpacked column, and adds the record's position to any error. */
+  /** Reads a lazily unpacked field of the record, and adds the record's position to any error. */
   #stored<V>(what: string, open: () => V): V {
     try {
       return open()

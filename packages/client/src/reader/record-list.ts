@@ -4,11 +4,11 @@ import { ReceivedRecord, type RecordColumns, type RecordOrigin } from './receive
 /** Records with consecutive offsets and the same append time, usually one frame. */
 export interface RecordRun {
   readonly columns: RecordColumns
-  /** Index in `columns` of the run's first record. A frame may start before the requested offset. */
+  /** Index of the first wanted record in the decoded batch, which may start before the requested offset. */
   readonly first: number
-  /** Index in `columns` after the run's last record. */
+  /** Index after the last wanted record in the decoded batch. */
   readonly end: number
-  /** Offset of record 0 of `columns`. */
+  /** Offset of the decoded batch's record at index 0. */
   readonly baseOffset: number
   readonly timestamp: number
 }

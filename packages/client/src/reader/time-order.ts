@@ -7,15 +7,14 @@ import type { PartitionBatch, PartitionCursor } from './partition-cursor.ts'
 
 export interface BatchSource {
   readonly batches: AsyncGenerator<PartitionBatch>
-  /** The cursors of the partitions that this source reads. */
+  /** The cursors of the partitions that this batch generator reads. */
   readonly cursors: readonly PartitionCursor[]
 }
 
 /**
- * Yields batches in append-time order. Leaves the sources open when it completes, and closes them on early exit.
- *
+ * Merges batch generators in append-time order. Leaves them open when it completes, and closes them on early exit.
  * @param ends each partition's end offset for ordering. Undefined means its initial high watermark, and requires a
- * cursor with `isWatched`. A fold that overtakes the read extends the ordering to the fold's end
+ * cursor that yields empty batches (`isWatched`). A fold that overtakes the read extends the ordering to the fold's end
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],

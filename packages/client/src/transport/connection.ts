@@ -56,7 +56,7 @@ export interface Connection {
   readonly recall: (request: object) => MillraceError | undefined
 }
 
-/** A slot for one read stream on a connection. */
+/** Reserved capacity for one read stream on a connection. */
 export interface ReadLease {
   readonly connection: Connection
   release(): void
@@ -90,7 +90,9 @@ export class ConnectionPool {
     return connection
   }
 
-  /** Reserves a slot for a read stream. The caller must release it when the stream ends. */
+  /**
+   * Reserves capacity for one read stream on a connection to `url`. The caller must release it when the stream ends.
+   */
   read(url: string): ReadLease {
     const connections = this.#reads.get(url) ?? []
     this.#reads.set(url, connections)

@@ -6,16 +6,16 @@ import type { ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { Credentials } from '@millrace/credentials'
 import { Http2Session, notConnected } from './http2-session.ts'
 
-/** Also implements connect-node's session manager interface. */
+/** An HTTP/2 connection that also implements connect-node's session manager interface. */
 export class Http2Connection {
   readonly authority: string
   /** The explicit `:authority`. Node.js would omit the brackets of an IPv6 address, which brokers reject. */
   readonly #host: string
   readonly #credentials: Credentials
-  /** The session for new calls. */
+  /** The HTTP/2 session for new calls. */
   #session: Http2Session | undefined
   readonly #sessions = new Set<Http2Session>()
-  /** The most recently opened session, which may have ended. */
+  /** The most recently opened HTTP/2 session, which may have ended. */
   #newest: Http2Session | undefined
 
   constructor(url: string, credentials: Credentials) {
@@ -25,12 +25,12 @@ export class Http2Connection {
     this.#credentials = credentials
   }
 
-  /** Whether the server answered the latest session in a protocol other than HTTP/2. */
+  /** Whether the server answered the latest connection in a protocol other than HTTP/2. */
   get isOtherProtocol(): boolean {
     return this.#newest?.isOtherProtocol === true
   }
 
-  /** Whether the server closed the latest session without responding. */
+  /** Whether the server closed the latest HTTP/2 session without responding. */
   get isUnanswered(): boolean {
     return this.#newest?.isUnanswered === true
   }

@@ -23,13 +23,13 @@ const PING_TIMEOUT_MS = 3_000
 const OPENING_MS = 3_000
 const IDLE_MS_MAX = 900_000
 
-/** Session timers do not keep the process alive. A waiting caller's own timeout does. */
+/** The timers of an HTTP/2 session do not keep the process alive. A waiting caller's own timeout does. */
 const UNREFERENCED = { keepsAlive: false }
 
 export class Http2Session {
-  /** Resolves when the session is connected. Rejects with an Error caused by NotProcessedError. */
+  /** Resolves when the HTTP/2 session is connected. Rejects with an Error caused by NotProcessedError. */
   readonly opened: Promise<void>
-  /** Resolves when the session has ended. */
+  /** Resolves when the HTTP/2 session has ended. */
   readonly closed: Promise<void>
   readonly #authority: string
   readonly #http2: ClientHttp2Session
@@ -94,7 +94,7 @@ export class Http2Session {
     return false
   }
 
-  /** Opens a stream, or returns undefined if the session has ended. */
+  /** Opens an HTTP/2 stream, or returns undefined if the session has ended. */
   open(headers: OutgoingHttpHeaders, keepsAlive: boolean): ClientHttp2Stream | undefined {
     if (this.#isOver()) return undefined
     const stream = this.#http2.request(headers)

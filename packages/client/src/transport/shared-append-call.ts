@@ -31,7 +31,7 @@ export class SharedAppendCall {
   readonly #stopped = new AbortController()
   #state: 'opening' | 'open' | 'finishing' = 'opening'
   #lastNumber = 0
-  /** The highest call number passed to the transport. */
+  /** Sequence number of the last multiplexed append that was passed to the transport. */
   #lastSent = 0
   /**
    * Number of calls that were answered or never sent. All others, even cancelled ones, count against the node's limit.

@@ -10,7 +10,7 @@ import { runningMs } from '../base/running-clock.ts'
 import { SharedAppendCall } from './shared-append-call.ts'
 
 const { appendToStream } = StreamService.method
-/** The shortest time between two attempts to open the stream. */
+/** Minimum time between attempts to open the stream that multiplexes appends. */
 const OPEN_INTERVAL_MS = 1_000
 
 type Request = MessageInitShape<typeof appendToStream.input>

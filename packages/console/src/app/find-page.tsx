@@ -25,7 +25,7 @@ export function FindPage({ place }: { readonly place: Place }): VNode {
     0,
   )
   useEffect(() => {
-    // Go straight to a single match.
+    // If only one topic or consumer group matches, open its page directly.
     if (data?.length === 1) replacePlace(link(data[0]!))
   }, [data])
   return (

@@ -71,7 +71,7 @@ export function Header({ place, caller, utc, onUtc, onSignOut }: HeaderProps): V
 
 function Who({ caller: { identity, username }, onSignOut }: Pick<HeaderProps, 'caller' | 'onSignOut'>): VNode {
   if (token() === '') return <span class="soft wide">{identity}</span>
-  // The name of an account is ISSUER#SUB.
+  // An account is named by its OpenID issuer and subject: ISSUER#SUB.
   const name = username || identity.slice(identity.indexOf('#') + 1)
   return (
     <button type="button" class="out" title={`Sign out ${visible(identity)}`} onClick={onSignOut}>

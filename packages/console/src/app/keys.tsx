@@ -19,7 +19,8 @@ export function Keys(): VNode | null {
   useEffect(() => {
     const press = (event: KeyboardEvent): void => {
       const isTyping = event.target instanceof Element && event.target.closest('input, textarea, select') !== null
-      // Do not rely on focus: it leaves a dialog when the focused button is removed.
+      // Look for an open dialog instead of checking the focus, which leaves a dialog when the focused button is
+      // removed.
       const isInDialog = document.querySelector('dialog[open]') !== null
       if (isOff || isTyping || isInDialog || event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === '/') document.getElementById('find')?.focus()
@@ -63,7 +64,7 @@ export function Keys(): VNode | null {
   )
 }
 
-/** Moves the focus among the rows of the page. */
+/** Moves the keyboard focus among the list rows of the current console page. */
 function moveBy(step: number): void {
   const rows = [...document.querySelectorAll<HTMLElement>('main [data-row]')]
   const at = rows.indexOf(document.activeElement as HTMLElement)

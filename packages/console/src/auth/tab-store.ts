@@ -12,7 +12,7 @@ export class TabStore<T> {
     return text === null ? undefined : (JSON.parse(text) as T)
   }
 
-  /** Stores a value. Passing undefined removes it. */
+  /** Stores a value in `sessionStorage`. Passing undefined removes it. */
   write(value: T | undefined): void {
     if (value === undefined) sessionStorage.removeItem(this.#key)
     else sessionStorage.setItem(this.#key, JSON.stringify(value))

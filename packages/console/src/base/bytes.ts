@@ -1,4 +1,4 @@
-/** Keys, values and headers: bytes that are mostly text. */
+/** Converts and displays the bytes of keys, values and headers, which are mostly text. */
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
@@ -33,7 +33,7 @@ export function textOf(bytes: Uint8Array, isCut = false): string | undefined {
     try {
       return strictUtf8.decode(bytes.subarray(start, bytes.length - missing))
     } catch {
-      // Retry with one more trailing byte removed.
+      // Retry UTF-8 decoding with one more trailing byte removed.
     }
   }
   return undefined

@@ -52,7 +52,10 @@ function instant(timeMs: number): Span | undefined {
 
 type Parts = Readonly<Record<string, string | undefined>>
 
-/** @param back number of days to go back if the text has no date, or of years if it has no year */
+/**
+ * Converts a parsed date or time to a time span.
+ * @param back number of days to go back if it has no date, or of years if it has no year
+ */
 function spanOf(parts: Parts, { nowMs, utc }: Present, back: number): Span | undefined {
   const { zone = utc ? 'z' : undefined, hour, minute = 0, second, fraction } = parts
   const zoneMs = zone === undefined ? undefined : offsetOf(zone)

@@ -5,10 +5,10 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { CallError } from './call.ts'
 
 export interface Polled<T> {
-  /** Undefined until the first response arrives. */
+  /** The latest polled data. Undefined until the first response arrives. */
   readonly data: T | undefined
   readonly error: CallError | undefined
-  /** When `data` arrived, on the browser's clock. */
+  /** When the latest poll response arrived, on the browser's clock. */
   readonly atMs: number
   readonly reload: () => void
 }

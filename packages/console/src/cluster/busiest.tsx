@@ -12,7 +12,10 @@ import { unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 
 const SHOWN = 8
-/** Number of rows to fetch. Nodes rank by the last minute's rate, and the page reranks these rows by fresher rates. */
+/**
+ * Number of busiest topics or consumer groups to fetch. Nodes rank by the last minute's rate, and the console reranks
+ * by fresher rates.
+ */
 const ASKED = 30
 const POLL_MS = 5_000
 

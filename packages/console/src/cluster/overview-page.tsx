@@ -66,7 +66,7 @@ export function OverviewPage(): VNode {
   )
 }
 
-/** Derives problems from a topic's row, for callers without the `monitor` permission. */
+/** Derives problems from a topic's entry in the topic list, for callers without the `monitor` permission. */
 function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
   return partitionsMissing === 0 ? [] : [lostIn(name, counted(partitionsMissing, 'partition'))]
 }

@@ -27,7 +27,7 @@ export interface Jobs {
   /** Jobs that count towards the flow's condition, whatever their outcome. */
   readonly ended: number
   readonly parked: number
-  /** The parked jobs, if the condition counts them as ended. */
+  /** Number of parked jobs if the flow's condition counts them as ended, otherwise 0. */
   readonly failed: number
   /** Jobs that were appended and have neither ended nor been parked. */
   readonly open: number
@@ -70,7 +70,7 @@ export function rulesText({ condition }: Progress): string {
   return rules.filter(Boolean).join(' ')
 }
 
-/** Formats a condition's topic and consumer group: `rows → import`. The topic is omitted if any topic counts. */
+/** Formats a flow condition as `topic → group`. The topic is omitted if jobs of any topic count. */
 export function groupText({ condition }: Progress): string {
   return [condition?.topic, condition?.group].filter(Boolean).join(' → ')
 }

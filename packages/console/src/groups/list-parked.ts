@@ -44,8 +44,8 @@ export async function listWithoutReason({ topic, group }: Name, max: number, sig
 }
 
 /**
- * Returns the failure reasons of a first page, plus an entry for records without a reason, which nodes do not count.
- *
+ * Returns the failure reasons from the first page of parked records, plus an entry for records without a reason, which
+ * nodes do not count.
  * @param parked an earlier total, which may include records that have since been dropped
  * @param findWithout searches all pages for a record without a reason
  */

@@ -34,7 +34,7 @@ interface ParkedRecordsProps {
 const POLL_MS = 5_000
 /** Number of records initially shown for each failure reason. */
 const SHOWN = 3
-/** Number of records in a partial retry or an expanded list. */
+/** Number of parked records that a partial retry covers, or that an expanded list shows. */
 const PORTION = 100
 
 export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VNode {
@@ -139,7 +139,7 @@ class Selection {
   readonly #records: readonly string[]
   readonly size: number
   readonly isLong: boolean
-  /** Whether all records without a reason are chosen. */
+  /** Whether all parked records without a failure reason are selected. */
   readonly hasUnnamed: boolean
 
   constructor(
@@ -191,7 +191,7 @@ function groupsOf(
   reasons: readonly { readonly error: string; readonly records: number }[],
 ): ParkedReason[] {
   return reasons.map(({ error, records: all }) => {
-    // Nodes decide which numbers become `#`: codes, as in `HTTP 404`, stay.
+    // Nodes replace numbers in a failure reason with `#`, except codes as in `HTTP 404`, so match by pattern.
     const pattern = new RegExp(`^${error.replaceAll(/[^\w#]/g, '\\$&').replaceAll('#', '(?:\\d+|#)')}$`)
     return { text: error, count: all, records: records.filter(({ record }) => pattern.test(record!.error)) }
   })

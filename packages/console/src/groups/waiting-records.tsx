@@ -53,7 +53,7 @@ export function WaitingRecords({ name, waiting, missing, onRetried }: WaitingRec
     onRetried()
   }
   const needs = missing('manage')
-  // Sort due records last: they need no action, and would hide the others.
+  // Sort records whose retry is already due last: they need no action, and would hide the others.
   const isDue = ({ record }: Waiting): number => Number(!(Number(record!.dueTime) > nowMs()))
   const records = (polled.data?.records ?? []).toSorted((a, b) => isDue(a) - isDue(b))
   const actions = (

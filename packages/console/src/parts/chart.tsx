@@ -6,7 +6,7 @@ import { roundSteps, roundTimes, shortNumber } from './scale.ts'
 
 export interface Point {
   readonly timeMs: number
-  /** NaN if the sample is missing. */
+  /** The chart point's value, or NaN if the sample is missing. */
   readonly value: number
 }
 

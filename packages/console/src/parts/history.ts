@@ -32,7 +32,9 @@ export function useHistory(
   return data
 }
 
-/** Appends the page's own samples to the nodes' history, so that a chart has current data immediately. */
+/**
+ * Appends the browser's own samples to the metric history from the nodes, so that a chart has current data immediately.
+ */
 export function useTail(
   points: readonly Point[] | undefined,
   value: number | undefined,

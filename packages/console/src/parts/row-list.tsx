@@ -1,4 +1,4 @@
-/** Tables that the nodes filter, sort and paginate. */
+/** Console tables whose rows are filtered, sorted and paginated on the server. */
 import type { ComponentChildren, VNode } from 'preact'
 import { link } from '../base/link.ts'
 import { type Place, replacePlace } from '../base/place.ts'
@@ -10,7 +10,7 @@ export const PAGE_SIZE = 100
 export interface Column extends HeadedColumn {
   /** The column's sort key. Absent if the column is not sortable. */
   readonly order?: string
-  /** Whether the first click sorts in descending order. */
+  /** Whether the first click on the column's header sorts in descending order. */
   readonly isDescending?: boolean
 }
 

@@ -245,7 +245,7 @@ function Progress({ query, state, place, search }: ProgressProps): VNode {
 interface IndexNoteProps {
   readonly topic: string
   readonly hasIndex: boolean
-  /** Partitions whose index is being built. */
+  /** Partitions whose key index is being built. */
   readonly indexing: readonly number[]
 }
 

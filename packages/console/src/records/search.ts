@@ -12,7 +12,7 @@ type SearchAnswer = Answer<'ConsoleService', 'searchRecords'>
 export interface SearchQuery {
   readonly topic: string
   readonly sinceMs: number | undefined
-  /** Records of this time and later are left out. */
+  /** The search excludes records from this time on. */
   readonly untilMs: number | undefined
   /** The key to match; empty matches any. */
   readonly key: string
@@ -28,7 +28,7 @@ export interface SearchState {
   readonly records: readonly FoundRecord[]
   readonly lookedAt: number
   readonly left: number
-  /** All records from this time on have been scanned. */
+  /** The search has scanned all records from this time on. */
   readonly reachedMs: number | undefined
   readonly isRunning: boolean
   readonly isFinished: boolean
@@ -70,7 +70,10 @@ export class Search {
   #state: SearchState = NO_SEARCH
   #ranges: SearchAnswer['ranges'] = []
   #stop: AbortController | undefined
-  /** Matches held back until all partitions are scanned back to their time, so that displayed rows do not shift. */
+  /**
+   * Search results held back until all partitions are scanned back to their time, so that displayed results do not
+   * shift.
+   */
   #early: readonly FoundRecord[] = []
 
   constructor(query: SearchQuery, onChange: (state: SearchState) => void) {
@@ -144,7 +147,7 @@ export class Search {
     const { untilMs = Number.POSITIVE_INFINITY } = this.#query
     const isFinished = ranges.length === 0
     const reachedMs = time === undefined ? undefined : Number(time)
-    // Filter here too, because older nodes ignore `until`.
+    // Filter by time here too, because older nodes ignore the search's `until`.
     const found = [...this.#early, ...records.filter(({ record }) => Number(record!.timestamp) < untilMs)]
     const isAll = isFinished || isStuck(answer)
     const isSettled = ({ record }: FoundRecord): boolean =>
@@ -159,7 +162,7 @@ export class Search {
       reachedMs,
       isFinished,
       partitionsMissing,
-      // Accumulate across requests, since each may reach only some partitions.
+      // Accumulate the partitions that are being indexed, since each search request may reach only some partitions.
       partitionsIndexing: [...new Set([...this.#state.partitionsIndexing, ...answer.partitionsIndexing])].sort(
         (a, b) => a - b,
       ),
@@ -185,7 +188,7 @@ export class Search {
   }
 }
 
-/** Whether only partitions are left that cannot be read now. */
+/** Whether all partitions that remain to be searched are currently unreadable. */
 function isStuck({ ranges, partitionsMissing }: SearchAnswer): boolean {
   return ranges.length > 0 && ranges.every(({ partition }) => partitionsMissing.includes(partition))
 }

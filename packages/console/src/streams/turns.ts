@@ -14,13 +14,13 @@ export interface Turn {
   readonly firstMs: number
   readonly lastMs: number
   readonly chunks: number
-  /** `text` and `reasoning` are running text; `code` is a message as it was sent, or bytes. */
+  /** How stream content is displayed: `text` and `reasoning` as prose, `code` as the raw message or bytes. */
   readonly kind: 'text' | 'reasoning' | 'code'
   readonly text: string
   readonly isInherited: boolean
 }
 
-/** The decoded content of one chunk. Adjacent chunks with the same `part` are joined. */
+/** The decoded content of one stream chunk. Adjacent chunks with the same `part` id are displayed as one text. */
 interface Piece extends Pick<Turn, 'kind' | 'text'> {
   readonly part?: string
 }

@@ -1,4 +1,4 @@
-/** Reads a stream for the page, and follows it. It holds a bounded part of a long stream. */
+/** A hook that reads and follows a stream in the console, buffering a bounded number of chunks. */
 import { useRef } from 'preact/hooks'
 import { call } from '../base/call.ts'
 import { type Polled, usePoll } from '../base/use-poll.ts'
@@ -9,7 +9,7 @@ type View = Answer<'ConsoleService', 'viewStream'>
 
 export interface HeldStream extends Omit<View, 'chunks'> {
   readonly chunks: readonly ViewedChunk[]
-  /** Whether the stream has data before `chunks`. */
+  /** Whether the stream has data before the buffered chunks. */
   readonly hasEarlier: boolean
   /** True if the chunk buffer filled up before the stream's end, so that reading has stopped. */
   readonly isFull: boolean
@@ -32,7 +32,7 @@ export function useStream(topic: string, stream: string, from: string, turn: num
   const load = async (signal: AbortSignal): Promise<HeldStream> => {
     let held = last.current?.subject === subject ? last.current.held : undefined
     do {
-      // Once the buffer is full, poll only the stream's state.
+      // Once the chunk buffer is full, poll only the stream's metadata.
       const next = held === undefined ? { from } : { from: held.isFull ? 'now' : held.offset, id: held.id }
       const view = await call('ConsoleService', 'viewStream', { topic, stream, ...next }, signal)
       signal.throwIfAborted()

@@ -12,9 +12,11 @@ export interface RetentionInput {
   readonly age: string
   /** Maximum size per partition; empty means unlimited. */
   readonly size: string
-  /** `delete`, `compact` or `compact,delete`. The retention `consumed` requires `delete`. */
+  /**
+   * The topic's cleanup policy: `delete`, `compact` or `compact,delete`. The retention `consumed` requires `delete`.
+   */
   readonly cleanupPolicy: string
-  /** `all` or `latest`. The retention `consumed` requires `all`. */
+  /** Which records of a key the topic keeps: `all` or `latest`. The retention `consumed` requires `all`. */
   readonly keep: string
 }
 

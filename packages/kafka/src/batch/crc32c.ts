@@ -19,7 +19,7 @@ function makeTables(count: number): readonly Int32Array[] {
   return tables
 }
 
-// Separate constants are faster to access than an array of tables.
+// The CRC lookup tables are faster to access as separate constants than through an array.
 const TABLES = makeTables(16)
 const [T0, T1, T2, T3] = [TABLES[0]!, TABLES[1]!, TABLES[2]!, TABLES[3]!]
 const [T4, T5, T6, T7] = [TABLES[4]!, TABLES[5]!, TABLES[6]!, TABLES[7]!]

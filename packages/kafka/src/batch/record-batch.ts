@@ -51,7 +51,7 @@ export interface RecordBatch {
   readonly baseOffset: number
   readonly compression: Compression
   readonly firstTimestamp: number
-  /** −1 if the producer is not idempotent. */
+  /** The Kafka producer id, or −1 if the producer is not idempotent. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number

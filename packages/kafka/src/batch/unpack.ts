@@ -11,7 +11,7 @@ export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Compression = (typeof COMPRESSIONS)[number]
 
 const GZIP = { now: zlib.gunzipSync, later: promisify(zlib.gunzip) }
-/** Undefined before Node.js 22.15, which added zstd. */
+/** The zstd decompressors. Undefined before Node.js 22.15. */
 const ZSTD =
   (zlib.zstdDecompress as unknown) === undefined
     ? undefined

@@ -73,7 +73,7 @@ interface Member<C extends Codec = Codec> {
 /** The fields of a struct in one protocol version. */
 interface Layout {
   readonly plain: readonly Member[]
-  /** Undefined if the protocol version has no tagged fields. */
+  /** The struct's tagged fields. Undefined if the Kafka protocol version has none. */
   readonly tagged: readonly Member[] | undefined
   readonly initial: object
 }

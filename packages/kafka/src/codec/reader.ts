@@ -5,9 +5,9 @@ const TWO_32 = 0x1_0000_0000
 
 export class Reader {
   at = 0
-  /** Number of array items read so far. */
+  /** Number of array items read from the Kafka message so far. */
   items = 0
-  /** Total bytes of the strings read so far. */
+  /** Total bytes of the strings read from the Kafka message so far. */
   textBytes = 0
   readonly #bytes: Buffer
   #counts: Map<string, number> | undefined

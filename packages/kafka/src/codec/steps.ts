@@ -1,7 +1,7 @@
 /** Work that yields about every millisecond, so that its caller can pause for other tasks. */
 export type Steps<T> = Generator<void, T, void>
 
-/** Runs all steps synchronously. */
+/** Runs an incremental computation to its end synchronously. */
 export function finish<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next()
@@ -9,10 +9,13 @@ export function finish<T>(steps: Steps<T>): T {
   }
 }
 
-/** Called between two steps. The work resumes when the returned promise resolves, or immediately if there is none. */
+/**
+ * Called between two slices of a long computation, which resumes when the returned promise resolves, or immediately if
+ * there is none.
+ */
 export type Pause = () => Promise<void> | undefined
 
-/** Runs the steps with pauses between them. Returns synchronously if there is only one step. */
+/** Runs an incremental computation, pausing whenever it yields. Returns synchronously if it never yields. */
 export function inSteps<T>(steps: Steps<T>, pause: Pause): T | Promise<T> {
   const first = steps.next()
   return first.done === true ? first.value : laterSteps(steps, pause)

@@ -12,7 +12,7 @@ const TWO_32 = 0x1_0000_0000
 const NUMBER_BYTES_MAX = 10
 
 export class Writer {
-  /** Number of array items written so far. */
+  /** Number of array items written to the Kafka message so far. */
   items = 0
   readonly #parts: Uint8Array[] = []
   #buffer: Buffer

@@ -89,7 +89,7 @@ export class ClassicGroup {
     return this.#members.size + this.#pendingIds.size === 0
   }
 
-  /** When `tick` has to be called. */
+  /** The consumer group's next deadline, at which `tick` must be called. */
   get nextMs(): number {
     const lost = this.members.map(({ lostMs }) => lostMs)
     const gather = this.#state === 'PreparingRebalance' && this.#canBegin ? this.#gatherUntilMs : NEVER

@@ -8,7 +8,7 @@ export interface GroupProtocol {
 }
 
 export interface JoinRequest {
-  /** Empty for a new member. */
+  /** The Kafka member id. Empty for a new member. */
   readonly memberId: string
   /** The `group.instance.id` of a static member, which keeps its partitions across restarts. */
   readonly instanceId: string | null

@@ -6,7 +6,7 @@ import { KafkaError } from './error-codes.ts'
 
 export type Scalar = 'bool' | 'int8' | 'int16' | 'int32' | 'int64' | 'uuid' | 'text' | 'bytes'
 
-/** The versions that have a field. Default: all. */
+/** The Kafka protocol versions that have a field. Default: all. */
 export interface Presence {
   readonly since?: number
   /** The last protocol version that has the field. */
@@ -33,7 +33,7 @@ export interface Field<T, D = T> {
   readonly item?: Field<unknown>
   /** The nested fields of a struct field. */
   readonly fields?: Fields
-  /** A phantom property that only carries the type `D`. */
+  /** A phantom property that only carries `D`, the type accepted when the field is written. */
   readonly draft?: D
 }
 

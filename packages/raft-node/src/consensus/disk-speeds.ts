@@ -28,7 +28,7 @@ interface Sent {
 
 interface Peer {
   sent: Sent | undefined
-  /** Send time and acknowledgement latency of the last timed append. */
+  /** Send time and acknowledgement latency of the last append that measured the peer's disk speed. */
   storedSentMs: number
   storedAfterMs: number
 }
@@ -80,7 +80,7 @@ export class DiskSpeeds {
     return peer.storedAfterMs >= this.#slowMs && nowMs - peer.storedSentMs < SLOW_KNOWN_MS
   }
 
-  /** Whether a timed append to the node is still unacknowledged. */
+  /** Whether an append that measures the node's disk speed is still unacknowledged. */
   isMeasuring(node: number): boolean {
     return this.#peers.get(node)?.sent !== undefined
   }

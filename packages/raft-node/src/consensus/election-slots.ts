@@ -19,7 +19,7 @@ const SLOTS_MIN = 32
 export interface ElectionSlot {
   /** The node whose pre-vote the election relies on. */
   readonly voterNode: number
-  /** Called once when a queued election gets its slot; never from within `acquire`. */
+  /** Called once when the limit on concurrent elections lets a queued election start; never from within `acquire`. */
   readonly granted: () => void
 }
 
@@ -29,7 +29,7 @@ export class ElectionSlots {
   readonly #takenByVoter = new Map<number, number>()
   #slots = SLOTS_MIN
 
-  /** @returns whether an election slot was acquired immediately; otherwise `granted` is called later */
+  /** @returns whether the limit on concurrent elections lets this one start now; otherwise `granted` is called later */
   acquire(slot: ElectionSlot): boolean {
     const isFree = this.#isFreeFor(slot)
     if (isFree) this.#occupy(slot)
@@ -38,8 +38,7 @@ export class ElectionSlots {
   }
 
   /**
-   * Releases an election slot, or cancels the wait for one.
-   *
+   * Releases a slot in the node's limit on concurrent elections, or cancels the wait for one.
    * @param pace how fast the election was; `none` if it never ran
    */
   release(slot: ElectionSlot, pace: 'quick' | 'slow' | 'none'): void {

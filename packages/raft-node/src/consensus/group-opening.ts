@@ -152,7 +152,9 @@ function termAt({ recovered: { base, last, terms }, holes }: GroupLog, index: Lo
   return terms.findLast(run => run.first <= index)?.term
 }
 
-/** Reads the tail from the commit index on, and keeps as many of the newest entries as fit the budget. */
+/**
+ * Reads the log from the commit index on, and keeps as many of the newest entries as the Raft core may get at startup.
+ */
 async function readTail(log: GroupLog, commit: LogIndex): Promise<{ tail: LogTail; entries: Entry<EntryPayload>[] }> {
   const { base, last } = log.recovered
   if (last.index === base.index) return { tail: new LogTail(log.group, base), entries: [] }
@@ -189,7 +191,7 @@ async function readable(log: GroupLog, from: LogIndex, to: LogIndex): Promise<re
   }
 }
 
-/** The longest suffix of `frames` that fits the preload budget. */
+/** The longest suffix of `frames` within the byte limit for entries that the Raft core gets at startup. */
 function newest(frames: Frame[]): Frame[] {
   let bytes = 0
   for (let i = frames.length - 1; i >= 0; i--) {

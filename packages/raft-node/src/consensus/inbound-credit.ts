@@ -50,7 +50,9 @@ export class InboundCredit {
 
 interface NodeCredit {
   take(bytes: number): boolean
-  /** Reserves credit without checking the limit. A negative number releases credit. */
+  /**
+   * Charges received bytes to the node's inbound budget without checking the limit. A negative number releases bytes.
+   */
   add(bytes: number): void
 }
 

@@ -33,7 +33,7 @@ export interface EntryTime {
 
 export class LogTail {
   readonly group: number
-  /** Log index of the first element of `#terms` and `#chains`. */
+  /** Index of the oldest log entry whose term and chain are kept in memory. */
   #floor: LogIndex
   readonly #terms: Term[]
   readonly #chains: number[]

@@ -43,7 +43,7 @@ export type ProposeResult =
 
 /** A membership change as a single log entry. `GroupMembers` offers higher-level operations. */
 export interface MemberChange {
-  /** The steps of the change. Several steps use a joint configuration, which is left automatically. */
+  /** The steps of the membership change. Several steps use a joint configuration, which is left automatically. */
   readonly steps: readonly ConfigChangeStep[]
   /** The nodes of the replicas that this change adds. */
   readonly joining: readonly ReplicaPlace[]

@@ -18,7 +18,7 @@ export interface LostRange {
 export interface Obstacle {
   readonly before: Pick<LogPosition, 'index' | 'nextOffset'>
   readonly last: LogPosition
-  /** The state machine's error. Absent if the entries are unreadable instead. */
+  /** The state machine's error for the entry that blocks apply. Absent if unreadable entries block it instead. */
   readonly reason?: string
 }
 

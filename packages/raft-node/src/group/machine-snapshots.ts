@@ -17,7 +17,7 @@ export interface StateView {
    * and possibly not read to the end.
    */
   content(): AsyncIterable<Uint8Array>
-  /** Called exactly once, when the view is not needed any more. */
+  /** Called exactly once, when this point-in-time view of the state machine is no longer needed. */
   release(): void
 }
 

@@ -39,11 +39,11 @@ export interface TickerOptions {
 export class Ticker {
   readonly #options: TickerOptions
   #timer: { cancel(): void } | undefined
-  /** The current timer phase within a cycle of `ticksPerBatch` ticks. */
+  /** The timer's current phase (subdivision of a tick) within a cycle of `ticksPerBatch` ticks. */
   #phase = 0
   /** The current tick batch size. Changes only after all Raft groups have had their batch. */
   #batchSize = 1
-  /** Number of phases by which the timer advances when it next fires. */
+  /** Number of phases (subdivisions of a tick) by which the timer advances when it next fires. */
   #steps = 1
   #dueMs: number
 
@@ -87,8 +87,8 @@ export class Ticker {
   }
 
   /**
-   * Phases until the next one with an active Raft group. Phase 0 is never skipped, so a group that wakes during a
-   * skipped phase is at most one tick late.
+   * Number of phases (subdivisions of a tick) until the next one with an active Raft group. Phase 0 is never skipped,
+   * so a group that wakes during a skipped phase is at most one tick late.
    */
   #stepsToNext(): number {
     let phases = 1

@@ -35,18 +35,21 @@ export interface MemoryNetworkOptions {
 export interface MemoryNetwork {
   /** Creates a node's transport. Creating another after the first was closed simulates a restart. */
   transport(nodeId: number): Transport
-  /** Cuts the link in one direction: messages are lost, and neither side sees a closed connection. */
+  /**
+   * Cuts the simulated network between two nodes in one direction: messages are lost, and neither side sees a closed
+   * connection.
+   */
   cut(from: number, to: number): void
-  /** Cuts all links of a node, both ways. */
+  /** Cuts a node off from the simulated network, in both directions. */
   isolate(nodeId: number): void
-  /** Restores all cut links. */
+  /** Heals all partitions of the simulated network. */
   heal(): void
   /**
    * Breaks the snapshot transfers in progress from one node to another.
    * @returns their number
    */
   breakSnapshots(from: number, to: number): number
-  /** Faults of all links; `{}` for none. */
+  /** Sets the faults to inject throughout the simulated network; `{}` for none. */
   setFaults(faults: LinkFaults): void
   /** Sets a filter that sees every message before it is queued, and drops it by returning false. */
   setFilter(filter: ((from: number, to: number, message: GroupMessage) => boolean) | undefined): void
@@ -120,7 +123,7 @@ class Network implements MemoryNetwork {
     this.#beatFilter = filter
   }
 
-  /** The messages that the link delivers, including duplicates. */
+  /** The messages that the simulated network delivers, including duplicates. */
   survivors(from: number, to: number, messages: readonly GroupMessage[]): readonly GroupMessage[] {
     if (this.#cuts.has(`${from}>${to}`)) return []
     const { dropPermille = 0, duplicatePermille = 0 } = this.#faults
@@ -142,7 +145,7 @@ class Network implements MemoryNetwork {
     else this.clock.setTimer(this.randomInt(delayMsMax + 1), deliver)
   }
 
-  /** The copies of a node-level heartbeat that the link delivers: none, one or two. */
+  /** The copies of a node-level heartbeat that the simulated network delivers: none, one or two. */
   survivingBeats(from: number, to: number, beat: QuietBeat): readonly QuietBeat[] {
     if (this.#cuts.has(`${from}>${to}`)) return []
     const { dropPermille = 0, duplicatePermille = 0 } = this.#faults

@@ -57,7 +57,7 @@ export class MemorySnapshotCall implements SnapshotCall {
     this.#state = 'closed'
   }
 
-  /** Breaks the call, which both ends notice. */
+  /** Simulates a failure of the snapshot call, which both ends notice. */
   break(reason: string): void {
     if (this.#state !== 'open') return
     this.#state = 'broken'

@@ -54,13 +54,13 @@ export interface SnapshotCall {
 /** Events for the sender of a snapshot, delivered in order and never from inside `send`. */
 export interface SnapshotCallEvents {
   answered(answer: SnapshotAnswer): void
-  /** Called once if the call ends other than by `close`. No events follow. */
+  /** Called once if the snapshot call ends other than by `close`. No events follow. */
   ended(reason: string): void
 }
 
 /** The receiver's side of a snapshot transfer. */
 export interface IncomingSnapshot {
   chunk(chunk: SnapshotChunk): void
-  /** Called once when the call ends for any reason. No events follow. */
+  /** Called once when the snapshot call ends for any reason. No events follow. */
   ended(): void
 }

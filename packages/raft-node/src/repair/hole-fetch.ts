@@ -71,9 +71,9 @@ export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, 
 }
 
 interface Walk {
-  /** The fetched frames if the repair fits in one part; otherwise empty. */
+  /** The frames fetched for a hole, if they fit in memory together; otherwise empty. */
   readonly frames: readonly Frame[]
-  /** The end position of each part of the repair. The last is the end of the damaged range. */
+  /** The end positions of the memory-sized parts in which a hole is repaired. The last is the hole's end. */
   readonly ends: readonly LogPosition[]
 }
 
@@ -99,7 +99,7 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
         ends.push(at)
         bytes = 0
       }
-      // If the repair needs several parts, keep no frames: each part is fetched again later.
+      // If the hole does not fit in memory, keep no frames: they are fetched again later, part by part.
       if (ends.length === 0) frames.push(frame)
       else frames = []
       bytes += frame.bytes.length

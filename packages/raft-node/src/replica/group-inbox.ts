@@ -54,7 +54,7 @@ export class GroupInbox {
     this.#add(this.#inputs, input)
   }
 
-  /** Adds the responses of a task whose write is durable. */
+  /** Queues the Raft responses that waited for a log write, which is now durable. */
   release(responses: Responses): void {
     this.#add(this.#released, responses)
   }
@@ -89,7 +89,7 @@ export class GroupInbox {
     return taken
   }
 
-  /** Drops all queued input, and ignores any added later. */
+  /** Drops all input queued for the replica, and ignores any added later. */
   close(): void {
     this.#closed = true
     for (const message of this.#messages) {

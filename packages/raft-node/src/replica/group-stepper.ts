@@ -188,7 +188,7 @@ export class GroupStepper {
     inbox.input({ type: 'holeFilled', first, last, terms, configurations: entriesOfFrames(changes) })
   }
 
-  /** Delivers a completed task's responses: local ones through `step`, the others over the network. */
+  /** Delivers the Raft responses of a completed task: to the local core directly, and to peers over the network. */
   deliver(responses: Responses): void {
     for (const message of responses) {
       if (message.to === this.#replica.replicaId) this.#core.step({ type: 'message', message })

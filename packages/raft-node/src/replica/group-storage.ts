@@ -31,7 +31,7 @@ export type Responses = readonly Message<EntryPayload>[]
 const CAUGHT_UP_BYTES_MAX = 256 * 1024
 
 export class GroupStorage {
-  /** Base of the log as the core knows it. */
+  /** The log's base index as the Raft core knows it. */
   baseIndex: LogIndex
   readonly #replica: GroupReplica
   readonly #tail: LogTail

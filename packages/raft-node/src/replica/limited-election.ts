@@ -14,7 +14,10 @@ import type { GroupReplica } from './group-replica.ts'
  * A granted pre-vote is kept for this many election timeouts. A waiting pre-candidate repeats its requests within two.
  */
 const GRANT_TIMEOUTS = 3
-/** Election timeouts after which an election releases its slot, if it waits only for other nodes' disks. */
+/**
+ * Election timeouts after which an election that waits only for other nodes' disks stops counting towards the
+ * concurrency limit.
+ */
 const SLOT_TIMEOUTS = 2
 /** An election counts as fast if it takes at most this fraction of an election timeout. */
 const QUICK_SHARE = 1 / 4
@@ -43,20 +46,23 @@ export class LimitedElection {
     return true
   }
 
-  /** Acquires or releases the election slot. Call in each turn, after executing the core's outputs. */
+  /**
+   * Acquires or releases a slot in the node's limit on concurrent elections. Call in each turn, after executing the
+   * core's outputs.
+   */
   advance(): void {
     if (this.#state.type === 'none' && this.#grants.size === 0) return
     if (this.#state.type === 'running' && this.#hasEnded(this.#state.sinceMs)) this.end()
     this.#forgetOldGrants()
     if (this.#state.type === 'running') return
     const [first] = this.#grants.keys()
-    // A replica with pending writes gets no election slot, because its own vote would queue behind them.
+    // A replica with pending writes may not start an election, because its own vote would queue behind them.
     if (first === undefined || !this.#replica.stepper.idle) this.end()
     else if (this.#state.type === 'none') this.#requestSlot(this.#replica.places.nodeOf(first))
     if (this.#state.type === 'granted') this.#begin(this.#state.slot)
   }
 
-  /** Releases the election slot, or cancels the wait for one. */
+  /** Releases this replica's slot in the node's limit on concurrent elections, or cancels the wait for one. */
   end(): void {
     const state = this.#state
     if (state.type === 'none') return

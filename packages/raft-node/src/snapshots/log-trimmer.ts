@@ -32,7 +32,7 @@ export interface Pin {
 interface PinState {
   /** The follower's last entry. Later entries must not be trimmed. */
   index: LogIndex
-  /** When the follower's pin on the log expires. Infinity while its snapshot is being sent. */
+  /** When the log stops retaining entries for the follower. Infinity while its snapshot is being sent. */
   untilMs: number
   /** How many entries the follower was behind the last requested trim index. */
   behind: number
@@ -58,7 +58,7 @@ export class LogTrimmer {
     this.#options = options
   }
 
-  /** Keeps the entries after `index` for a follower, replacing its earlier pin. */
+  /** Retains the log entries after `index` for a follower, replacing any earlier such request. */
   pin(follower: ReplicaId, index: LogIndex): Pin {
     const { clock, pinMs } = this.#options
     const pin: PinState = { index, untilMs: Number.POSITIVE_INFINITY, behind: 0 }
@@ -70,7 +70,7 @@ export class LogTrimmer {
     }
   }
 
-  /** Resolves when all trims started so far, which may have missed a new pin, have ended. */
+  /** Resolves when all trims started so far have ended. They may not know of entries newly retained for a follower. */
   async settled(): Promise<void> {
     await this.#trimming
   }

@@ -189,7 +189,7 @@ export class SnapshotReceiver {
     call.done()
   }
 
-  /** Queues an operation behind earlier ones, and skips it if the call has ended by then. */
+  /** Queues an operation behind earlier ones, and skips it if the snapshot call has ended by then. */
   #later(call: ReceivingCall, run: () => void | Promise<void>): void {
     this.#work = this.#work.then(async () => {
       if (call.hasEnded || this.#closed) return

@@ -41,10 +41,10 @@ export class SnapshotSender {
   /** Number of the current call attempt. Events from older ones are ignored. */
   #attempt = 0
   #callsWithoutProgress = 0
-  /** Bytes that the receiver has acknowledged in the current call, and the maximum over all calls. */
+  /** Snapshot bytes that the receiver has acknowledged in the current call, and the maximum over all calls. */
   #received = 0
   #receivedMax = 0
-  /** Position of the next chunk to be read. */
+  /** Byte offset of the next snapshot chunk to read. */
   #next = 0
   #started = false
   #reading = false

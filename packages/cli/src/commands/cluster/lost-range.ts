@@ -17,7 +17,7 @@ interface LostRangeFlags extends ClusterFlags {
   readonly acceptDataLoss?: boolean
 }
 
-/** Allows time for the leader to query every replica and commit the decision. */
+/** Timeout for abandoning entries: enough for the leader to query every replica and commit the decision. */
 const TIMEOUT_MS = 30_000
 
 export function lostRangeCommand(terminal: Terminal): Command {

@@ -10,7 +10,7 @@ import { parseDuration } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 interface MayStopOptions extends JsonFlags {
-  /** Maximum wait in milliseconds. */
+  /** How long to wait until the node may stop, in milliseconds. */
   readonly wait?: number
 }
 

@@ -4,7 +4,7 @@ import { type AddressFlags, addAddressOptions, addressOf, openLoginFor } from '.
 import { CliError } from '../../terminal/cli-error.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
-/** The command ignores MILLRACE_TOKEN, which may hold its own earlier output. */
+/** `millrace tokens print` ignores MILLRACE_TOKEN, which may hold its own earlier output. */
 export function printTokenCommand(terminal: Terminal): Command {
   const command = new Command('print').description('print the access token of your login, for curl, kcat or the SDK')
   return addAddressOptions(command).action(async (flags: AddressFlags) => {

@@ -15,7 +15,10 @@ export interface StreamWork {
   readonly signal: AbortSignal
 }
 
-/** @throws Interrupted after Ctrl-C */
+/**
+ * Connects, and runs `work` on a stream.
+ * @throws Interrupted after Ctrl-C
+ */
 export async function withStream<T>(
   terminal: Terminal,
   flags: ClusterFlags,

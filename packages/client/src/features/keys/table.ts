@@ -15,17 +15,18 @@ import { type AppendTime, compareAppends } from '../../reader/time-order.ts'
 import type { TopicRead } from '../../reader/topic-read.ts'
 
 export interface TableOptions<T = unknown, K = string> {
-  /** With more keys than this, the table fails with BUFFER_FULL. Default 100,000. */
+  /** With more keys than this, the map of `topic.table()` fails with BUFFER_FULL. Default 100,000. */
   readonly keysMax?: number | undefined
-  /** Closes the table. If the table has not caught up yet, `table()` rejects with CANCELLED. */
+  /** Closes the key-value table. If it has not caught up yet, `topic.table()` rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Receives each record whose key or value cannot be decoded; the record is then skipped. By default the table fails.
+   * Receives each record whose key or value cannot be decoded; the record is then skipped. By default the map of
+   * `topic.table()` fails.
    */
   readonly undecodable?: UndecodableHandler<T, K> | undefined
 }
 
-/** A change that one record made to a table. */
+/** A change that one record made to the key-value map of `topic.table()`. */
 export interface TableChange<T, K = string> {
   readonly key: K
   /** The new value, or undefined if the key was deleted. */
@@ -41,11 +42,11 @@ export interface TableChange<T, K = string> {
  */
 export interface Table<T, K = string> extends ReadonlyMap<K, Exclude<T, null>>, Disposable {
   /**
-   * Emits each change after it is applied; earlier changes are not replayed. Completes when the table or client is
-   * closed, and errors if the table fails.
+   * Emits each change of the key-value table after it is applied; earlier changes are not replayed. Completes when the
+   * table or client is closed, and errors if the table fails.
    */
   readonly changes$: Observable<TableChange<T, K>>
-  /** Stops updating the table. Its contents stay readable. */
+  /** Stops updating the key-value table. Its contents stay readable. */
   close(): void
 }
 
@@ -61,13 +62,13 @@ export interface TableSource<T, K> {
 }
 
 /**
- * Minimum number of recent tombstones that a table remembers. If a key spans partitions, an older record may arrive
- * after its tombstone and must not resurrect the key.
+ * Minimum number of recent tombstones that a `topic.table()` remembers. If a key spans partitions, an older record may
+ * arrive after its tombstone and must not resurrect the key.
  */
 const TOMBSTONES_MIN = 10_000
 
 /**
- * Resolves when the table has applied all records that existed at the start.
+ * Implements `topic.table()`. Resolves once all records that existed at the start are applied.
  * @throws the read's error; BUFFER_FULL
  */
 export async function openTable<T, K>(source: TableSource<T, K>): Promise<Table<T, K>> {
@@ -93,7 +94,7 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
     this.changes$ = this.#changes.asObservable()
   }
 
-  /** Starts applying records. Resolves when the table has caught up, and keeps applying afterwards. */
+  /** Starts applying records to the key-value map. Resolves when it has caught up, and keeps applying afterwards. */
   follow(): Promise<void> {
     const { read, isStopped } = this.#source
     const fromCaller = callSite()

@@ -6,7 +6,7 @@ import type { AppendInput } from '../../producer/append-input.ts'
 import { checkGroup } from '../groups/group-options.ts'
 
 interface ConditionBase {
-  /** The topic of the jobs. Default: any. */
+  /** The topic whose jobs the flow waits for. Default: any. */
   readonly topic?: string | undefined
   readonly group: string
   /** Whether the flow waits for parked jobs or counts them as ended. Default: the flow's own `onParked`. */

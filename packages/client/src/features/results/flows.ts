@@ -56,7 +56,7 @@ const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'after', 'onPar
 export class Flows {
   readonly #context: ResultsContext
 
-  /** Use `client.flows`. */
+  /** Not for applications: use `client.flows`. */
   constructor(context: ResultsContext) {
     this.#context = context
   }

@@ -20,7 +20,7 @@ export class RetriedCalls {
   readonly #running = new Set<AbortController>()
   /** Pending writes and their topics. */
   readonly #open = new Map<Promise<unknown>, readonly string[]>()
-  /** For each `orderKey`, a promise that resolves when all its calls so far have ended. */
+  /** For each key that serialises calls, a promise that resolves when all its calls so far have ended. */
   readonly #tails = new Map<string, Promise<void>>()
   #refusal: MillraceError | undefined
   /** Set to an aborted signal when the client closes, to cancel calls that start later. */

@@ -25,7 +25,7 @@ export class HandleLease {
     return this.#controller.signal
   }
 
-  /** Must be called when the handle has created a stream with a lease. */
+  /** Starts renewing the lease of a stream that this handle has just created. */
   take(name: StreamName, info: StreamInfo, leaseMs: number): void {
     this.release(new MillraceError('UNKNOWN_STREAM', `stream ${name.stream} was created again`))
     if (this.signal.aborted) this.#controller = new AbortController()
@@ -51,7 +51,7 @@ export class HandleLease {
     return held?.id
   }
 
-  /** Fires the signal if an append has failed because its stream has ended. */
+  /** Releases the lease and fires its abort signal if an append has failed because the stream has ended. */
   failed(error: unknown): void {
     if (error instanceof MillraceError && ENDS.includes(error.code)) this.release(error)
   }

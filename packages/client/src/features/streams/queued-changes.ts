@@ -1,4 +1,4 @@
-/** The queued changes of a stream, and the rules for batching them into one call. Pure. */
+/** The queued operations on a stream, and the rules for batching them into one call. Pure. */
 import type { StreamCall } from './stream-calls.ts'
 import type { StreamFormat } from './stream-values.ts'
 
@@ -9,19 +9,19 @@ export interface StreamHandle extends StreamFormat {
    * node reported no id.
    */
   streamId: bigint | undefined
-  /** Whether the handle created the stream with a lease, and is therefore its only writer. */
+  /** Whether this stream handle created the stream with a lease, and is therefore its only writer. */
   hasLease?: boolean
 }
 
 export interface AppendChange {
   readonly type: 'append'
   readonly handle: StreamHandle
-  /** The encoded value. Undefined if the change only closes the stream. */
+  /** The encoded value. Undefined if the append only closes the stream. */
   readonly data: Uint8Array | undefined
   readonly closes: boolean
 }
 
-/** A stream change other than an append. It is never batched. */
+/** A stream operation other than an append. It is never batched. */
 export interface OtherChange {
   readonly type: 'create' | 'delete' | 'fork' | 'abandon'
   readonly handle: StreamHandle
@@ -37,9 +37,8 @@ export type StreamChange = AppendChange | OtherChange
 const CALL_BYTES_MAX = 524_288
 
 /**
- * Number of changes at the front of the queue to batch into the next call; at least one.
- *
- * @param queue the changes, each with its size as a record
+ * Number of stream operations at the front of the queue to batch into the next call; at least one.
+ * @param queue the operations, each with its size as a record
  */
 export function sharedCount(queue: Iterable<{ readonly change: StreamChange; readonly bytes: number }>): number {
   let count = 0

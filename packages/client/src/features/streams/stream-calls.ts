@@ -38,7 +38,7 @@ export interface StreamCall<R> {
   ): Promise<R>
   /** Signals that cancel the call. */
   readonly signals: readonly (AbortSignal | undefined)[]
-  /** The deadline, on the `runningMs` clock. */
+  /** The call's deadline, on the `runningMs` clock, which excludes long event-loop pauses. */
   readonly deadline: number
   /**
    * Creates the timeout error.

@@ -23,7 +23,7 @@ export interface StreamItem<T> {
 export interface StreamPosition {
   /** A stream offset in the form that nodes accept. */
   readonly offset: string
-  /** Number of messages to skip after `offset`. */
+  /** Number of the stream's JSON messages to skip after `offset`. */
   readonly subOffset: number
 }
 

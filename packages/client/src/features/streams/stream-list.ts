@@ -12,7 +12,9 @@ export interface ListStreamsOptions extends CallOptions {
   readonly since?: number | Date | undefined
 }
 
-/** The first page is small because most callers want only a few streams. Each later page doubles in size. */
+/**
+ * The first page of a stream listing is small because most callers want only a few streams. Later pages double in size.
+ */
 const FIRST_PAGE = 50
 const PAGE_MAX = 1_000
 

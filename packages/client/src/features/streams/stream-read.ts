@@ -36,7 +36,7 @@ export interface StreamSource<T> {
   readonly handle: StreamHandle
 }
 
-/** Maximum number of times that the silence timeout is doubled. */
+/** Maximum number of times that a stream read doubles its timeout for a silent node. */
 const SILENCES_MAX = 3
 
 export interface StreamProgress {
@@ -52,7 +52,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   readonly #plan: ReadPlan
   readonly #caughtUp = milestone()
   #items: StreamItems<T>
-  /** The `from.last` count. Reset to 0 once a node has resolved it to an offset. */
+  /** How many items before the stream's end the read starts. Reset to 0 once a node has resolved that to an offset. */
   #last: number
   readonly #values: AsyncGenerator<StreamItem<T>, undefined>
   /** Fires when the read ends for any reason. */

@@ -49,14 +49,14 @@ export class StreamWriter {
   readonly name: StreamName
   readonly #context: WriterContext
   readonly #onIdle: () => void
-  /** Unsent changes, in call order. */
+  /** Unsent appends and other stream operations, in call order. */
   readonly #waiting = new Set<Waiter>()
   readonly #closed = new AbortController()
   #sent: readonly Waiter[] = []
-  /** Pending `flush` calls, keyed by the changes that each still waits for. */
+  /** Pending `flush` calls, keyed by the stream operations that each still waits for. */
   readonly #flushes = new Map<Set<Waiter>, () => void>()
 
-  /** @param onIdle called once, when all changes are settled; the writer must not be used afterwards */
+  /** @param onIdle called once, when all stream operations have ended; the writer must not be used afterwards */
   constructor(context: WriterContext, name: StreamName, onIdle: () => void) {
     this.name = name
     this.#context = context
@@ -66,7 +66,7 @@ export class StreamWriter {
   }
 
   /**
-   * Queues a change.
+   * Queues a stream operation.
    * @returns the response to its call
    * @throws BUFFER_FULL synchronously
    */
@@ -88,7 +88,7 @@ export class StreamWriter {
     const waiter = { change, bytes, deadline: runningMs() + appendTimeoutMs, settle }
     const abort = (): void => {
       if (this.#waiting.delete(waiter)) this.#finish(waiter, { error: withOutcome(cancelled(signal!), 'not_stored') })
-      // Do not abort the in-flight call: other changes may share it, and later ones must not overtake it.
+      // Do not abort the in-flight call: other stream operations may share it, and later ones must not overtake it.
       else settle({ error: withOutcome(cancelled(signal!), 'unknown') })
     }
     signal?.addEventListener('abort', abort, { once: true })
@@ -96,13 +96,13 @@ export class StreamWriter {
     return promise
   }
 
-  /** Resolves when every earlier change has succeeded or failed. */
+  /** Resolves when every earlier operation on the stream has succeeded or failed. */
   flush(): Promise<void> {
     const open = new Set([...this.#sent, ...this.#waiting])
     return open.size === 0 ? Promise.resolve() : new Promise(resolve => this.#flushes.set(open, resolve))
   }
 
-  /** Fails all pending changes. */
+  /** Fails all pending operations on the stream. */
   close(error: MillraceError): void {
     this.#failWaiting(error, () => true)
     this.#closed.abort(error)
@@ -197,7 +197,7 @@ export class StreamWriter {
   }
 }
 
-/** Creates the error for appends queued behind a failed change. */
+/** Creates the error for appends queued behind a failed stream operation. */
 function earlierFailure(cause: MillraceError): MillraceError {
   const { code, message, details, retryable } = cause
   const options = { outcome: 'not_stored', details, retryable, cause } as const

@@ -13,7 +13,7 @@ export class StreamWriters {
   readonly #context: WriterContext
   /** Writers by `topic/stream`. The key is unambiguous because topic names contain no slash. */
   readonly #writers = new Map<string, StreamWriter>()
-  /** Generated lazily, because edge runtimes provide no random numbers outside a request. */
+  /** The producer id. Generated lazily, because edge runtimes provide no random numbers outside a request. */
   #producerId: string | undefined
   #epoch = 0n
   #refusal: MillraceError | undefined
@@ -27,8 +27,7 @@ export class StreamWriters {
   }
 
   /**
-   * Queues a change behind all earlier changes of its stream.
-   *
+   * Queues an operation behind all earlier ones on its stream.
    * @returns the response to its call
    * @throws BUFFER_FULL, CANCELLED and SHUTTING_DOWN synchronously
    */
@@ -42,8 +41,7 @@ export class StreamWriters {
   }
 
   /**
-   * Resolves when every earlier change has succeeded or failed.
-   *
+   * Resolves when every earlier stream operation has succeeded or failed.
    * @param topic wait only for this topic's streams
    * @throws APPEND_TIMEOUT
    */
@@ -57,12 +55,12 @@ export class StreamWriters {
     await (timeoutMs === undefined ? flushed : within(timeoutMs, flushed, late))
   }
 
-  /** Rejects further changes. Changes that are already queued continue. */
+  /** Rejects further stream operations. Already queued ones continue. */
   refuse(error: MillraceError): void {
     this.#refusal = error
   }
 
-  /** Fails all pending changes, each with its own outcome. */
+  /** Fails all pending stream operations, each with its own outcome. */
   close(error: MillraceError): void {
     for (const writer of this.#writers.values()) writer.close(error)
   }

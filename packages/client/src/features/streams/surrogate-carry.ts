@@ -16,8 +16,8 @@ export class SurrogateCarry {
   }
 
   /**
-   * @returns a function that restores the current state. If several concurrent appends fail, only the first restore
-   * applies
+   * Saves the held-back half of a surrogate pair.
+   * @returns a function that restores it. If several concurrent appends fail, only the first restore applies
    */
   mark(): () => void {
     const [half, rewinds] = [this.#half, this.#rewinds]

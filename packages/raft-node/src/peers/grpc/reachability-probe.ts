@@ -3,7 +3,9 @@ import { connect } from 'node:net'
 
 const PROBE_TIMEOUT_MS = 500
 
-/** `refused` is evidence that no process listens there; everything else proves nothing. */
+/**
+ * The result of a TCP probe. `refused` is evidence that no process listens at the address; the others prove nothing.
+ */
 export type ProbeResult = 'refused' | 'listening' | 'unknown'
 
 /** Opens a TCP connection to `host:port` and closes it immediately. */

@@ -1,7 +1,7 @@
 /** A message as a list of buffer slices, so that its frames are sent without copying. */
 
 export class MessageSlices {
-  /** Views that must not change until they are sent. */
+  /** The message's buffer slices, which must not change until they are sent. */
   readonly slices: readonly Uint8Array[]
   /** Total length of the message in bytes. */
   readonly length: number

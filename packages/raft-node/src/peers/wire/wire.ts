@@ -55,13 +55,13 @@ export class WireWriter {
     this.#at = this.#buffer.writeUInt32LE(Math.floor(value / TWO_32), this.#at)
   }
 
-  /** Writes a nested message with `values` as its fields 1, 2, 3 … */
+  /** Writes a nested protobuf message with `values` as its fields 1, 2, 3 … */
   uints(field: number, values: readonly number[]): void {
     this.header(field, uintsLength(values))
     this.uintFields(values)
   }
 
-  /** Writes `values` as fields 1, 2, 3 … of this message. */
+  /** Writes `values` as protobuf fields 1, 2, 3 … of this message. */
   uintFields(values: readonly number[]): void {
     for (let i = 0; i < values.length; i++) this.uint(i + 1, values[i]!)
   }
@@ -157,7 +157,7 @@ export class WireReader {
   readonly #end: number
   #at: number
   #type = 0
-  /** The value of `field` has not been read yet. */
+  /** Whether the current protobuf field's value is still unread. */
   #open = false
 
   constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
@@ -166,7 +166,7 @@ export class WireReader {
     this.#end = end
   }
 
-  /** Advances to the next field. Returns false at the end of the message. */
+  /** Advances to the next protobuf field. Returns false at the end of the message. */
   next(): boolean {
     if (this.#open) this.#skip()
     if (this.#at >= this.#end) return false
@@ -227,7 +227,7 @@ export class WireReader {
     return this.#bytes.subarray(at, at + length)
   }
 
-  /** A reader over the nested message. */
+  /** Returns a reader over the current field's nested protobuf message. */
   message(): WireReader {
     this.#expect(LENGTH_DELIMITED)
     const length = this.#varint()

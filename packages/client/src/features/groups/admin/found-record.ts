@@ -39,7 +39,7 @@ export async function* followRecord(
   let last = ''
   for (let waitMs = FOLLOW_MIN_MS; ; waitMs = Math.min(2 * waitMs, FOLLOW_MAX_MS)) {
     const found = await find()
-    // Ignore the member's statistics, which also change with its other records.
+    // Ignore the holding member's statistics when comparing record states: they also change with its other records.
     const seen = JSON.stringify({ ...found, member: undefined })
     if (seen !== last) yield found
     if (found.state === 'done' || found.state === 'parked' || found.state === 'removed') return

@@ -64,7 +64,7 @@ export interface GroupPartition {
   readonly unsettled: number
   /** When the oldest unsettled record was appended, in milliseconds since 1970. */
   readonly oldestTime: number | undefined
-  /** Like `oldestTime`, but ignoring parked records. */
+  /** When the oldest unsettled record that is not parked was appended, in milliseconds since 1970. */
   readonly oldestOpenTime: number | undefined
   readonly handedOut: number
   /** Number of failed records that await redelivery. */

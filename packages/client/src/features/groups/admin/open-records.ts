@@ -50,7 +50,7 @@ export interface RecordReport {
   readonly percent: number | undefined
   /** The handler's note. Empty for callers that may neither read the topic nor consume it as this group. */
   readonly note: string
-  /** When the report arrived, in milliseconds since 1970. */
+  /** When the handler's progress report arrived, in milliseconds since 1970. */
   readonly time: number
 }
 

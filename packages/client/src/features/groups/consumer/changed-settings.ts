@@ -4,7 +4,7 @@ import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
 import { GroupAdmin } from '../admin/group-admin.ts'
 import { type NewGroupOptions, warnOfOtherSettings } from '../group-options.ts'
 
-/** Must be called after the consumer group exists. */
+/** Warns if a consumer group's settings differ from `options`. The group must already exist. */
 export async function compareSettings(
   directory: ClusterDirectory,
   { topic, group }: { readonly topic: string; readonly group: string },

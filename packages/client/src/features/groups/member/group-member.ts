@@ -1,6 +1,6 @@
 /**
  * A member of a consumer group. Joins every partition of a topic through one stream per leader node, and starts
- * handlers while slots are free.
+ * handlers up to the concurrency limit.
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ConsumeEvent, ConsumeRequestSchema, type GroupOptionsSchema } from '@millrace/proto'
@@ -80,7 +80,7 @@ export class GroupMember implements SlotUser, CreditUser {
   #running = 0
   /** Number of handlers still running past their timeout. */
   #overdue = 0
-  /** Cached reading of `elapsedMs`. */
+  /** Cached reading of the `elapsedMs` clock. */
   #elapsed = { readMs: Number.NEGATIVE_INFINITY, ms: 0 }
   /** The record whose handler is currently on the call stack. */
   #starting: HandedOutRecord | undefined
@@ -95,7 +95,7 @@ export class GroupMember implements SlotUser, CreditUser {
   readonly #progress = new Condition()
   /** Decides how long lower-priority topics wait for this topic's records. */
   readonly #priorityWait = new PriorityWait()
-  /** Releases reserved handler slots to other topics when the wait expires. */
+  /** Timer that releases reserved handler slots to other topics if the expected records do not arrive. */
   #priorityWaitTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(context: ReaderContext, options: GroupMemberOptions) {
@@ -154,7 +154,7 @@ export class GroupMember implements SlotUser, CreditUser {
   settled(record: HandedOutRecord): void {
     this.#running--
     this.#timeouts.end(record)
-    // The handler settled synchronously, so the loop in `work` continues without a wake-up.
+    // The handler settled synchronously, so the loop that starts handlers continues without a wake-up.
     if (record === this.#starting) return
     this.#pace.end(record, runningMs())
     if (record.isOverdue) this.#setOverdue(this.#overdue + 1)
@@ -514,7 +514,7 @@ export class GroupMember implements SlotUser, CreditUser {
     return undefined
   }
 
-  /** Returns `elapsedMs`, cached for 1 ms because reading it costs more than a fast handler. */
+  /** Reads the `elapsedMs` clock, cached for 1 ms because reading it costs more than a fast handler. */
   #elapsedAt(nowMs: number): number {
     if (nowMs - this.#elapsed.readMs > 1) this.#elapsed = { readMs: nowMs, ms: elapsedMs() }
     return this.#elapsed.ms

@@ -26,9 +26,9 @@ export class HandedOutRecord extends HeldRecord {
   #isOverdue = false
   #isOver = false
   #error: MillraceError | undefined = undefined
-  /** Created only when a caller awaits the confirmation. */
+  /** The promise of the leader's confirmation of the settlement. Created only when a caller awaits it. */
   #answer: PromiseWithResolvers<void> | undefined = undefined
-  /** Created lazily, since most handlers never use the abort signal. */
+  /** The handler's abort controller. Created lazily, since most handlers never use the signal. */
   #abort: AbortController | undefined = undefined
   #reason: DOMException | undefined = undefined
 
@@ -96,7 +96,7 @@ export class HandedOutRecord extends HeldRecord {
     this.onRefused?.(refusal)
   }
 
-  /** Ends the record with an unknown outcome: its results may or may not have been appended. */
+  /** Ends a handed-out record's delivery with an unknown outcome: its results may or may not have been appended. */
   endUnknown(): void {
     const message = `it is not known whether record ${this.offset} was committed with these results or those of another attempt`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
@@ -110,7 +110,10 @@ export class HandedOutRecord extends HeldRecord {
     this.#end(this.#takenBack())
   }
 
-  /** Ends the record when no confirmation can arrive any more. A pending settlement gets the outcome `unknown`. */
+  /**
+   * Ends the record's delivery when the leader's confirmation can no longer arrive. A pending settlement gets the
+   * outcome `unknown`.
+   */
   abandon(): void {
     if (this.outcome === undefined) {
       this.lose()

@@ -11,9 +11,9 @@ export interface SlotUser {
   readonly running: number
   /** Number of handlers still running past their timeout. */
   readonly overdue: number
-  /** Slots that this member is about to use. Lower-priority members leave them free. */
+  /** Handler slots that this member is about to use. Lower-priority members leave them free. */
   readonly reserved: number
-  /** Starts handlers while slots are free. */
+  /** Starts handlers while the worker's concurrency limit allows. */
   work(): void
 }
 
@@ -69,7 +69,7 @@ export class HandlerSlots {
     }
   }
 
-  /** Number of free slots that a member must leave to other members. */
+  /** Number of free handler slots that a member must leave to other members. */
   protected keptFrom(user: SlotUser): number {
     let kept = 0
     for (const other of this.#users) {

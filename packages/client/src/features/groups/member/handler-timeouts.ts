@@ -30,7 +30,7 @@ export class HandlerTimeouts<H> {
     this.#begunMs.delete(handler)
   }
 
-  /** Cancels all pending timeouts. */
+  /** Cancels all pending handler timeouts. */
   close(): void {
     this.#begunMs.clear()
     this.#timer?.cancel()

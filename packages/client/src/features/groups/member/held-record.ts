@@ -3,7 +3,10 @@ import type { AddressedSet } from '../../results/record-placement.ts'
 
 /** A message that announces to the leader which records are about to start. */
 export interface Notice {
-  /** Whether the message has been written, so that it reaches the leader even if this process crashes. */
+  /**
+   * Whether the announcement of starting records was written, so that it reaches the leader even if this process
+   * crashes.
+   */
   isSent: boolean
 }
 

@@ -24,7 +24,7 @@ import {
 
 /** The records that share one ordering lock and must run sequentially. */
 interface LockQueue<R> {
-  /** Unstarted records in offset order. */
+  /** The key lock's records whose handlers have not started, in offset order. */
   readonly waiting: R[]
   /** The record that is being handled, or whose results await the leader's response. */
   running: R | undefined
@@ -49,9 +49,9 @@ export class HeldRecords<R extends HeldRecord> {
   readonly #records = new Map<number, R>()
   readonly #counts = { waiting: 0, running: 0, settled: 0, announced: 0 }
   readonly #lockQueues = new Map<number, LockQueue<R>>()
-  /** Unannounced records that were able to start when they were queued. */
+  /** Records that were able to start when they were queued, and whose start is not yet announced to the leader. */
   readonly #ready = new Fifo<R>()
-  /** Announced records that were able to start when they were queued. */
+  /** Records that were able to start when they were queued, and whose start is announced to the leader. */
   readonly #next = new Fifo<R>()
   readonly #fences = new Set<number>()
   /** Records, by fence, of the hand-outs that the leader has not confirmed since the last join. */
@@ -76,12 +76,12 @@ export class HeldRecords<R extends HeldRecord> {
     return this.#where(({ state, notice }) => state === 'running' || notice !== undefined)
   }
 
-  /** Number of announced records, which start as soon as a handler is free. */
+  /** Number of records whose start was announced to the leader. They start as soon as a handler is free. */
   get announced(): number {
     return this.#counts.announced
   }
 
-  /** Makes announced records wait for a new announcement, after the member has rejoined. */
+  /** After a rejoin, makes records whose start was announced to the leader wait for a new announcement. */
   announceAgain(notice: Notice): void {
     for (const record of this.#records.values()) if (record.notice !== undefined) record.notice = notice
   }
@@ -172,8 +172,7 @@ export class HeldRecords<R extends HeldRecord> {
 
   /**
    * Selects up to `count` records to start next. The caller must announce them to the leader before they start.
-   *
-   * @param withNext also select records queued behind others of the same lock, for fast handlers
+   * @param withNext also select records queued behind others of the same key lock, for fast handlers
    * @param notice the announcing message; omit it if the message is sent before `start` is called
    */
   begin(nowMs: number, count: number, withNext = false, notice: Notice = SENT): readonly R[] {
@@ -251,8 +250,7 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * Fails a record whose results cannot be sent. Its lock stays blocked until the leader responds.
-   *
+   * Fails a record whose results cannot be sent. Its key lock stays blocked until the leader responds.
    * @returns undefined if the record has been revoked
    */
   failResults(record: R, error: string): SettledRecord | undefined {
@@ -262,9 +260,8 @@ export class HeldRecords<R extends HeldRecord> {
   }
 
   /**
-   * Returns up to `count` unstarted records to the leader, highest offset first. Keeps a record if a later record of
-   * its lock is running, because the leader revokes everything behind a returned record.
-   *
+   * Returns up to `count` unstarted records to the leader, highest offset first. Keeps a record if a later record with
+   * the same key lock is running, because the leader revokes everything behind a returned record.
    * @param test selects the eligible records; default: all
    */
   giveBack(count: number = Number.POSITIVE_INFINITY, test?: (record: R) => boolean): readonly SettledRecord[] {
@@ -355,7 +352,7 @@ export class HeldRecords<R extends HeldRecord> {
     return lockQueue === undefined || (isFree(lockQueue) && lockQueue.waiting[0] === record)
   }
 
-  /** Queues the next record of a lock for `start`, or deletes the lock if it is unused. */
+  /** Queues the next record of a key lock to be started, or deletes the lock if it is unused. */
   #offer(lock: number): void {
     const lockQueue = this.#lockQueues.get(lock)
     if (lockQueue === undefined || !isFree(lockQueue)) return

@@ -72,7 +72,10 @@ export class MemberPartition {
     this.#held.answered(sentMs)
   }
 
-  /** Joins the partition through `link`, resending held fences, announcements, reports and unconfirmed settlements. */
+  /**
+   * Joins the partition through a stream to its leader. Resends held fences, announced record starts, progress reports
+   * and unconfirmed settlements.
+   */
   join(link: NodeLink, nowMs: number, elapsedMs: number): void {
     this.link = link
     this.joinedMs = nowMs

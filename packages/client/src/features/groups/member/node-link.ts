@@ -31,7 +31,10 @@ export interface NodeLinkEvents {
   event(event: ConsumeEvent): void
   /** The node has answered the heartbeat sent at `sentMs`, on the `elapsedMs` clock. */
   answered(sentMs: number): void
-  /** Records may now be able to start: a response has been fully processed, or an announcement has been sent. */
+  /**
+   * Called when handlers may be able to start: a response was fully processed, or starting records were announced to
+   * the leader.
+   */
   changed(): void
   ended(reason: MillraceError): void
 }
@@ -65,16 +68,16 @@ export class NodeLink {
    * When the node last exhausted its credit or got credit for a backlog, which suggests that more records are coming.
    */
   backlogMs: number = Number.NEGATIVE_INFINITY
-  /** Whether the transport has asked for the first request. */
+  /** Whether the transport has pulled the first request of the member's stream. */
   hasBegun = false
   readonly #lease: ReadLease
   readonly #events: NodeLinkEvents
   readonly #abort = new AbortController()
   #next: ConsumeRequest
   #hasRequest = true
-  /** Tracks whether the next message, which carries the pending announcements, has been sent. */
+  /** Tracks whether the next message, which announces starting records to the leader, has been sent. */
   notice: LinkNotice = newNotice()
-  /** Number of records that start as soon as their announcement has been sent. */
+  /** Number of records whose handlers start as soon as the message that announces them to the leader is sent. */
   announcing = 0
   /** Whether a message was sent in this event-loop iteration. The next message waits for the iteration to end. */
   #isGathering = false
@@ -362,7 +365,7 @@ export class NodeLink {
 }
 
 interface LinkNotice extends Notice {
-  /** Number of records that the message announces. */
+  /** Number of records whose start the message announces to the leader. */
   records: number
 }
 

@@ -29,8 +29,8 @@ export class PriorityWait {
   }
 
   /**
-   * Starts reserving handler slots.
-   * @returns false if the wait has already started; it is not restarted
+   * Starts reserving handler slots for expected records.
+   * @returns false, changing nothing, if that has already started
    */
   begin(nowMs: number): boolean {
     if (this.#sinceMs !== undefined) return false
@@ -38,7 +38,7 @@ export class PriorityWait {
     return true
   }
 
-  /** Ends the wait because records have arrived, and samples their latency. */
+  /** Stops reserving handler slots because the expected records have arrived, and samples their latency. */
   recordsArrived(nowMs: number): void {
     if (this.#sinceMs !== undefined) {
       const tookMs = Math.min(nowMs - this.#sinceMs, USUAL_MAX_MS)
@@ -47,7 +47,7 @@ export class PriorityWait {
     this.end()
   }
 
-  /** Ends the wait without sampling the latency. */
+  /** Stops reserving handler slots for expected records, without sampling their latency. */
   end(): void {
     this.#sinceMs = undefined
   }

@@ -10,8 +10,8 @@ export interface Report {
   /** Progress from 0 to 100. Fractions are allowed. */
   readonly percent?: number | undefined
   /**
-   * Describes the current step. Truncated to 200 characters, and visible to callers that may read the topic or consume
-   * it as this group.
+   * Describes what the handler is doing. Truncated to 200 characters, and visible to callers that may read the topic or
+   * consume it as this consumer group.
    */
   readonly note?: string | undefined
 }
@@ -23,10 +23,10 @@ const REPORTS_MAX = 512
 export class ReportQueue {
   readonly #waiting = new Map<HeldRecord, { readonly partition: number; readonly report: Report }>()
   readonly #due: () => void
-  /** Rate-limit timer, started when reports are sent. */
+  /** Rate-limit timer, started when handlers' progress reports are sent. */
   #pause: ReturnType<typeof setTimeout> | undefined
 
-  /** @param due called when reports are ready for `take` */
+  /** @param due called when handlers' progress reports are ready to be sent */
   constructor(due: () => void) {
     this.#due = due
   }
@@ -38,7 +38,7 @@ export class ReportQueue {
   }
 
   /**
-   * Moves pending reports into a message if the rate limit allows it. Drops the reports of handlers that have ended.
+   * Moves pending progress reports into a message if the rate limit allows it. Drops those of handlers that have ended.
    */
   take(taken: MemberReport[]): void {
     if (this.#waiting.size === 0 || this.#pause !== undefined) return

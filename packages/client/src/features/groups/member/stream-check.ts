@@ -30,7 +30,7 @@ export class StreamCheck {
     this.#options = options
   }
 
-  /** Called when a stream is being opened. The first call starts the probing. */
+  /** Called when a member opens a stream. The first call starts probing for a proxy that blocks streams. */
   opening(connection: Connection): void {
     if (this.#connection?.url !== connection.url) this.#answeredSinceMs = undefined
     const isFirst = this.#connection === undefined
@@ -43,7 +43,7 @@ export class StreamCheck {
     if (isFromBroker(reason.cause)) this.stop()
   }
 
-  /** Stops probing, because a stream got through or the member has closed. */
+  /** Stops probing for a proxy that blocks streams, because a stream got through or the member has closed. */
   stop(): void {
     this.#stopped.abort()
   }

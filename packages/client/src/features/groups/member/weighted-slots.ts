@@ -14,7 +14,7 @@ interface Share {
   readonly weight: number
   /** Stride-scheduling pass value of the member's next start. The earlier member wins a tie. */
   pass: number
-  /** Whether the member had a free slot but no record during the current `work` call. */
+  /** Whether the member had a free handler slot but no record during the current `work` call. */
   isEmpty: boolean
   hasWorked: boolean
   startedMs: number
@@ -40,12 +40,12 @@ export class WeightedSlots extends HandlerSlots {
     this.#shares.push({ user, weight, pass: 1 / weight, isEmpty: false, hasWorked: false, startedMs })
   }
 
-  /** With weights, every member sometimes has priority over the others. */
+  /** With weighted topics, each topic's member sometimes has priority over the others. */
   override isPreferred(): boolean {
     return this.#shares.length > 1
   }
 
-  /** A recently active member prefetches for its weighted share of the slots, even if it has no slot right now. */
+  /** A recently active member prefetches for its weighted share of the handler slots, even if it has none right now. */
   override expectedBy(user: SlotUser, nowMs: number): number {
     const { weight, startedMs } = this.#shareOf(user)
     const usual = nowMs - startedMs < AHEAD_MS ? Math.ceil((this.count * weight) / this.#weightsSum) : 0
@@ -90,11 +90,11 @@ export class WeightedSlots extends HandlerSlots {
       next.hasWorked = true
       next.isEmpty = this.#starts === starts || this.#hasSlot(next)
     }
-    // Members without a slot must still request or return records.
+    // Members without a free handler slot must still request or return records.
     for (const { user, hasWorked } of this.#shares) if (!hasWorked) user.work()
   }
 
-  /** The member with the lowest pass value among those that may have records. */
+  /** The member that is next in stride scheduling order, among those that may have records. */
   #next(): Share | undefined {
     let next: Share | undefined
     for (const share of this.#shares) if (!share.isEmpty && (next === undefined || share.pass < next.pass)) next = share

@@ -51,7 +51,7 @@ export interface PeerServerOptions {
   readonly refused: (reason: string) => void
 }
 
-/** The two streams of a peer. */
+/** The two gRPC streams of a peer: one for appends, one for control messages. */
 type Kind = 'appends' | 'control'
 type Call = ServerDuplexStream<Buffer, Buffer>
 /** A server call of any gRPC method. */
