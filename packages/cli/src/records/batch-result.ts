@@ -6,7 +6,7 @@ import type { InputRecord } from './record-input.ts'
 
 export interface BatchResult {
   readonly stored: number
-  /** Stored records per partition. */
+  /** Number of stored records per partition. */
   readonly partitions: ReadonlyMap<number, number>
   /** Total size of the stored values. */
   readonly bytes: number

@@ -13,8 +13,8 @@ export interface BatchSource {
 
 /**
  * Merges batch generators in append-time order. Leaves them open when it completes, and closes them on early exit.
- * @param ends each partition's end offset for ordering. Undefined means its initial high watermark, and requires a
- * cursor that yields empty batches (`isWatched`). A fold that overtakes the read extends the ordering to the fold's end
+ * @param ends the offset at which the merge stops in each partition; compaction during the read can raise it.
+ * Undefined means the initial high watermark, and needs a cursor that yields an empty batch when it skips offsets
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],

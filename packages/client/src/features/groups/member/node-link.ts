@@ -365,7 +365,7 @@ export class NodeLink {
 }
 
 interface LinkNotice extends Notice {
-  /** Number of records whose start the message announces to the leader. */
+  /** Number of records that the message announces to the leader as about to be handled. */
   records: number
 }
 
