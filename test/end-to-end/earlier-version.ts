@@ -23,6 +23,8 @@ export class EarlierVersion implements Disposable {
     const archive = join(path, 'sources.tar')
     execFileSync('git', ['archive', '--output', archive, commit, 'package.json', 'packages'], { cwd: CHECKOUT })
     execFileSync('tar', ['-xf', archive], { cwd: path })
+    // Earlier versions import the Prometheus client under its former name.
+    link(join(CHECKOUT, 'packages/broker/node_modules/@prometheus-io/client'), join(path, 'node_modules/prom-client'))
     for (const name of readdirSync(join(path, 'packages'))) {
       const folder = join(path, 'packages', name)
       link(folder, join(path, 'node_modules/@millrace', name))
