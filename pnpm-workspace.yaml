@@ -48,7 +48,7 @@ catalog:
   knip: 6.56.0
   lmdb: 3.5.9
   # Development and CI run this Node, whatever is installed on the machine.
-  node: 24.24.0
+  node: 24.21.0
   oauth4webapi: 3.8.9
   pg: 8.23.1
   pino: 10.4.0
@@ -100,6 +100,6 @@ publicHoistPattern:
   - vitest
 
 # What packages ask of Node is compared with the one that runs them (the catalog's), not with the one that runs pnpm.
-nodeVersion: 24.24.0
+nodeVersion: 24.21.0
 
 verifyDepsBeforeRun: install
