@@ -38,7 +38,7 @@ export class KeyTables {
     const { store, group, logFirst } = options
     const files = await store.list(group)
     const ranges = [...files.keys()].flatMap(name => rangeOf(name) ?? [])
-    // Of key index tables with the same start, prefer the longest: a crash may have left both a merged table and its
+    // If key index tables have the same start, prefer the longest: a crash may have left both a merged table and its
     // inputs.
     ranges.sort((a, b) => a.first - b.first || b.end - a.end)
     const tables: KeyTable[] = []
