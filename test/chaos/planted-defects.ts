@@ -36,8 +36,8 @@ const DEFECTS: readonly Defect[] = [
   {
     name: 'frames that fit only one end of a hole are accepted for it',
     file: 'contract/frame-sequence.ts',
-    sound: 'return isSamePosition(at, upTo) && upTo.index <= hole.last.index',
-    defective: 'return at.index === upTo.index',
+    sound: 'return isSamePosition(at, part.last) && isPartOf(hole, part)',
+    defective: 'return at.index === part.last.index',
   },
   {
     name: 'a read skips a hole without an error',

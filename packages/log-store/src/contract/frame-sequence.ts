@@ -64,17 +64,37 @@ export function frameMisfit(frame: Frame, previous: LogPosition, group: number):
   return header.baseOffset === previous.nextOffset ? null : 'offset'
 }
 
-/**
- * Whether `frames` are exactly the entries missing from a hole up to `upTo`: all valid, in sequence, and ending at that
- * position.
- */
-export function fillsHole(group: number, hole: Hole, frames: readonly Frame[], upTo: LogPosition = hole.last): boolean {
-  let at = hole.before
+/** Frames that repair a hole. `after` and `upTo` are the log positions around them; by default, the hole's ends. */
+export interface PatchFrames {
+  readonly frames: readonly Frame[]
+  readonly after: LogPosition | undefined
+  readonly upTo: LogPosition | undefined
+}
+
+/** Returns the part of a hole that a patch repairs, if its frames are valid and exactly the entries of that part. */
+export function repairedRange(
+  group: number,
+  holes: readonly Hole[],
+  { frames, after, upTo }: PatchFrames,
+): Hole | undefined {
+  const hole = holeAt(holes, frames[0]?.header.index ?? 0)
+  if (hole === undefined) return undefined
+  const part = { before: after ?? hole.before, last: upTo ?? hole.last }
+  let at = part.before
   for (const frame of frames) {
-    if (typeof decodeFrame(frame.bytes) === 'string' || frameMisfit(frame, at, group) !== null) return false
+    if (typeof decodeFrame(frame.bytes) === 'string' || frameMisfit(frame, at, group) !== null) return undefined
     at = positionAfter(frame)
   }
-  return isSamePosition(at, upTo) && upTo.index <= hole.last.index
+  return isSamePosition(at, part.last) && isPartOf(hole, part) ? part : undefined
+}
+
+export function holeAt(holes: readonly Hole[], index: number): Hole | undefined {
+  return holes.find(({ before, last }) => before.index < index && index <= last.index)
+}
+
+function isPartOf(hole: Hole, { before, last }: Hole): boolean {
+  const startsInside = before.index > hole.before.index || isSamePosition(before, hole.before)
+  return startsInside && (last.index < hole.last.index || isSamePosition(last, hole.last))
 }
 
 /** Records the next frame's term in the run-length encoded list of a log's terms. */

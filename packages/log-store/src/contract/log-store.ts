@@ -217,14 +217,14 @@ export interface GroupLog {
    * Repairs a hole with frames from any peer. The frames are accepted only if they continue the chain of the entry
    * before the hole and end in exactly its last entry. Other operations of the Raft group wait meanwhile.
    *
-   * @param upTo for a hole that is too long to be held in memory, and is patched from its beginning in parts: the
-   * position of the log after the last of `frames`. The caller must have checked that the chain runs from the entry
-   * before the hole through this position to the hole's last entry, or that both logs are committed up to it; otherwise
-   * the frames could belong to another history. Default: the hole's last entry
+   * @param upTo the log position after the frames, if they end inside the hole. The caller must have checked that the
+   * chain runs through it to the hole's last entry, or that both logs are committed up to it; otherwise the frames could
+   * belong to another history
+   * @param after the log position before the frames, if they begin inside the hole
    * @returns true: the frames are durable and will be read from now on; false: they do not fill a hole, and nothing was
    * changed
    */
-  patch(frames: readonly Frame[], upTo?: LogPosition): Promise<boolean>
+  patch(frames: readonly Frame[], upTo?: LogPosition, after?: LogPosition): Promise<boolean>
 }
 
 /** The initial state of a new replica. */

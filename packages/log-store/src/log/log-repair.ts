@@ -4,8 +4,7 @@
  *
  * Damaged files are never changed. A hole remains until its patch is durable, and only then is the patch read.
  */
-import type { Frame } from '@millrace/record'
-import { fillsHole, isSamePosition, positionAfter } from '../contract/frame-sequence.ts'
+import { isSamePosition, type PatchFrames, positionAfter, repairedRange } from '../contract/frame-sequence.ts'
 import { LogDamaged, LogError } from '../contract/log-error.ts'
 import type { Hole, LogPosition } from '../contract/log-store.ts'
 import { errnoOf } from '../disk/disk.ts'
@@ -24,12 +23,6 @@ import type { StoreContext } from './store-context.ts'
 /** Fields for the round record of a patch file. */
 export type PatchContent = Pick<RoundContent, 'ballot' | 'commit' | 'configurationIndex'> & {
   readonly generation: number
-}
-
-/** Frames that repair a whole hole, or its first entries up to a log position. */
-export interface PatchFrames {
-  readonly frames: readonly Frame[]
-  readonly upTo: LogPosition | undefined
 }
 
 type Located = Awaited<ReturnType<SegmentReader['locate']>>
@@ -232,17 +225,17 @@ export class LogRepair implements LogParts {
    * @returns true: the patch is durable and will be read from now on; false: the frames fill no hole; null: the store
    *   is halted or closing
    */
-  async patch(task: FlushTask, { frames, upTo }: PatchFrames, content: PatchContent): Promise<boolean | null> {
-    const first = frames[0]?.header.index
-    const hole = this.holes.find(({ before }) => before.index + 1 === first)
-    if (hole === undefined || !fillsHole(this.#group, hole, frames, upTo)) return false
+  async patch(task: FlushTask, repair: PatchFrames, content: PatchContent): Promise<boolean | null> {
+    const range = repairedRange(this.#group, this.holes, repair)
+    if (range === undefined) return false
+    const { before, last } = range
     const { disk, random, faults } = this.#context
     const salt = new Uint8Array(SALT_BYTES)
     random(salt)
-    const name = { first: hole.before.index + 1, last: frames.at(-1)!.header.index }
+    const name = { first: before.index + 1, last: last.index }
     const path = `${this.#folder}/${patchFileName(name)}`
     const owner = { group: this.#group, generation: content.generation, salt }
-    const buffers = encodePatch(owner, { ...content, frames, before: hole.before })
+    const buffers = encodePatch(owner, { ...content, frames: repair.frames, before })
     if (!(await this.#makeDurable(task, path, buffers))) return null
     // Windows does not replace a file that is open.
     await this.#context.reader.forgetFile(path)

@@ -5,7 +5,9 @@
  * is halted or closing, and the state of this object no longer matters. Invariant: a recovery would find at least
  * everything up to `end`.
  */
+
 import { type Frame, FrameKind } from '@millrace/record'
+import type { PatchFrames } from '../contract/frame-sequence.ts'
 import type { Ballot, BaseRecord, LogPosition } from '../contract/log-store.ts'
 import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
@@ -16,7 +18,7 @@ import { decodeSegmentHeader, encodeSegmentHeader, type SegmentPredecessor } fro
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import { NO_GAPS, nameOf, ownerOf, type Segment, segmentOf, segmentPath } from '../segments/segment.ts'
 import { SegmentIndex } from '../segments/segment-index.ts'
-import { LogRepair, type PatchFrames } from './log-repair.ts'
+import { LogRepair } from './log-repair.ts'
 import type { LogState } from './log-state.ts'
 import { createSegmentFile } from './new-segment.ts'
 import { discardSegment } from './segment-trash.ts'
@@ -142,15 +144,11 @@ export class LogWriter {
    * Writes frames that repair a hole.
    * @returns true if durable, false if they fill no hole, null if the store is halted or closing
    */
-  async patch({ frames, upTo }: PatchFrames, ballot: Ballot, commit: number): Promise<boolean | null> {
+  async patch(patch: PatchFrames, ballot: Ballot, commit: number): Promise<boolean | null> {
     const generation = Math.max(1, this.#generation)
-    const configurations = frames.filter(frame => frame.header.kind === FrameKind.configuration)
+    const configurations = patch.frames.filter(frame => frame.header.kind === FrameKind.configuration)
     const configurationIndex = configurations.at(-1)?.header.index ?? 0
-    const patched = await this.repair.patch(
-      this.#task,
-      { frames, upTo },
-      { ballot, commit, configurationIndex, generation },
-    )
+    const patched = await this.repair.patch(this.#task, patch, { ballot, commit, configurationIndex, generation })
     if (patched !== true) return patched
     const known = this.#configurations.filter(
       ({ header }) => !configurations.some(c => c.header.index === header.index),

@@ -11,10 +11,6 @@ export interface FramesAbove {
   readonly holes: readonly Hole[]
 }
 
-export function holeAt(holes: readonly Hole[], index: number): Hole | undefined {
-  return holes.find(({ before, last }) => before.index < index && index <= last.index)
-}
-
 /**
  * Finds the hole that contains both entry `index` and the next one. The log position between those entries is then
  * unknown.
@@ -47,4 +43,13 @@ export function withHole<State extends FramesAbove>(state: State, first: number,
 /** The damaged ranges that remain when the log is reduced to (base, end]. */
 export function holesWithin(holes: readonly Hole[], base: number, end: number): readonly Hole[] {
   return holes.filter(({ before, last }) => last.index > base && before.index < end)
+}
+
+/** The damaged ranges that remain of a hole after a repair, which lies wholly inside or outside it. */
+export function holesAround(hole: Hole, repaired: Hole): readonly Hole[] {
+  if (repaired.last.index <= hole.before.index || hole.last.index <= repaired.before.index) return [hole]
+  return [
+    { before: hole.before, last: repaired.before },
+    { before: repaired.last, last: hole.last },
+  ].filter(({ before, last }) => before.index < last.index)
 }

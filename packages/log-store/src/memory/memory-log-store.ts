@@ -6,7 +6,7 @@
  */
 import { type Frame, firstWhere, nextOffsetAfter } from '@millrace/record'
 import { setImmediate } from '@millrace/record/real-timers'
-import { assertJoined, fillsHole, positionAfter } from '../contract/frame-sequence.ts'
+import { assertJoined, holeAt, positionAfter, repairedRange } from '../contract/frame-sequence.ts'
 import { LogDamaged, LogError } from '../contract/log-error.ts'
 import type {
   BaseRecord,
@@ -21,7 +21,7 @@ import type {
   SegmentExtent,
   WriteDone,
 } from '../contract/log-store.ts'
-import { holeAcross, holeAt, holesWithin, withHole } from './memory-holes.ts'
+import { holeAcross, holesAround, holesWithin, withHole } from './memory-holes.ts'
 import { extentsOfFrames } from './memory-segments.ts'
 import { endOf, recoveredFrom, type StoredGroup } from './memory-state.ts'
 
@@ -331,17 +331,15 @@ class MemoryGroupLog implements GroupLog {
     return new Promise(resolve => this.#enqueue({ bytes: 0, after, done: resolve }))
   }
 
-  async patch(frames: readonly Frame[], upTo?: LogPosition): Promise<boolean> {
+  async patch(frames: readonly Frame[], upTo?: LogPosition, after?: LogPosition): Promise<boolean> {
     this.#assertOpen()
     await this.idle()
     const before = this.#next
-    const first = frames[0]?.header.index
-    const hole = before.holes.find(each => each.before.index + 1 === first)
-    if (hole === undefined || !fillsHole(this.group, hole, frames, upTo)) return false
+    const range = repairedRange(this.group, before.holes, { frames, upTo, after })
+    if (range === undefined) return false
     const patched = before.frames.slice(0, before.count)
     for (const frame of frames) patched[frame.header.index - before.base.index - 1] = frame
-    const rest = upTo === undefined || upTo.index === hole.last.index ? [] : [{ before: upTo, last: hole.last }]
-    const holes = before.holes.flatMap(each => (each === hole ? rest : [each]))
+    const holes = before.holes.flatMap(hole => holesAround(hole, range))
     return new Promise(resolve =>
       this.#enqueue({ bytes: 0, after: { ...before, frames: patched, holes }, done: () => resolve(true) }),
     )

@@ -1,8 +1,8 @@
 /** The state of one Raft group in `MemoryLogStore`, and what a recovery would report about it. Pure functions. */
+
 import { type Frame, FrameKind } from '@millrace/record'
-import { extendTerms, positionAfter } from '../contract/frame-sequence.ts'
+import { extendTerms, holeAt, positionAfter } from '../contract/frame-sequence.ts'
 import type { Ballot, BaseRecord, Hole, LogPosition, RecoveredLog, StoredTermRun } from '../contract/log-store.ts'
-import { holeAt } from './memory-holes.ts'
 
 /** The durable state of one Raft group. */
 export interface StoredGroup {

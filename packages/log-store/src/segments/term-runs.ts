@@ -37,6 +37,7 @@ export class TermRuns {
   }
 
   addPatch({ source }: Patch): void {
+    this.add(source.header.base.index, source.header.base.term)
     for (const entry of source.index?.entries ?? []) if (entry.index <= source.limit) this.add(entry.index, entry.term)
   }
 

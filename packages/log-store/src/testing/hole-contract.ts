@@ -182,6 +182,30 @@ export function testHoles({ test, expect }: ContractRunner, makePlace: () => Pro
     expect(ranges(third!)).toEqual([])
   })
 
+  test('a patch inside a hole splits it, and the terms at the new ends survive a restart', async () => {
+    const { place, log, frames } = await withHole([4, 5, 6, 7, 8], true)
+    expect(await log.patch(frames.slice(5, 6), positionAfter(frames[5]!), positionAfter(frames[4]!))).toBe(true)
+    const [again] = (await place.crash()).groups()
+    await reading(again!, 4)
+    expect(ranges(again!)).toEqual([
+      [3, 6],
+      [7, 8],
+    ])
+    expect(again!.recovered.terms.at(-1)).toEqual({ first: 6, term: 2 })
+    expect(await again!.patch(frames.slice(2, 5))).toBe(true)
+    expect(await again!.patch(frames.slice(6, 7))).toBe(true)
+    expect(await readAll(again!)).toEqual(frames.map(frame => frame.bytes))
+  })
+
+  test('a partial patch that contradicts either end of the hole is refused', async () => {
+    const { log, frames } = await withHole([4, 5, 6, 7], true)
+    for (const index of [3, 6]) {
+      const before = { ...positionAfter(frames[index - 2]!), chain: 5 }
+      const other = new TestLog(GROUP, before).next({ term: 2 })
+      expect(await log.patch([other], positionAfter(other), before)).toBe(false)
+    }
+  })
+
   test('replaces entries from the first of a hole on, but not from inside it', async () => {
     const { place, log, frames } = await withHole([5, 6])
     const [first] = log.holes

@@ -183,6 +183,20 @@ describe('a follower with a hole in its log', () => {
     expect(answers(replica, append(6, 3))).toMatchObject([{ rejected: true, hintIndex: 5, hintTerm: 2 }])
   })
 
+  it('knows the term at the new end of a hole whose last entries are filled, and accepts appends after it', () => {
+    const replica = withHole({ first: 4, last: 7 })
+    replica.step({
+      type: 'holeFilled',
+      first: 6,
+      last: 7,
+      prevTerm: 2,
+      terms: [{ first: 6, term: 3 }],
+      configurations: [],
+    })
+    expect(terms(replica)).toEqual([1, 1, undefined, 2, 3, 3, 4, 4])
+    expect(answers(replica, append(5, 2))).toMatchObject([{ rejected: false, index: 5 }])
+  })
+
   it('ignores the filling of a hole that was replaced meanwhile', () => {
     const replica = withHole({ first: 4, last: 7 })
     answers(replica, append(3, 1, entries(4, 5, 5)))

@@ -131,11 +131,12 @@ export function retryApplyFetch<P>(s: GroupState<P>): void {
 
 /** Storage can read entries of a hole again, so their terms and configurations are known now. */
 export function handleHoleFilled<P>(s: GroupState<P>, input: Extract<Input<P>, { type: 'holeFilled' }>): void {
-  const { first, last, terms, configurations } = input
+  const { first, last, terms, prevTerm, configurations } = input
   const { log } = s
   // Ignore the repair if other entries or a snapshot have replaced the range.
   if (!log.holes.concern(first, last)) return
   log.filled(first, last, terms)
+  if (prevTerm !== undefined) log.termFound(first - 1, prevTerm)
   for (const entry of configurations) {
     if (entry.index > s.apply.applied) log.rememberConfig(entry.index)
     else applyConfigEntry(s, entry)

@@ -44,7 +44,7 @@ export type Input<P = unknown> =
   /** Reports all ranges that storage cannot read, sorted and disjoint. Sent when new damage is found. */
   | { readonly type: 'holesFound'; readonly holes: readonly HoleRange[] }
   /**
-   * The entries [first, last], which are all or the first entries of a hole, can be read again. `terms` covers them;
+   * The entries [first, last], which are a hole or a part of one, can be read again. `terms` covers them;
    * `configurations` are the configuration entries among them, in order.
    */
   | {
@@ -52,6 +52,8 @@ export type Input<P = unknown> =
       readonly first: LogIndex
       readonly last: LogIndex
       readonly terms: readonly TermRun[]
+      /** Term of the entry before the repaired ones. Required if that entry stays unreadable. */
+      readonly prevTerm?: Term
       readonly configurations: readonly Entry<P>[]
     }
   /** The state of the state machine is unusable until `stateRestored`. A leader or a candidate becomes a follower. */

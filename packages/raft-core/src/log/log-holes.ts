@@ -47,6 +47,10 @@ export class LogHoles {
     return found && { first: found.first, last: found.last + 1 }
   }
 
+  termKnownAt(index: LogIndex): void {
+    this.#unknownTerms = this.#unknownTerms.flatMap(range => without(range, index, index))
+  }
+
   /** Whether an entry at or below `index` may be a configuration that this replica has not read. */
   hidesConfiguration(index: LogIndex): boolean {
     return this.#unread.some(({ first }) => first <= index)

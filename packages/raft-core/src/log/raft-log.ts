@@ -129,6 +129,13 @@ export class RaftLog<P> {
     this.holes.filled(first, last)
   }
 
+  /** Records the term of an unreadable entry, which a repair has made the last of its hole. */
+  termFound(index: LogIndex, term: Term): void {
+    if (this.holes.hidingTerm(index) === undefined) return
+    this.terms.replace(index, index, [{ first: index, term }])
+    this.holes.termKnownAt(index)
+  }
+
   /** Adds a configuration entry that may not be in force yet. */
   rememberConfig(index: LogIndex): void {
     if (this.configIndexes.includes(index)) return

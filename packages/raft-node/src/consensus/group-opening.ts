@@ -12,8 +12,8 @@ import {
   type GroupLog,
   LogDamaged,
   type LogPosition,
-  positionAfter,
   type RecoveredLog,
+  readPosition,
 } from '@millrace/log-store'
 import type { Entry, InitialHole, InitialState, Input, LogIndex, Term } from '@millrace/raft-core'
 import { type Frame, framePayload } from '@millrace/record'
@@ -159,7 +159,7 @@ async function readTail(log: GroupLog, commit: LogIndex): Promise<{ tail: LogTai
   const { base, last } = log.recovered
   if (last.index === base.index) return { tail: new LogTail(log.group, base), entries: [] }
   if (commit === last.index) return { tail: new LogTail(log.group, last), entries: [] }
-  const tail = new LogTail(log.group, commit === base.index ? base : await positionBelow(log, commit))
+  const tail = new LogTail(log.group, await positionBelow(log, commit))
   let frames: Frame[] = []
   while (tail.lastIndex < last.index) {
     const read = await readable(log, tail.lastIndex + 1, last.index + 1)
@@ -176,10 +176,12 @@ async function readTail(log: GroupLog, commit: LogIndex): Promise<{ tail: LogTai
 
 /** The position after the last entry at or below `index` whose position is known. */
 async function positionBelow(log: GroupLog, index: LogIndex): Promise<LogPosition> {
-  const read = await readable(log, index, index + 1)
-  if (!(read instanceof LogDamaged)) return positionAfter(read[0]!)
-  const { before, last } = read.hole
-  return last.index === index ? last : before
+  try {
+    return await readPosition(log, index)
+  } catch (error) {
+    if (!(error instanceof LogDamaged)) throw error
+    return error.hole.before
+  }
 }
 
 async function readable(log: GroupLog, from: LogIndex, to: LogIndex): Promise<readonly Frame[] | LogDamaged> {

@@ -90,7 +90,6 @@ async function findRange(
 }
 
 function abandons({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
-  // The abandoned range must end at the same index and offset as the blocking entries, or the operator accepted the
-  // loss of different records.
-  return first <= before.index + 1 && last === end.index && nextOffset === end.nextOffset
+  // A repair may have shortened the hole since the operator accepted the loss of its entries.
+  return first <= before.index + 1 && last >= end.index && nextOffset >= end.nextOffset
 }

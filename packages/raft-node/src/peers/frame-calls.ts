@@ -1,4 +1,5 @@
 /** The RPC that fetches locally damaged entries from another replica: requests, responses and limits. */
+import type { LogPosition } from '@millrace/log-store'
 import type { LogIndex, ReplicaId, Term } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 
@@ -17,15 +18,29 @@ export interface FrameRequest {
 }
 
 /**
+ * The end of a frame request that asks for the first committed entries which the peer can read, up to `index`. Term 0
+ * matches no entry, so every version of the peer sends only entries that it has committed.
+ */
+export function committedUpTo(index: LogIndex): FrameRequest['last'] {
+  return { index, term: 0, chain: 0 }
+}
+
+/**
  * The response to a request for frames. `busy`: too many requests. `absent`: the peer does not have the entries yet, or
  * has trimmed them. `damaged`: the peer cannot read them either. `differs`: the peer has a different entry at the last
- * index.
+ * index, or has not committed the entries that were requested as committed.
  */
 export type FrameAnswer =
-  /**
-   * At least one frame, contiguous from the first requested index. Headers are verified; payloads are verified before
-   * they are stored.
-   */
-  { readonly status: 'frames'; readonly frames: readonly Frame[] } | { readonly status: FrameRefusal }
+  | {
+      readonly status: 'frames'
+      /** At least one frame, in log order. Headers are verified; payloads are verified before they are stored. */
+      readonly frames: readonly Frame[]
+      /**
+       * The log position before the frames, in response to {@link committedUpTo}. Older peers omit it. Without it, the
+       * frames begin at the first requested index.
+       */
+      readonly before?: LogPosition
+    }
+  | { readonly status: FrameRefusal }
 
 export type FrameRefusal = 'busy' | 'absent' | 'damaged' | 'differs'

@@ -181,6 +181,7 @@ test('each replica is asked again, and one that may still have the entries is na
   const hole = { before: { ...position, index: 7, nextOffset: 10 }, last: { ...position, index: 9, nextOffset: 14 } }
   const asked: number[] = []
   let frames: FrameAnswer['status'] = 'damaged'
+  let uncommitted: FrameAnswer['status'] = 'damaged'
   let state: StateAnswer = 'behind'
   let leads = true
   const abandonment = new DamageAbandonment({
@@ -195,9 +196,9 @@ test('each replica is asked again, and one that may still have the entries is na
     propose: () => 'not in this test',
     skip: () => undefined,
     peers: () => [2, 3].map(node => ({ node, replica: 10 + node })),
-    requestFrames: async ({ node }) => {
+    requestFrames: async ({ node }, _first, { term }) => {
       asked.push(node)
-      return frames
+      return term === 0 ? frames : uncommitted
     },
     requestState: async () => state,
   })
@@ -206,8 +207,12 @@ test('each replica is asked again, and one that may still have the entries is na
   expect([await abandonment.examine([2]), asked.splice(0)]).toEqual([range, [3]])
   for (const has of ['frames', 'busy'] as const) {
     frames = has
-    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 may have the entries')
+    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 may have some of the entries')
   }
+  frames = 'differs'
+  await expect(abandonment.examine([])).rejects.toThrow('node 2 may have some of the entries')
+  uncommitted = 'differs'
+  expect(await abandonment.examine([])).toEqual(range)
   frames = 'absent'
   state = 'coming'
   await expect(abandonment.abandon([2])).rejects.toThrow(

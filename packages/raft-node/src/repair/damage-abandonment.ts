@@ -11,7 +11,7 @@ import { MillraceError } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import type { GivenUp } from '../group/group-handle.ts'
 import { encodeLostRange, findLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
-import type { FrameAnswer } from '../peers/frame-calls.ts'
+import { committedUpTo, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 
 /** Polling interval while waiting for the abandonment to commit and take effect. */
@@ -35,7 +35,11 @@ export interface DamageAbandonmentOptions {
   /** Whether the current configuration may be in an unreadable log range. */
   readonly hidesConfiguration: () => boolean
   readonly peers: () => readonly PeerReplica[]
-  readonly requestFrames: (peer: PeerReplica, obstacle: Obstacle) => Promise<FrameAnswer['status']>
+  readonly requestFrames: (
+    peer: PeerReplica,
+    first: LogIndex,
+    last: FrameRequest['last'],
+  ) => Promise<FrameAnswer['status']>
   readonly requestState: (peer: PeerReplica, least: LogIndex) => Promise<StateAnswer>
   /**
    * Proposes a `lostRange` entry.
@@ -49,8 +53,8 @@ export interface DamageAbandonmentOptions {
 export class DamageAbandonment {
   readonly #options: DamageAbandonmentOptions
   #searching = false
-  /** Search progress: no entry up to `to` abandons the blocking range that starts at `first`. */
-  #searched = { first: 0, to: 0 }
+  /** Search progress: no entry up to `to` abandons the blocking range [first, last]. */
+  #searched = { first: 0, last: 0, to: 0 }
 
   constructor(options: DamageAbandonmentOptions) {
     this.#options = options
@@ -64,12 +68,13 @@ export class DamageAbandonment {
     this.#searching = true
     try {
       const to = Math.min(commit(), log.durable.index)
-      const first = obstacle.before.index + 1
-      const from = this.#searched.first === first ? this.#searched.to + 1 : obstacle.last.index + 1
+      const [first, last] = [obstacle.before.index + 1, obstacle.last.index]
+      const isContinued = this.#searched.first === first && this.#searched.last === last
+      const from = (isContinued ? this.#searched.to : last) + 1
       const found = await findLostRange(log, obstacle, from, to)
-      this.#searched = { first, to: found === undefined ? Math.max(to, from - 1) : found.header.index - 1 }
+      this.#searched = { first, last, to: found === undefined ? Math.max(to, from - 1) : found.header.index - 1 }
       // During the search, the blocking entries may have been repaired or covered by a peer's state.
-      const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
+      const isSame = obstacleNow()?.last.index === last && applied() === obstacle.before.index
       if (found !== undefined && isSame) skip(obstacle, found.header.index)
     } finally {
       this.#searching = false
@@ -138,14 +143,23 @@ export class DamageAbandonment {
     return undefined
   }
 
+  async #mayHaveAny(peer: PeerReplica, { before, last }: Obstacle): Promise<boolean> {
+    const { requestFrames } = this.#options
+    const committed = await requestFrames(peer, before.index + 1, committedUpTo(last.index))
+    if (committed !== 'differs') return committed === 'frames' || committed === 'busy'
+    // The peer has uncommitted entries in the damaged range. They count unless its log diverges or ends there.
+    const uncommitted = await requestFrames(peer, before.index + 1, last)
+    return uncommitted !== 'differs' && uncommitted !== 'absent'
+  }
+
   async #ask(peer: PeerReplica, obstacle: Obstacle, appliedBefore: LogIndex): Promise<void> {
     const refuse = (why: string): never => {
       throw new MillraceError('REPLICA_BEHIND', `nothing was given up: node ${peer.node} ${why}`)
     }
     try {
       const isHole = obstacle.reason === undefined
-      const frames = isHole ? await this.#options.requestFrames(peer, obstacle) : undefined
-      if (frames === 'frames' || frames === 'busy') refuse('may have the entries, which will be fetched from it')
+      if (isHole && (await this.#mayHaveAny(peer, obstacle)))
+        refuse('may have some of the entries, which will be fetched from it; try again')
       if (obstacle.last.index <= appliedBefore) return
       const state = await this.#options.requestState(peer, obstacle.last.index)
       if (state === 'coming') refuse('has a state that covers the entries, which will be fetched')

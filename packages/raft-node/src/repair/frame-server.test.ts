@@ -1,11 +1,11 @@
-import type { GroupLog } from '@millrace/log-store'
+import { type GroupLog, positionAfter } from '@millrace/log-store'
 import { MemoryLogStore } from '@millrace/log-store/memory'
 import { type Frame, FrameKind, sealFrame } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { plainBody } from '../group/entry-frame.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import { ReplicaPlacements } from '../group/replica-placements.ts'
-import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
+import { committedUpTo, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
 import { configurationOf } from '../testing/test-cluster.ts'
 import { type FrameHolder, FrameServer } from './frame-server.ts'
 
@@ -39,9 +39,9 @@ async function served(over: Partial<FrameHolder> = {}): Promise<Served> {
     halted: undefined,
     places,
     storedLog,
-    status: () => ({ commit: 11 }),
+    stepper: { storedCommit: 11 },
     repair: {
-      repairIfNeeded: () => {
+      repairNewDamage: () => {
         looks += 1
       },
     },
@@ -95,6 +95,20 @@ test('answers damaged if it cannot read the entries either, and begins its own r
   expect(await ask({ first: 6 })).toEqual({ status: 'damaged' })
   expect(holder.looks).toBe(1)
   expect(await ask()).toMatchObject({ status: 'frames', frames: { length: 1 } })
+})
+
+test('a request for committed entries skips trimmed and damaged ones, and stops at the commit index', async () => {
+  const { ask, frames, store, holder } = await served()
+  await holder.storedLog.trimPrefix({ ...holder.storedLog.base, ...positionAfter(frames[3]!) })
+  store.damage(GROUP, 8, 9)
+  const last = committedUpTo(15)
+  expect(await ask({ first: 3, last })).toMatchObject({ frames: frames.slice(4, 6), before: positionAfter(frames[3]!) })
+  expect(await ask({ first: 8, last })).toMatchObject({
+    frames: frames.slice(8, 10),
+    before: positionAfter(frames[7]!),
+  })
+  expect(await ask({ first: 12, last })).toEqual({ status: 'differs' })
+  expect(await ask({ first: 8, last: committedUpTo(9) })).toEqual({ status: 'absent' })
 })
 
 test('answers only replicas of the group on their own nodes, and only requests for its own replica', async () => {

@@ -5,7 +5,7 @@
  * the requester's hole ends. Other entries could belong to a history that is about to be replaced. Concurrency is
  * limited; excess requests get the response `busy`.
  */
-import { type GroupLog, LogDamaged, LogError } from '@millrace/log-store'
+import { type GroupLog, LogDamaged, LogError, readPosition } from '@millrace/log-store'
 import type { ReplicaPlacements } from '../group/replica-placements.ts'
 import { FETCH_CHUNK_BYTES_MAX, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
 import type { RepairTraffic } from './repair-budget.ts'
@@ -20,8 +20,8 @@ export interface FrameHolder {
   readonly places: Pick<ReplicaPlacements, 'admits'>
   /** The raw log, whose reads fail immediately on damage. Two replicas that waited for repairs could deadlock. */
   readonly storedLog: GroupLog
-  readonly repair: { repairIfNeeded(): void }
-  status(): { readonly commit: number }
+  readonly repair: { repairNewDamage(): void }
+  readonly stepper: { readonly storedCommit: number }
 }
 
 export class FrameServer {
@@ -41,27 +41,44 @@ export class FrameServer {
     if (this.#reading >= FRAME_READS_MAX) return { status: 'busy' }
     this.#reading += 1
     try {
-      const answer = await read(replica, request)
+      const read = request.last.term === 0 ? readCommitted : readUpToEntry
+      const answer = await read(replica, { ...request, bytesMax: Math.min(request.bytesMax, FETCH_CHUNK_BYTES_MAX) })
       if (answer.status === 'frames') this.#traffic.framesServed += answer.frames.length
       return answer
     } catch (error) {
-      if (error instanceof LogDamaged) replica.repair.repairIfNeeded()
       if (error instanceof LogError) return { status: error.code === 'DAMAGED' ? 'damaged' : 'absent' }
       throw error
     } finally {
       this.#reading -= 1
+      replica.repair.repairNewDamage()
     }
   }
 }
 
-async function read(replica: FrameHolder, { first, last, bytesMax }: FrameRequest): Promise<FrameAnswer> {
+async function readUpToEntry(replica: FrameHolder, { first, last, bytesMax }: FrameRequest): Promise<FrameAnswer> {
   const { storedLog: log } = replica
   if (first <= log.base.index || last.index > log.durable.index || first > last.index) return { status: 'absent' }
-  if (last.index > replica.status().commit) {
-    const [end] = await log.read(last.index, last.index + 1, 1)
-    const { term, chain } = end!.header
+  if (last.index > replica.stepper.storedCommit) {
+    const { term, chain } = await readPosition(log, last.index)
     if (term !== last.term || chain !== last.chain) return { status: 'differs' }
   }
-  const frames = await log.read(first, last.index + 1, Math.min(bytesMax, FETCH_CHUNK_BYTES_MAX))
-  return { status: 'frames', frames }
+  return { status: 'frames', frames: await log.read(first, last.index + 1, bytesMax) }
+}
+
+/** Reads the first committed entries of the requested range, skipping those that are trimmed or damaged locally. */
+async function readCommitted(replica: FrameHolder, { first, last, bytesMax }: FrameRequest): Promise<FrameAnswer> {
+  const { storedLog: log, stepper } = replica
+  const stored = Math.min(last.index, log.durable.index)
+  const committed = Math.min(stored, stepper.storedCommit)
+  let from = Math.max(first, log.base.index + 1)
+  while (from <= committed) {
+    try {
+      const frames = await log.read(from, committed + 1, bytesMax)
+      return { status: 'frames', frames, before: await readPosition(log, from - 1) }
+    } catch (error) {
+      if (!(error instanceof LogDamaged)) throw error
+      from = error.hole.last.index + 1
+    }
+  }
+  return { status: from <= stored ? 'differs' : 'absent' }
 }

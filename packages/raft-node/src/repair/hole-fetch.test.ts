@@ -6,7 +6,7 @@ import { plainBody } from '../group/entry-frame.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import { configurationOf } from '../testing/test-cluster.ts'
-import { fetchCommittedPart, fetchHole, type HoleFetchOptions, type HoleSource } from './hole-fetch.ts'
+import { fetchCommittedParts, fetchHole, type HoleFetchOptions, type HoleSource } from './hole-fetch.ts'
 
 const GROUP = 7
 const PAYLOAD_BYTES = 1_000
@@ -56,7 +56,7 @@ function peerWith(frames: readonly Frame[], answer?: (question: number) => Frame
       const from = frames.findIndex(({ header }) => header.index === first)
       const count = Math.max(1, Math.floor(bytesMax / frames[0]!.bytes.length))
       const sent = frames.slice(from, from + count).filter(({ header }) => header.index <= last.index)
-      return { status: 'frames', frames: sent }
+      return { status: 'frames', frames: sent, ...(last.term === 0 && { before: positionAfter(frames[from - 1]!) }) }
     },
   }
 }
@@ -120,13 +120,19 @@ describe('a hole', () => {
   test.each([
     [10, 11],
     [20, 21],
-    [30, 11],
   ])('whose end the leader lacks, committed up to %i, begins at %i afterwards', async (commit, first) => {
     const { log, frames } = await damagedLog()
     const leader = peerWith([...frames.slice(0, 19), ...framesAfter(positionAfter(frames[18]!), 20, 99, 3)])
     const source: HoleSource = { ask: request => leader.ask({ ...request, bytesMax: 4 * PAYLOAD_BYTES }) }
-    await fetchCommittedPart({ log, source, patched: () => undefined }, log.holes[0]!, commit)
+    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, commit)
     expect(ranges(log)).toEqual([[first, 30]])
+  })
+
+  test('is not partly filled by an older peer, whose stored entries may trail its commit index', async () => {
+    const { log, frames } = await damagedLog()
+    const source = peerWith(frames, () => ({ status: 'frames', frames: frames.slice(9, 12) }))
+    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, 41)
+    expect(ranges(log)).toEqual([[11, 30]])
   })
 
   test('is not touched by frames that do not join its start', async () => {

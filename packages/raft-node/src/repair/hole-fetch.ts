@@ -5,10 +5,23 @@
  * memory at a time. For a long hole, a first pass verifies the chain and notes where the parts end, without keeping
  * frames. A second pass fetches and patches each part, up to its verified end position.
  */
-import { frameMisfit, type GroupLog, type Hole, type LogPosition, positionAfter } from '@millrace/log-store'
+import {
+  frameMisfit,
+  type GroupLog,
+  type Hole,
+  isSamePosition,
+  type LogPosition,
+  positionAfter,
+} from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
-import { FETCH_CHUNK_BYTES_MAX, type FrameAnswer, type FrameRefusal, type FrameRequest } from '../peers/frame-calls.ts'
+import {
+  committedUpTo,
+  FETCH_CHUNK_BYTES_MAX,
+  type FrameAnswer,
+  type FrameRefusal,
+  type FrameRequest,
+} from '../peers/frame-calls.ts'
 
 /** Maximum repair bytes held in memory. A longer damaged range is repaired in parts. */
 const REPAIR_PART_BYTES_MAX = 16_777_216
@@ -25,7 +38,7 @@ export interface HoleFetchOptions {
   readonly log: GroupLog
   readonly source: HoleSource
   /** Called when repaired entries are durable and readable. */
-  readonly patched: (frames: readonly Frame[]) => void
+  readonly patched: (frames: readonly Frame[], before: LogPosition) => void
   /** Maximum repair bytes held in memory. Default: {@link REPAIR_PART_BYTES_MAX}. */
   readonly partBytesMax?: number
 }
@@ -39,34 +52,31 @@ export type FetchEnd = 'repaired' | 'gone' | FrameRefusal
 export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<FetchEnd> {
   const walk = await follow(options, hole)
   if (typeof walk === 'string') return walk
-  if (walk.ends.length === 1) return (await patch(options, hole, walk.frames, hole.last)) ? 'repaired' : 'gone'
+  if (walk.ends.length === 1) return (await patch(options, hole, walk.frames, hole)) ? 'repaired' : 'gone'
   let { before } = hole
   for (const end of walk.ends) {
     const part = await follow({ ...options, partBytesMax: Number.POSITIVE_INFINITY }, { before, last: end }, hole.last)
     if (typeof part === 'string') return part
-    if (!(await patch(options, hole, part.frames, end))) return 'gone'
+    if (!(await patch(options, hole, part.frames, { before, last: end }))) return 'gone'
     before = end
   }
   return 'repaired'
 }
 
 /**
- * Repairs a hole up to `commit`. The remainder may be uncommitted entries that no peer has, which the leader can
- * replace only afterwards. The source must be the leader: the chain cannot verify these frames, but a leader's log has
- * every committed entry.
+ * Repairs every part of a hole that is committed in both logs and readable on the peer. The checksum chain cannot tie
+ * such a part to the ends of the hole, but committed entries are the same in all logs.
  *
  * @param commit the stored log is committed up to this index
  * @throws the errors of {@link fetchHole}
  */
-export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
-  if (commit >= hole.last.index) return
-  // Ask with term 0, which matches no entry, so that the peer sends frames only if it has committed this index too.
-  const last = { index: commit, term: 0, chain: 0 }
-  for (let at = hole.before; at.index < commit; ) {
+export async function fetchCommittedParts(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
+  const last = committedUpTo(Math.min(commit, hole.last.index))
+  for (let at = hole.before; at.index < last.index; ) {
     const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_CHUNK_BYTES_MAX })
-    if (answer.status !== 'frames' || answer.frames.length === 0) return
+    if (answer.status !== 'frames' || answer.before === undefined || answer.frames.length === 0) return
     at = positionAfter(answer.frames.at(-1)!)
-    if (!(await patch(options, hole, answer.frames, at))) return
+    if (!(await patch(options, hole, answer.frames, { before: answer.before, last: at }))) return
   }
 }
 
@@ -106,22 +116,18 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
       at = positionAfter(frame)
     }
   }
-  return isSame(at, hole.last) ? { frames, ends: [...ends, hole.last] } : 'differs'
+  return isSamePosition(at, hole.last) ? { frames, ends: [...ends, hole.last] } : 'differs'
 }
 
 async function patch(
   { log, patched }: HoleFetchOptions,
   hole: Hole,
   frames: readonly Frame[],
-  upTo: LogPosition,
+  part: Hole,
 ): Promise<boolean> {
   // The frames were verified against the hole's last entry. If that was replaced since, they may not belong to the log.
-  const stillThere = log.holes.some(({ last }) => isSame(last, hole.last))
-  if (!stillThere || !(await log.patch(frames, upTo))) return false
-  patched(frames)
+  const stillThere = log.holes.some(({ last }) => isSamePosition(last, hole.last))
+  if (!stillThere || !(await log.patch(frames, part.last, part.before))) return false
+  patched(frames, part.before)
   return true
-}
-
-function isSame(a: LogPosition, b: LogPosition): boolean {
-  return a.index === b.index && a.term === b.term && a.chain === b.chain && a.nextOffset === b.nextOffset
 }

@@ -112,6 +112,14 @@ export class GroupStepper {
     return this.#storage.commit
   }
 
+  /**
+   * The index up to which the stored entries are committed. It can trail the commit index, because a pending write or
+   * snapshot may be about to replace stored entries.
+   */
+  get storedCommit(): LogIndex {
+    return this.#storage.storedCommit
+  }
+
   /** Offset after the last record of the log, including those that are not durable yet. */
   get nextOffset(): number {
     return this.#tail.nextOffset
@@ -175,7 +183,7 @@ export class GroupStepper {
   }
 
   /** Handles repaired entries: updates the log tail's chains immediately, and informs the core in the next turn. */
-  filled(frames: readonly Frame[]): void {
+  filled(frames: readonly Frame[], prevTerm: Term): void {
     const { inbox, places } = this.#replica
     this.#tail.fill(frames)
     const terms: { first: LogIndex; term: Term }[] = []
@@ -185,7 +193,7 @@ export class GroupStepper {
     }
     for (const frame of changes) places.learn(decodeGroupConfiguration(framePayload(frame)))
     const [first, last] = [frames[0]!.header.index, frames.at(-1)!.header.index]
-    inbox.input({ type: 'holeFilled', first, last, terms, configurations: entriesOfFrames(changes) })
+    inbox.input({ type: 'holeFilled', first, last, terms, prevTerm, configurations: entriesOfFrames(changes) })
   }
 
   /** Delivers the Raft responses of a completed task: to the local core directly, and to peers over the network. */

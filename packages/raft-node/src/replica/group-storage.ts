@@ -40,6 +40,8 @@ export class GroupStorage {
   #term: Term
   #vote: ReplicaId
   #commit: LogIndex
+  /** The commit index of the last completed log write. */
+  #writtenCommit: LogIndex
   #writesOutstanding = 0
   /** Number of term and vote writes in flight. */
   #ballotsOutstanding = 0
@@ -58,6 +60,7 @@ export class GroupStorage {
     this.#term = initial.hardState.term
     this.#vote = initial.hardState.vote
     this.#commit = initial.hardState.commit
+    this.#writtenCommit = this.#commit
   }
 
   /** The last term that the core has output for storage. */
@@ -67,6 +70,10 @@ export class GroupStorage {
 
   get commit(): LogIndex {
     return this.#commit
+  }
+
+  get storedCommit(): LogIndex {
+    return this.idle ? this.#commit : this.#writtenCommit
   }
 
   get idle(): boolean {
@@ -162,6 +169,7 @@ export class GroupStorage {
     const start = (): void => {
       storedLog.write(write, () => {
         this.#writesOutstanding -= 1
+        this.#writtenCommit = write.commit
         if (write.ballot !== undefined) this.#ballotDurable(startedMs)
         credit.release(inboundBytes)
         inbox.release(responses)

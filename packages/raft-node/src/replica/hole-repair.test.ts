@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { type LogStore, openSegmentedLogStore } from '@millrace/log-store'
 import type { MemoryLogStore } from '@millrace/log-store/memory'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { GroupDamage, GroupStatus } from '../group/group-handle.ts'
 import { createGrpcTransport } from '../peers/grpc/grpc-transport.ts'
 import type { Transport } from '../peers/transport.ts'
@@ -376,6 +376,9 @@ test('with the same range damaged on all replicas the group goes on, and reads o
   }
   await c.append('d')
   expect(c.handle(leader)).toMatchObject({ leading: true, term })
+  // A trim exactly to the end of the hole needs none of its entries.
+  expect(await c.handle(leader).trimLog(header.index)).toBe(header.index)
+  expect(c.handle(leader).log.holes).toEqual([])
 })
 
 test('a hole with committed and replaced entries is repaired up to the commit index, and then replaced', async () => {
@@ -394,4 +397,44 @@ test('a hole with committed and replaced entries is repaired up to the commit in
   expect((await c.converged(4)).join()).not.toContain('lost')
   expect(await repaired(c, old)).toMatchObject({ framesRepaired: 2 })
   await expectEqualLogs(c, c.nodeIds)
+})
+
+test.each([
+  { name: 'different ends', holes: ['5-6', '5-12', '5-16'], lost: ['5-6'] },
+  { name: 'different starts', holes: ['4-16', '9-16', '14-16'], lost: ['14-16'] },
+  { name: 'nested ranges', holes: ['4-18', '7-14', '10-11'], lost: ['10-11'] },
+  { name: 'an intact middle', holes: ['4-18', '4-6 15-18', '4-18'], lost: ['4-6', '15-18'] },
+  { name: 'no common entry', holes: ['4-18', '4-10', '11-18'], lost: [] },
+])('overlapping holes with $name shrink to the entries that no replica has', async ({ holes, lost }) => {
+  const { c } = await memoryCluster()
+  for (let i = 0; i < 20; i++) await c.append(`entry ${i}`)
+  await c.converged(20)
+  for (const [node, { store }] of c.up) {
+    for (const range of holes[node - 1]!.split(' ')) {
+      const [first, last] = range.split('-').map(Number)
+      ;(store as MemoryLogStore).damage(GROUP, first!, last!)
+    }
+  }
+  await Promise.all(c.nodeIds.map(node => c.kill(node)))
+  for (const node of c.nodeIds) await c.startNode(node)
+  const left = () => c.nodeIds.map(node => damageOf(c, node)?.holes.map(({ first, last }) => `${first}-${last}`))
+  await until('the holes have shrunk', () => isDeepStrictEqual(left(), [lost, lost, lost]))
+})
+
+test('entries count as committed for a repair only when the write that stores them has completed', async () => {
+  const { c } = await memoryCluster()
+  await c.append('a')
+  await c.converged(1)
+  const leader = await c.leader()
+  const { storedLog, stepper } = (c.handle(c.nodeIds.find(node => node !== leader)!) as RaftGroupHandle).replica
+  const held = vi.spyOn(storedLog, 'write').mockReturnValue()
+  const { index } = (await c.append('b')).header
+  await c.append('c')
+  await until('the follower knows the commit', () => stepper.commit >= index)
+  const whileHeld = stepper.storedCommit
+  const writes = [...held.mock.calls]
+  held.mockRestore()
+  for (const write of writes) storedLog.write(...write)
+  expect(whileHeld).toBeLessThan(index)
+  await until('the writes are complete', () => stepper.storedCommit > index)
 })

@@ -5,13 +5,14 @@
  * backoff, and immediately when a node reconnects. The log is changed only by patches, which restore its original
  * entries.
  */
-import type { GroupLog, LogPosition } from '@millrace/log-store'
+import type { GroupLog, Hole, LogPosition } from '@millrace/log-store'
 import type { HoleRange, LogIndex, ReplicaId } from '@millrace/raft-core'
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupDamage } from '../group/group-handle.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
-import { type FetchEnd, fetchCommittedPart, fetchHole } from '../repair/hole-fetch.ts'
+import type { PeerReplica } from '../repair/damage-abandonment.ts'
+import { type FetchEnd, fetchCommittedParts, fetchHole, type HoleFetchOptions } from '../repair/hole-fetch.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 /** Backoff range between repair attempts, each of which tries all peers. */
@@ -75,6 +76,14 @@ export class HoleRepair {
     if (!this.isNeeded) return
     if (this.#running) this.#wake()
     else this.#begin()
+  }
+
+  /**
+   * Starts or wakes the repair only if the log's holes have changed. Otherwise two damaged replicas would cancel each
+   * other's backoff with every request.
+   */
+  repairNewDamage(): void {
+    if (!areSame(rangesOf(this.#replica.storedLog), this.#holes)) this.repairIfNeeded()
   }
 
   /** Retries the repair immediately if the reconnected node has a replica. */
@@ -141,7 +150,7 @@ export class HoleRepair {
   #updateHoles(): void {
     const holes = rangesOf(this.#replica.storedLog)
     const before = this.#holes
-    if (holes.length === before.length && holes.every((hole, i) => isSame(hole, before[i]!))) return
+    if (areSame(holes, before)) return
     this.#holes = holes
     this.#replica.inbox.input({ type: 'holesFound', holes })
     for (const hole of holes) if (!before.some(known => contains(known, hole))) this.#reportHole(hole)
@@ -174,36 +183,40 @@ export class HoleRepair {
   }
 
   /**
-   * Tries every peer for every unreadable range.
+   * Asks every peer for every hole, and then for the committed parts of the holes that no peer could supply whole.
    * @returns whether any entry was repaired
    */
   async #round(): Promise<boolean> {
     const repairedBefore = this.#framesRepaired
-    for (const { before, last } of this.#replica.storedLog.holes) {
-      for (const { replica, node } of this.#replica.peers) {
-        if (this.#closed) return false
-        const end = await this.#fetch(replica, node, { before, last })
+    const { storedLog, peers, stepper } = this.#replica
+    for (const hole of storedLog.holes) {
+      for (const peer of peers) {
+        const end = await this.#fetch(peer, hole, options => fetchHole(options, hole))
         if (end === 'repaired' || end === 'gone') break
-        this.#refusals.set(replica, end)
+        this.#refusals.set(peer.replica, end)
+      }
+    }
+    for (const peer of peers) {
+      for (const hole of storedLog.holes) {
+        await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, stepper.storedCommit))
       }
     }
     return this.#framesRepaired > repairedBefore
   }
 
-  async #fetch(replica: ReplicaId, node: number, hole: Parameters<typeof fetchHole>[1]): Promise<FetchEnd> {
-    const { storedLog: log, services, stepper } = this.#replica
-    if (!services.isConnected(node)) return 'absent'
-    const source = {
-      ask: (request: Pick<FrameRequest, 'first' | 'last' | 'bytesMax'>) => this.#ask(replica, node, request),
-    }
-    const options = { log, source, patched: (frames: readonly Frame[]) => this.#patched(node, frames) }
+  async #fetch<T>(
+    { replica, node }: PeerReplica,
+    hole: Hole,
+    fetch: (options: HoleFetchOptions) => Promise<T>,
+  ): Promise<T | 'absent'> {
+    const { storedLog: log, services } = this.#replica
+    if (this.#closed || !services.isConnected(node)) return 'absent'
     try {
-      const end = await fetchHole(options, hole)
-      const leaderLacksEnd = node === this.#replica.leaderNode && (end === 'differs' || end === 'absent')
-      // Repair up to the commit index only while no write or snapshot is pending, because the stored entries up to it
-      // may be about to be replaced.
-      if (leaderLacksEnd && stepper.idle) await fetchCommittedPart(options, hole, stepper.commit)
-      return end
+      return await fetch({
+        log,
+        source: { ask: request => this.#ask(replica, node, request) },
+        patched: (frames, before) => this.#patched(node, frames, before),
+      })
     } catch (error) {
       if (!this.#closed) {
         this.#replica.reportOnce('warn', `node ${node} could not supply ${textOf(hole)}: ${String(error)}`)
@@ -229,7 +242,7 @@ export class HoleRepair {
     return { status: 'busy' }
   }
 
-  #patched(node: number, frames: readonly Frame[]): void {
+  #patched(node: number, frames: readonly Frame[], before: LogPosition): void {
     if (this.#closed) return
     const { traffic } = this.#replica.services.repairs
     const [first, last] = [frames[0]!.header.index, frames.at(-1)!.header.index]
@@ -237,7 +250,7 @@ export class HoleRepair {
     this.#lastSource = node
     traffic.framesRepaired += frames.length
     for (const { bytes } of frames) traffic.bytesRepaired += bytes.length
-    this.#replica.stepper.filled(frames)
+    this.#replica.stepper.filled(frames, before.term)
     for (const frame of frames) this.#takeConfiguration(frame)
     this.#updateHoles()
     this.#replica.report('info', `entries ${first} to ${last} are repaired from node ${node}`)
@@ -287,10 +300,10 @@ function contains(outer: HoleRange, inner: HoleRange): boolean {
   return outer.first <= inner.first && inner.last <= outer.last
 }
 
-function isSame(a: HoleRange, b: HoleRange): boolean {
-  return a.first === b.first && a.last === b.last
+function areSame(a: readonly HoleRange[], b: readonly HoleRange[]): boolean {
+  return a.length === b.length && a.every(({ first, last }, i) => first === b[i]!.first && last === b[i]!.last)
 }
 
-function textOf({ before, last }: { readonly before: LogPosition; readonly last: LogPosition }): string {
+function textOf({ before, last }: Hole): string {
   return `entries ${before.index + 1} to ${last.index}`
 }

@@ -102,8 +102,8 @@ export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
     return this.#log.reset(base)
   }
 
-  patch(frames: readonly Frame[], upTo?: LogPosition): Promise<boolean> {
-    return this.#log.patch(frames, upTo)
+  patch(frames: readonly Frame[], upTo?: LogPosition, after?: LogPosition): Promise<boolean> {
+    return this.#log.patch(frames, upTo, after)
   }
 
   /** Retries an operation after each successful repair, since the next attempt may hit further damage. */

@@ -5,7 +5,7 @@
  * Needs no leader: every connected replica is tried in turn. A state is accepted only if it is complete, covers the
  * needed index, is newer than the local one, and does not contradict the local log. The log is never changed.
  */
-import { type GroupLog, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
+import { type GroupLog, LogDamaged, type LogPosition, readPosition, type SnapshotInfo } from '@millrace/log-store'
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
 import type { StateRepair, TransferProgress } from '../group/group-handle.ts'
 import type { IncomingSnapshot, SnapshotAnswer, SnapshotOffer } from '../peers/snapshot-calls.ts'
@@ -266,18 +266,13 @@ async function contradictionTo(log: GroupLog, info: SnapshotInfo): Promise<strin
   return `it ends in another entry ${info.index} (term ${info.term}) than the log here (term ${own.term})`
 }
 
-async function positionAt(
-  log: GroupLog,
-  index: LogIndex,
-): Promise<{ readonly term: number; readonly chain: number } | undefined> {
-  if (index === log.base.index) return log.base
-  if (index < log.base.index || index > log.durable.index) return undefined
+async function positionAt(log: GroupLog, index: LogIndex): Promise<LogPosition | undefined> {
+  if (index < log.base.index || index > Math.max(log.base.index, log.durable.index)) return undefined
   try {
-    const [frame] = await log.read(index, index + 1, 1)
-    return frame?.header
+    return await readPosition(log, index)
   } catch (error) {
     if (!(error instanceof LogDamaged)) throw error
-    return error.hole.last.index === index ? error.hole.last : undefined
+    return undefined
   }
 }
 

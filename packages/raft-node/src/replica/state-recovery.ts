@@ -51,10 +51,10 @@ export class StateRecovery {
       leads: () => leadership.role === 'leader',
       hidesConfiguration: () => stepper.status().hidesConfiguration,
       peers: () => replica.peers,
-      requestFrames: async (peer, { before, last }) => {
-        const { index, term, chain } = last
-        const range = { first: before.index + 1, last: { index, term, chain }, bytesMax: 1 }
+      requestFrames: async (peer, first, { index, term, chain }) => {
+        const range = { first, last: { index, term, chain }, bytesMax: 1 }
         const answer = await services.fetchFrames(peer.node, { group, from: replicaId, to: peer.replica, ...range })
+        if (answer.status === 'frames') replica.repair.repairIfNeeded()
         return answer.status
       },
       requestState: (peer, least) =>

@@ -2,9 +2,9 @@
  * Trims the log of one replica: only entries that its state machine holds durably, and none that a follower still needs after
  * a snapshot that is being sent to it, or has just arrived.
  */
-import { type BaseRecord, type GroupLog, LogDamaged } from '@millrace/log-store'
+import { type BaseRecord, type GroupLog, LogDamaged, readPosition } from '@millrace/log-store'
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
-import { FrameKind, framePayload, nextOffsetAfter } from '@millrace/record'
+import { FrameKind, framePayload } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import { decodeGroupConfiguration, encodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type ConfigurationTrail, configurationAt, type DatedConfiguration } from './configuration-trail.ts'
@@ -158,15 +158,8 @@ export class LogTrimmer {
  */
 export async function baseAt(log: GroupLog, index: LogIndex, inForce: DatedConfiguration): Promise<BaseRecord> {
   if (index === log.base.index) return log.base
-  const [frame] = await log.read(index, index + 1, 1)
-  if (frame === undefined) throw new Error(`the log of group ${log.group} has no entry ${index}`)
-  const { term, chain, timestamp } = frame.header
   return {
-    index,
-    term,
-    chain,
-    timestamp,
-    nextOffset: nextOffsetAfter(frame.header),
+    ...(await readPosition(log, index)),
     voidBelow: 0,
     configuration: encodeGroupConfiguration(inForce.configuration),
     configurationIndex: inForce.index,

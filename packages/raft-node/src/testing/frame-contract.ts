@@ -16,10 +16,12 @@ export function describeFrameQuestions(name: string, open: () => Promise<Transpo
       const last = { index: 2 ** 40 + 9, term: 2 ** 33 + 1, chain: 2 ** 32 - 2 }
       const request = { group: 2 ** 35 + 7, from: 11, to: 12, first: 2 ** 40 + 1, last, bytesMax: 1_048_576 }
       const frames = joinedFrames(7, 5, 3, 400_000)
-      seenByB.frameAnswers.push({ status: 'frames', frames })
+      const before = { ...last, timestamp: 2 ** 41, nextOffset: 2 ** 42 }
+      seenByB.frameAnswers.push({ status: 'frames', frames, before })
       const answer = await a.fetchFrames(2, request)
       expect(seenByB.frameRequests).toEqual([{ fromNode: 1, request }])
       if (answer.status !== 'frames') throw new Error(answer.status)
+      expect(answer.before).toEqual(before)
       expect(answer.frames.map(({ header }) => header.index)).toEqual([5, 6, 7])
       expect(Buffer.concat(answer.frames.map(({ bytes }) => bytes))).toEqual(
         Buffer.concat(frames.map(({ bytes }) => bytes)),

@@ -6,10 +6,10 @@
  * State and point have the same applied index.
  */
 import type { BaseRecord, GroupLog, LogPosition } from '@millrace/log-store'
-import { LogDamaged, LogError } from '@millrace/log-store'
+import { LogDamaged, LogError, readPosition } from '@millrace/log-store'
 import type { AppliedPosition, GroupHandle } from '@millrace/raft-node'
 import type { Frame } from '@millrace/record'
-import { MillraceError, nextOffsetAfter } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import { InvariantError } from '../base/invariant-error.ts'
 import { digestOf } from '../checkpoints/checkpoint-entries.ts'
 import { encodeStateSnapshot } from '../checkpoints/state-snapshot.ts'
@@ -86,12 +86,11 @@ function pointOf({ index, term, chain, timestamp, nextOffset }: LogPosition): Lo
 }
 
 async function positionOf(log: GroupLog, { index, term }: AppliedPosition): Promise<LogPosition> {
-  const [frame] = await log.read(index, index + 1, 1)
-  if (frame === undefined || frame.header.term !== term) {
+  const position = await readPosition(log, index)
+  if (position.term !== term) {
     throw new InvariantError(`group ${log.group}: entry ${index} of term ${term} was applied and is not in the log`)
   }
-  const { chain, timestamp } = frame.header
-  return { index, term, chain, timestamp, nextOffset: nextOffsetAfter(frame.header) }
+  return position
 }
 
 async function* framesOf(log: GroupLog, from: number, end: number, bytesMax: number): AsyncGenerator<readonly Frame[]> {

@@ -81,8 +81,7 @@ const WHAT_A_SKIP_COSTS = [
 ]
 
 const WHAT_IS_LOST = [
-  'No queried replica can read this whole range. Its records were acknowledged; they are lost, even those that some',
-  'replica still has intact.',
+  'No queried replica can read any record of this range. The records were acknowledged, and are lost.',
   'The partition continues after them, with the same offsets. It forgets its producers: each starts a new epoch, and the',
   'outcome of an earlier append that is retried is unknown. Reads of the range get RANGE_DAMAGED, with the offset to resume at.',
 ]

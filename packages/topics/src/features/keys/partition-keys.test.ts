@@ -1,3 +1,4 @@
+import { positionAfter } from '@millrace/log-store'
 import { encodeLostRange } from '@millrace/raft-node'
 import { FrameKind } from '@millrace/record'
 import { describe, expect, test, vi } from 'vitest'
@@ -198,6 +199,19 @@ describe('trouble', () => {
     giveUp(4)
     expect([await at.latest('k1'), await at.history('a')]).toEqual([undefined, ALL_OF_A.toSpliced(1, 1)])
     await at.group.log.patch([at.group.committed[2]!])
+    expect(await at.latest('k1')).toBe(4)
+  })
+
+  test('a partial repair of abandoned records adds them to the index', async () => {
+    const at = await withTenBatches()
+    at.replica.indexKeys(false)
+    at.logStore.damage(5, 4, 5)
+    at.group.append({ kind: FrameKind.lostRange, payload: encodeLostRange({ first: 4, last: 5, nextOffset: 9 }) })
+    at.group.commitFrames(1)
+    at.replica.indexKeys(true)
+    expect(await at.latest('k1')).toBeUndefined()
+    const { log, committed } = at.group
+    await log.patch([committed[2]!], positionAfter(committed[2]!))
     expect(await at.latest('k1')).toBe(4)
   })
 })

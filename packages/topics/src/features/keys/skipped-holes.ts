@@ -22,12 +22,13 @@ export class SkippedHoles {
     this.#partition = partition
   }
 
-  /** Whether a skipped log hole has been repaired, so that the key index lacks records of the log. */
+  /** Whether any part of a skipped log hole has been repaired, so that the key index lacks records of the log. */
   get isAnyRepaired(): boolean {
     const { log } = this.#partition
-    return this.#skipped.some(
-      ({ last }) => last.index > log.base.index && !log.holes.some(hole => hole.last.index === last.index),
-    )
+    return this.#skipped.some(({ before, last }) => {
+      const from = Math.max(before.index, log.base.index)
+      return last.index > from && !log.holes.some(hole => hole.before.index <= from && hole.last.index >= last.index)
+    })
   }
 
   /** Unreadable records count as absent only if an operator has accepted their loss or has removed them. */

@@ -1,7 +1,14 @@
 /** The `FetchFrames` RPC. It is rare, so it uses the generated protobuf codec. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { Client } from '@grpc/grpc-js'
-import { FetchFramesRequestSchema, FetchFramesResponseSchema, FetchFramesStatus as WireStatus } from '@millrace/proto'
+import type { LogPosition } from '@millrace/log-store'
+import {
+  FetchFramesRequestSchema,
+  FetchFramesResponseSchema,
+  type PeerLogPosition,
+  PeerLogPositionSchema,
+  FetchFramesStatus as WireStatus,
+} from '@millrace/proto'
 import type { FrameAnswer, FrameRequest } from '../../frame-calls.ts'
 import { readFrames } from '../../wire/append-codec.ts'
 import { safeNumber } from '../../wire/wire.ts'
@@ -27,8 +34,11 @@ export function decodeFrameRequest(bytes: Uint8Array): FrameRequest {
 }
 
 export function encodeFrameAnswer(answer: FrameAnswer): Buffer {
-  const frames = answer.status === 'frames' ? Buffer.concat(answer.frames.map(({ bytes }) => bytes)) : undefined
-  const response = create(FetchFramesResponseSchema, { status: STATUSES[answer.status], ...(frames && { frames }) })
+  const response = create(FetchFramesResponseSchema, { status: STATUSES[answer.status] })
+  if (answer.status === 'frames') {
+    response.frames = Buffer.concat(answer.frames.map(({ bytes }) => bytes))
+    if (answer.before !== undefined) response.before = encodePosition(answer.before)
+  }
   return Buffer.from(toBinary(FetchFramesResponseSchema, response))
 }
 
@@ -37,11 +47,32 @@ export function encodeFrameAnswer(answer: FrameAnswer): Buffer {
  * @throws Error if the response is malformed
  */
 function decodeFrameAnswer(bytes: Uint8Array): FrameAnswer {
-  const { status, frames } = fromBinary(FetchFramesResponseSchema, bytes)
-  if (status === WireStatus.FRAMES) return { status: 'frames', frames: readFrames(frames) }
+  const { status, frames, before } = fromBinary(FetchFramesResponseSchema, bytes)
+  if (status === WireStatus.FRAMES)
+    return { status: 'frames', frames: readFrames(frames), ...(before && { before: decodePosition(before) }) }
   if (status === WireStatus.BUSY) return { status: 'busy' }
   if (status === WireStatus.DAMAGED) return { status: 'damaged' }
   return { status: status === WireStatus.DIFFERS ? 'differs' : 'absent' }
+}
+
+function encodePosition({ index, term, chain, timestamp, nextOffset }: LogPosition): PeerLogPosition {
+  return create(PeerLogPositionSchema, {
+    index: BigInt(index),
+    term: BigInt(term),
+    chain,
+    timestamp: BigInt(timestamp),
+    nextOffset: BigInt(nextOffset),
+  })
+}
+
+function decodePosition({ index, term, chain, timestamp, nextOffset }: PeerLogPosition): LogPosition {
+  return {
+    index: safeNumber(index),
+    term: safeNumber(term),
+    chain,
+    timestamp: safeNumber(timestamp),
+    nextOffset: safeNumber(nextOffset),
+  }
 }
 
 /** @param hello this node's handshake message for the peer */
