@@ -2,6 +2,7 @@ import { MemoryLogStore, MemorySnapshotStore } from '@millrace/log-store/memory'
 import type { MillraceError } from '@millrace/record'
 import { afterEach, expect, test } from 'vitest'
 import type { Fsm } from './fsm.ts'
+import { joinGroup } from './group/group-founding.ts'
 import { createMemoryNetwork } from './peers/memory-network.ts'
 import { createRaft, type Raft, type RaftObserver } from './raft.ts'
 import { FAST } from './testing/test-cluster.ts'
@@ -203,4 +204,12 @@ test('lease reads are refused with a timing that leaves no room for leases', asy
     'electionTimeoutMinMs of 4 × heartbeatMs',
   )
   await raft.bootstrap({ nodes: [1] })
+})
+
+test('openIfThere opens a replica that was added to the log store after the start', async () => {
+  const { raft, logStore } = await start(4)
+  await joinGroup(logStore, { group: raft.group, replica: 4 })
+  expect(raft.state).toBe('idle')
+  await raft.openIfThere()
+  expect(raft.state).toBe('follower')
 })

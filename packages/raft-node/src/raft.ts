@@ -69,7 +69,7 @@ export async function createRaft(options: RaftOptions): Promise<Raft> {
   const node = await createNode({ ...options, nodeId: options.id })
   const raft = new Raft(options, node)
   try {
-    await raft.openIfExists()
+    await raft.openIfThere()
   } catch (error) {
     await node.shutdown()
     throw error
@@ -126,7 +126,7 @@ export class Raft {
     const { clusterId } = this.#options
     const founding = { clusterId, group: this.group, nodes, leaseReads, ...(addresses && { addresses }) }
     await this.#node.bootstrap(founding, options)
-    await this.openIfExists()
+    await this.openIfThere()
   }
 
   /**
@@ -135,7 +135,7 @@ export class Raft {
    */
   async join(replica: number): Promise<void> {
     await joinGroup(this.#options.logStore, { group: this.group, replica })
-    await this.openIfExists()
+    await this.openIfThere()
   }
 
   /** Proposes a command on the leader and resolves with its result; see {@link applyCommand} for the errors. */
@@ -211,7 +211,7 @@ export class Raft {
   }
 
   /** Opens the replica if the log store holds one. Called by {@link createRaft}. */
-  async openIfExists(): Promise<void> {
+  async openIfThere(): Promise<void> {
     const { logStore, fsm, snapshotStore } = this.#options
     const refused = logStore.refused().find(one => one.group === this.group)
     if (refused !== undefined) throw refused.reason
