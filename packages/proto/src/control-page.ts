@@ -2,7 +2,8 @@
 import type { PartitionOffsets } from './gen/millrace/v1alpha1/log_pb.ts'
 
 /**
- * @param end end offset of the search. An older node ignores the search, and has no control records below this offset
+ * @param end end offset of the search for control records. A node that predates them returns no result, which is read
+ * as "none up to `end`"
  */
 export function controlPage(
   { controlOffsets, controlNext, gapBounds }: PartitionOffsets,

@@ -15,8 +15,9 @@ export interface ErasureStatus {
   /** The replicas that have not purged the key's bytes yet, or whose state is unknown. */
   readonly pending: readonly { readonly partition: number; readonly node: number; readonly reason: string }[]
   /**
-   * Other topics whose logs may hold copies of the erased records, because they sent them as results or with
-   * `appendAll`. '' stands for topics that the caller may not see, and for those of a node that does not answer.
+   * Other topics that forwarded records to this one, as results or with `appendAll`, so that their logs may hold copies
+   * of the erased records. Contains '' if the list may be incomplete: a topic is hidden from the caller, or a node did
+   * not respond.
    */
   readonly copies: readonly string[]
 }

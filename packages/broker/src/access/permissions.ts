@@ -64,8 +64,8 @@ export function isInScope({ topic, prefix, allow }: StreamScope, need: Permissio
 
 function coversStream(topics: string, target: Target): boolean {
   const { topic, group: streams = '' } = grantedNames(topics)
-  // The topic and stream names come from the caller, so they must not be treated as the wildcard that matches any
-  // grant.
+  // `ANY` as a target name matches every grant. These names come from the caller, who must not gain access by sending
+  // it.
   if (target.stream === undefined || target.stream === ANY || target.topic === ANY) return false
   return matches(topic, target.topic) && matches(streams, target.stream)
 }

@@ -31,8 +31,8 @@ export interface ServeHooks {
    */
   readonly onFatal: (error: LogError) => void
   /**
-   * The node was removed from its cluster and started by mistake. Print the message and exit. Default: it is only
-   * logged.
+   * Called if the node finds that it was removed from its cluster. The callback should print the error and exit. By
+   * default the error is only logged.
    */
   readonly onRemoved?: ((error: StartError) => void) | undefined
   /** Ends the wait for other nodes while the cluster is founded or joined. Has no effect once the node serves. */

@@ -29,7 +29,8 @@ export function clusterTarget<Token extends TokenSource = string>(
   access: ClusterAccess<Token> = {},
 ): ClusterTarget<Token> {
   const { tls, token } = access
-  // The SDK rejects TLS files that no connection would use, but environment variables may name them for other clusters.
+  // Pass TLS options to the SDK only if a URL uses https. It rejects unused ones, and environment variables may have
+  // set them for another cluster.
   const isEncrypted = urls.some(url => url.startsWith('https:'))
   return {
     urls,

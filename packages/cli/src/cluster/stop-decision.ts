@@ -39,8 +39,8 @@ export interface StopQuestion {
    */
   readonly earlier?: Commits | undefined
   /**
-   * True if the node will stop even if that is found unsafe. A mere query must not approve stopping the last serving
-   * node.
+   * True if the node is shutting down whatever the verdict; false if the caller only asks whether stopping is safe.
+   * Stopping the last serving node is approved only if true.
    */
   readonly isStopping?: boolean
 }

@@ -134,7 +134,7 @@ function readBenchCommand(context: Context): Command {
       callsInFlight: FILL.callsInFlight,
       durationMs: Number.POSITIVE_INFINITY,
       warmUpMs: 0,
-      // Send at least one full call.
+      // Fill the topic with at least one append call's worth of records, however small `--size` is.
       recordsMax: Math.max(callRecords, Math.floor(flags.size / recordBytes)),
     }
     await withTopic(context, flags, bufferBytes(plan), async bench => {

@@ -17,8 +17,8 @@ interface InitFlags extends SettingFlags {
 }
 
 /**
- * The error for a custom cluster id with only one node listed. Unlike a generated id, a custom id cannot be checked
- * against the node list, and a forgotten list is the most common mistake.
+ * The error for a custom cluster id with only one node listed, which usually means that `cluster.nodes` was forgotten.
+ * A generated id contains a checksum of the node list that catches this; a custom id does not.
  */
 function namedAlone(clusterId: string): CliError {
   const several =

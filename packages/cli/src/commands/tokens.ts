@@ -180,7 +180,8 @@ function revokeCommand(terminal: Terminal): Command {
     if (!namesAccount(name)) return
     await ask(target, listIdentities, {}).then(
       ({ revokedAccounts }) => checkRevoked(terminal, name, revokedAccounts),
-      // Checking the revoked name is optional. It fails, for example, if callers have revoked their own account.
+      // The revocation has succeeded; only the check for a mistyped account name failed, for example because users
+      // revoked their own account.
       (error: unknown) => terminal.note(`the name cannot be checked: ${describeError(error)}`),
     )
   })

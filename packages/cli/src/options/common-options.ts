@@ -56,7 +56,6 @@ export function addClusterOptions(command: Command): Command {
 }
 
 function addToClusterGroup(command: Command, options: readonly Option[]): Command {
-  // Cluster options are usually set through environment variables.
   for (const option of options) command.addOption(option.argParser(text => variableText(text)).helpGroup('Cluster:'))
   return command
 }

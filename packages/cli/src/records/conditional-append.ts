@@ -41,7 +41,8 @@ export async function appendUnderCondition(
     const partition = expected.partition ?? partitionOf(keyHash(Buffer.from(key)), partitions)
     if (partition >= partitions)
       throw new CliError(`--expect: ${topic.name} has partitions 0 to ${partitions - 1}`, EXIT.usage)
-    // Check other partitions here: the node does so only if the target partition has no record of the key.
+    // Fail if the key's newest record is in another partition. The CLI must check this, because the broker looks at
+    // other partitions only if the target has no record of the key.
     const newest = partitions === 1 ? undefined : await newestIfAllowed(topic, key, signal)
     if (newest !== undefined && newest.partition !== partition) {
       const isBare = expected.partition === undefined && expected.offset !== 'none'

@@ -35,7 +35,8 @@ export async function releaseParked({ groups }: Client, terminal: Terminal, rele
   const records = await findParked(groups, terminal, release)
   noteReasons(terminal, records)
   if (dryRun) return records.length
-  // Select by offset, so that exactly the listed records are released. Older nodes ignore all numbers in a reason.
+  // Select by offset, so that exactly the listed records are released. Selecting by failure reason could match more:
+  // older nodes treat reasons that differ only in numbers as equal.
   let released = 0
   for (const [partition, ofPartition] of Map.groupBy(records, record => record.partition)) {
     for (let at = 0; at < ofPartition.length; at += PAGE_SIZE)

@@ -15,7 +15,7 @@ export async function closeLogins(): Promise<string | undefined> {
   const logins = [...commandLogins]
   const problem = logins.find(login => login.problem !== undefined)?.problem
   await Promise.all(logins.map(login => login.close()))
-  // Remove the logins only after they have closed, so that a concurrent caller also waits.
+  // Deregister the logins last, so that a concurrent `closeLogins()` still sees them and does not return early.
   for (const login of logins) commandLogins.delete(login)
   return problem
 }

@@ -19,7 +19,8 @@ export async function toCaller(reason: unknown): Promise<never> {
   const count = (waiting.get(reason) ?? 0) + 1
   waiting.set(reason, count)
   if (count > OWN_MAX) throw reason
-  // Yield until the caller's promise is chained to this function's promise.
+  // Wait two microtasks, until the promise that the application awaits has adopted this one. Only then does V8's async
+  // stack trace reach the application's code.
   await undefined
   await undefined
   const error = count === 1 ? reason : copyOf(reason)

@@ -16,7 +16,7 @@ const PAUSE_MS = 1_000
 /** Interval of the checks for event-loop pauses while a timeout is pending. */
 const HEARTBEAT_MS = 250
 
-/** Total time for which the event loop was paused, beyond `PAUSE_MS` per pause. */
+/** Total event loop stall time, not counting the first `PAUSE_MS` of each stall. */
 let pausedMs = 0
 /** When the event loop was last seen running. */
 let seenAt = 0

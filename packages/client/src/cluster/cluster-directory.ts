@@ -30,8 +30,8 @@ export interface TopicView {
   readonly id: number
   readonly partitions: number
   /**
-   * Number of leading partitions that store scheduled records. 0 if the cluster does not yet support schedules or
-   * record ids.
+   * Scheduled records are stored in partitions 0 to this number minus one. 0 if the cluster does not yet support
+   * schedules or record ids.
    */
   readonly schedulePartitions: number
   /** Whether the topic has a key index, which implies that all nodes support conditions on keys. */

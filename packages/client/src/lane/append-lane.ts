@@ -346,8 +346,8 @@ export class AppendLane {
   }
 
   /**
-   * Once the lane has no batch in flight, keeps a healthy connection, or looks up the leader again, immediately or
-   * after a backoff.
+   * Decides how a drained lane continues. After a first failure it proceeds immediately, with a leader lookup if one
+   * was requested. It backs off if failures repeat or the error calls for a delay.
    */
   #searchIfNeeded(now: number, forgotten: boolean): void {
     const search = this.#searchAfterDrain

@@ -15,8 +15,8 @@ export function checksElsewhere(condition: KeyCondition | undefined, { partition
 }
 
 /**
- * Rejects if the key exists only in other partitions. If it also exists in `partition`, that leader decides: it rejects
- * the records or deduplicates them by id.
+ * Checks an append's condition that its key is absent against the topic's other partitions, and throws if only they
+ * have the key. If the target `partition` has it too, its leader rejects or deduplicates the append.
  *
  * @throws MillraceError EXPECTATION_FAILED; the errors of `fetchLatest`
  */

@@ -172,17 +172,18 @@ export class BatchBuilder {
   }
 
   /**
-   * Whether the batch's timestamps and the given range span at most the largest encodable delta, so that any record can
-   * be removed.
+   * Whether every two timestamps in the batch and the given range differ by an encodable delta. If so, the batch can be
+   * re-encoded without any of its records.
    */
   #fitsTimeDelta(oldest: number, newest: number = oldest): boolean {
     return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_DELTA_MS_MAX
   }
 
   /**
-   * Cancels the waiter's records.
+   * Cancels the waiter's records, unless that could leave a gap between timestamps too large for the batch's delta
+   * encoding.
    *
-   * @returns their indexes; empty if the remaining timestamps might not fit in one record set
+   * @returns the indexes of the cancelled records
    */
   drop(waiter: AppendWaiter): readonly number[] {
     if (!this.#fitsTimeDelta(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []

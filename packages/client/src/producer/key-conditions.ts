@@ -37,7 +37,10 @@ export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
   return length === 0 ? answer : { ...answer, refuses: length === conditions.length ? 'all' : 'some' }
 }
 
-/** Narrows a failure to the conditions that the leader cannot check because another partition is unavailable. */
+/**
+ * If the leader could not check some key conditions because another partition is unavailable, fails only the records
+ * with those conditions instead of the whole batch.
+ */
 export function withUnchecked(failure: Failure, routes: readonly Route[], where: string): Failure {
   const named = failure.code === 'LEADER_STARTING' ? numbers(failure, 'records') : []
   if (named.length === 0) return failure

@@ -56,8 +56,8 @@ const LARGE_BATCH_BYTES = 262_144
  */
 const FAST_ANSWER_SHARE = 1 / 8
 /**
- * A batch collects records for at most this fraction of `appendTimeoutMs`, capped by `GATHER_MS_MAX`, because all its
- * records share the last record's deadline.
+ * A batch collects records for at most this fraction of `appendTimeoutMs`, capped by `GATHER_MS_MAX`. It times out with
+ * its newest record, so this bounds how late its oldest record's timeout fires.
  */
 const GATHER_SHARE = 1 / 20
 const GATHER_MS_MAX = 500
@@ -371,7 +371,8 @@ export class PartitionAppender {
   /** Narrows a batch's failure to the records that caused it. The batch must be known not to be stored. */
   #narrowed(failure: Failure, batch: AppendBatch): Failure {
     const { topic, partition } = this
-    // Fail uncheckable conditions after half the timeout, so that appends queued behind them still have time.
+    // After half the timeout, fail the records whose key conditions depend on an unavailable partition, so that appends
+    // queued behind them still have time.
     const isLate = this.#context.now() > batch.deadline - this.#context.appendTimeoutMs / 2
     const narrowed = isLate ? withUnchecked(failure, batch.routes, `${topic}/${partition}`) : failure
     return withRefusedJobs(narrowed, batch, topic, partition)

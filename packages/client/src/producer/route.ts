@@ -18,7 +18,10 @@ export interface Route {
   readonly expect: PartitionExpectation | undefined
   /** The key condition, shared by all records of the call. */
   readonly condition?: KeyCondition | undefined
-  /** The atomic append that the record belongs to, unless it has a condition. Shared by all records of that call. */
+  /**
+   * Shared by all records of one atomic append, to keep them in one batch. Unset for a conditional append, whose
+   * records are grouped by their condition.
+   */
   readonly together?: AtomicCall | undefined
   readonly partitioner: Partitioner
   /** The record's schedule, if it is a scheduled record. */

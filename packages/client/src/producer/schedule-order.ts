@@ -10,12 +10,13 @@ type Kind = 'schedule' | 'cancel'
 interface Run {
   readonly kind: Kind
   /**
-   * Number of unfinished calls in this series of `schedule` or `cancel` calls, plus one until the previous series has
-   * ended.
+   * Reference count of this run of consecutive `schedule` (or `cancel`) calls for one record: one per unfinished call,
+   * and one while it waits for the preceding run.
    */
   open: number
   /**
-   * Resolves when the record's previous series of `schedule` or `cancel` calls ends. Undefined if it has already ended.
+   * Resolves when the record's earlier calls of the opposite kind (`schedule` versus `cancel`) have finished. Undefined
+   * if there are none to wait for.
    */
   turn: Promise<void> | undefined
   readonly ended: PromiseWithResolvers<void>

@@ -92,7 +92,7 @@ export class PartitionReader {
         }
         if (cursor.atEnd) return
       }
-      // A stream that ends before the cursor's end was cut off.
+      // The node ended the read RPC before all requested records had arrived, so treat it as a lost connection.
       if (!cursor.atEnd) throw new MillraceError('CONNECTION_LOST', `${url} has ended the stream`)
     } finally {
       // Leaving the loop does not cancel the RPC; only its abort signal does.

@@ -62,8 +62,8 @@ function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token
 }
 
 /**
- * Whether this is an identity token. Calls with one are not retried, because older nodes may reject it after the call
- * has taken effect.
+ * Whether the cluster issued this token, rather than an OpenID provider. Calls rejected with such a token are not
+ * retried, because older nodes may report the rejection after executing the call.
  */
 function isIdentityToken(token: Token): boolean {
   return token?.startsWith(TOKEN_PREFIX) === true

@@ -95,7 +95,7 @@ export class ClientToken {
     try {
       found.then(
         token => {
-          // The request is about to be sent, so `recall` must no longer report it as unsent.
+          // The token has arrived and the request is about to be sent, so it can no longer be cancelled as unsent.
           this.#waits.delete(reject)
           resolve(token)
         },
@@ -133,8 +133,8 @@ function rejected(reason: unknown): MillraceError {
 }
 
 /**
- * Requests a new token. A function with an unrelated optional parameter may fail on a {@link TokenRefusal}, so it is
- * then called without one.
+ * Calls the application's token callback to replace a rejected token. If it fails on the {@link TokenRefusal} argument,
+ * perhaps expecting a different parameter, it is called again without arguments.
  */
 function renewed(source: Exclude<TokenSource, string>, refused: string): Token | PromiseLike<Token> {
   try {

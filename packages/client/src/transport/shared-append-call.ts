@@ -34,7 +34,8 @@ export class SharedAppendCall {
   /** Sequence number of the last multiplexed append that was passed to the transport. */
   #lastSent = 0
   /**
-   * Number of calls that were answered or never sent. All others, even cancelled ones, count against the node's limit.
+   * Number of multiplexed appends that were answered or never sent. The rest count against the node's limit of open
+   * appends per RPC, even if cancelled, because the node still processes them.
    */
   #endedCalls = 0
   #heardMs = elapsedMs()

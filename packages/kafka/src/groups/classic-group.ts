@@ -106,8 +106,9 @@ export class ClassicGroup {
     else if (memberId === '') return this.#joinNew(request, nowMs, answer)
     else if (this.#isFenced(memberId, instanceId)) answer(refusedJoin(KafkaError.FENCED_INSTANCE_ID, memberId))
     else {
-      // Members from another coordinator keep their ids; otherwise two concurrent requests of one client would create
-      // two members. A member that has left cannot rejoin through a delayed request.
+      // Accept a member id that another coordinator issued. If it were rejected, a client with two requests in flight
+      // would rejoin twice without an id and become two members. Reject an unknown id of this coordinator: that member
+      // has left.
       const member = this.#members.get(memberId)
       const isPending = this.#pendingIds.delete(memberId)
       if (member !== undefined) return this.#joinAgain(member, request, nowMs, answer) ? memberId : undefined

@@ -114,16 +114,16 @@ export class StoredJournal {
     for (let position = 0; position < bytes.length; position = Math.max(validEnd, position + JOURNAL_BLOCK_BYTES)) {
       const record = decodeJournalRecord(bytes, salt, position)
       if (record === null) continue
-      // Without a mark file, journal records before the first journal file are not counted as lost: earlier files may
-      // have been removed normally.
+      // Without a mark file, accept that the oldest journal file does not start at record number 1. Its predecessors
+      // may have been deleted normally, so the gap is not counted as a loss.
       if (this.#mark === null && this.#lastBegun === 0)
         this.lastRecord = Math.max(0, record.number - 1 - position / JOURNAL_BLOCK_BYTES)
       this.#lastBegun = Math.max(this.#lastBegun, record.number)
       if (record.claims === null) continue
       if (position > validEnd) this.damage.push({ path, position: validEnd })
       validEnd = record.end
-      // Each journal record repeats its predecessor's log ends. So the affected Raft groups are unknown only for
-      // missing records before that predecessor.
+      // Journal record N repeats the log ends of record N-1. So only for missing records up to N-2 is it unknown which
+      // Raft groups lost writes.
       this.#countUnattributed(record.number - 2)
       this.lastRecord = Math.max(this.lastRecord, record.number)
       for (const claim of record.claims) {

@@ -40,7 +40,10 @@ export class JournaledWrites implements JournalUser {
   readonly #owner: JournaledOwner
   readonly #pending: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
   #pendingBytes = 0
-  /** The journaled frames, kept separately while the tail cache may hold replacements at their indexes. */
+  /**
+   * Frames that are in the journal but not yet in a segment. Normally they are read from the tail cache; this copy is
+   * taken before a log truncation overwrites them there.
+   */
   #detached: Frame[] | undefined
   #storedBytes = 0
   /** A pending journal checkpoint, which completes when the log's segments reach this index. */

@@ -31,13 +31,16 @@ export interface RecoveredGroup {
    * The part of the log that is known to be durable. Excludes the last round if recovery must write that round again.
    */
   readonly state: LogState
-  /** The last round, which must be written again before the log is used. */
+  /**
+   * The last round, if it may have reached only the page cache. It must be written again to make it durable before the
+   * log is used.
+   */
   readonly rewrite: Rewrite | null
   /** A newly detected loss of the log's tail, which must be persisted before anything else is written. */
   readonly newUncertainEnd: { readonly index: number; readonly term: number } | null
   /**
-   * Whether the replica's creation was interrupted just before its end, so that the vote file must still record it as
-   * `created`.
+   * Whether a crash interrupted the replica's creation before its last step, marking it `created` in the vote file. The
+   * caller must do that step.
    */
   readonly finishCreation: boolean
   readonly recovered: RecoveredLog

@@ -195,7 +195,8 @@ export class LogWriter {
   }
 
   #needsSegment(truncates: boolean): boolean {
-    // Do not roll for journaled frames: retention already counts them as part of the newest segment.
+    // Frames copied from the journal go into the newest segment, unless its file is gone. Retention was already told
+    // that they belong to it, so a new segment would shift the boundaries that it relies on.
     if (this.#journaledEnd !== undefined) return this.#segments.at(-1)!.isGone === true
     return truncates || !this.continuesSegment(0)
   }

@@ -150,7 +150,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return !this.#closed && this.#failure === null && !this.#context.faults.halted
   }
 
-  /** Writes the last round again, before the log is used. @returns false after a fatal error */
+  /**
+   * Rewrites the last round after recovery, because it may have reached only the page cache.
+   * @returns false after a fatal error
+   */
   async rewrite(frames: readonly Frame[]): Promise<boolean> {
     if (!(await this.#writer.append(frames, this.#ballot, this.#commit))) return false
     this.#end = this.#writer.end

@@ -46,7 +46,7 @@ export interface LogExtent {
 
 export class Findings {
   readonly damage: Damage[] = []
-  /** Damage in segments whose entries are in a patch. */
+  /** Segment damage that loses no data, because a patch holds the affected entries. */
   readonly repaired: Damage[] = []
   /** Harmless findings without data loss, which the next start resolves. */
   readonly notes: Remark[] = []

@@ -245,7 +245,10 @@ function isBelowMark(found: FoundEnd, { mark, redo }: GroupEvidence): boolean {
   return judgeEnd(found, redo.promised, mark?.clean ?? false) === 'uncertain'
 }
 
-/** The configuration that the last round names must be in the segment, in its header, or in a patch. */
+/**
+ * Each round record stores the index of the newest Raft configuration entry. Checks that the last round's is present in
+ * the segment, its header or a patch.
+ */
 function verifyConfiguration(
   { findings }: VerifyContext,
   segment: CheckedSegment,

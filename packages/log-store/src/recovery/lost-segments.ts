@@ -57,8 +57,8 @@ export async function replaceLost(
 }
 
 /**
- * Returns the last log position that the lost segment cannot have superseded, and removes everything after it from
- * `segments`.
+ * A lost segment may have overwritten the uncommitted tail of earlier ones. Returns the last log position that is
+ * certainly unaffected, and cuts `segments` there.
  */
 async function certainEnd(
   context: StoreContext,

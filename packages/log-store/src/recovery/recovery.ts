@@ -202,8 +202,9 @@ function assertNewestIsKnown(opened: readonly OpenedSegment[], mark: MarkEntry |
 }
 
 /**
- * Whether the last round, copied from the journal, may be only in the page cache. The mark file must cover both its
- * index and its position: the index may include journaled entries, and the position may belong to an earlier segment.
+ * Whether the last round, copied from the journal, may be only in the page cache. It is proven durable only if the mark
+ * file has both its index and its byte position. The index alone may be durable just in the journal; the position alone
+ * may refer to an earlier segment.
  */
 function mayBeUnsynced(
   { isJournaled }: Redo,

@@ -111,8 +111,8 @@ export interface OpenedSegments {
 }
 
 /**
- * Reads the headers of the live segments, and checks that each continues the one before. A header names its
- * predecessor. If that file is missing, it still supersedes the entries that it superseded before.
+ * Reads the headers of the live segments, and checks that each continues the one before. Headers name their
+ * predecessors, which reveals missing files. Older entries that a missing segment had overwritten stay invalid.
  *
  * @throws LogError `DAMAGED` if a file belongs to another Raft group or log position, or continues nothing
  */

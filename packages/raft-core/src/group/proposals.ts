@@ -46,7 +46,8 @@ export function handleForwarded<P>(s: GroupState<P>, m: ForwardedProposal<P>): S
   if (s.role !== 'leader') return forward(s, m.entries.map(draftOf), m.from)
   const [only] = m.entries
   if (only?.kind === 'config' && m.entries.length === 1 && only.config !== undefined) {
-    // Only the requested change counts; the sender's resulting configuration may be outdated.
+    // Recompute the new configuration from the forwarded membership change. The one that the follower computed may be
+    // outdated.
     return proposeConfigChange(s, only.config.change, only.payload)
   }
   return m.entries.some(entry => entry.kind === 'config')

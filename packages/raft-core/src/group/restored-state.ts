@@ -33,8 +33,8 @@ export function skipHoles<P>(s: GroupState<P>): void {
   const { restored } = s
   if (restored === undefined || s.log.snapshot !== undefined) return
   for (let hole = nextHole(s, restored); hole !== undefined; hole = nextHole(s, restored)) skipHole(s, restored, hole)
-  // If the state copied from another replica has no newer configuration than this replica knows, no hole up to that
-  // state's index can contain one.
+  // An unreadable log range might hide a membership change. The state copied from a peer rules that out up to its
+  // index, if its configuration is one that this replica already knows.
   if (restored.configurationIndex <= s.history.newestIndex) s.log.holes.configurationKnownAt(restored.index)
   if (s.apply.applied >= restored.index) s.restored = undefined
 }

@@ -194,8 +194,8 @@ function answerLowerTerm<P>(s: GroupState<P>, m: Message<P>): void {
   } else if (m.type === 'preVote') {
     refuseVote(s, m.from, 'preVoteResponse')
   } else if (m.type === 'preVoteResponse' || m.type === 'voteResponse') {
-    // Use the committed entry named in a vote rejection despite its earlier term: pre-votes do not raise terms, so the
-    // rejecting replica may never reach this one's.
+    // A vote rejection carries the voter's commit position. Use it even from an earlier term: pre-votes do not raise
+    // terms, so that voter may never respond in the current one.
     learnCommitted(s, m)
   }
 }

@@ -58,7 +58,7 @@ export type Input<P = unknown> =
     }
   /** The state of the state machine is unusable until `stateRestored`. A leader or a candidate becomes a follower. */
   | { readonly type: 'stateLost' }
-  /** The state of the state machine was replaced, but not the log. */
+  /** Tells the Raft core that the state machine has loaded a peer's state. The log is unchanged. */
   | { readonly type: 'stateRestored'; readonly state: RestoredState }
   /** The leader steps down, because it lacks entries that it cannot get. Another replica may have them. */
   | { readonly type: 'stepDown' }

@@ -31,8 +31,7 @@ export class ApplyCursor {
   handedOut(index: LogIndex, bytes: number, appliable: LogIndex): void {
     this.applying = index
     this.#bytes += bytes
-    // An apply task that leaves out entries that are ready has hit the byte limit, even if another small entry would
-    // fit.
+    // Pause applying if the byte limit is reached, or if it has cut this task short of the last appliable entry.
     this.#paused = this.#bytes >= this.#bytesMax || index < appliable
   }
 

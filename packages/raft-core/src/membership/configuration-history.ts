@@ -38,7 +38,11 @@ export class ConfigurationHistory {
     return this.#known[this.#known.length - 1]!.index
   }
 
-  /** @param until the configuration is in force at least up to this index; default: up to the next recorded one */
+  /**
+   * Records a Raft configuration.
+   * @param until last log index at which it is known to be in force; by default it lasts until the next recorded
+   * configuration
+   */
   record(dated: DatedConfiguration, until: LogIndex = Number.POSITIVE_INFINITY): void {
     const { index, configuration } = dated
     const at = this.#known.findLastIndex(known => known.index <= index)

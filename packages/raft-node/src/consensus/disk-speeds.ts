@@ -87,8 +87,8 @@ export class DiskSpeeds {
 
   /** The nodes whose disks are clearly better than this node's, whose oldest write has been running for `stuckMs`. */
   betterThan(stuckMs: number): ReadonlySet<number> {
-    // Ignore entries sent just as the local write got stuck: the peer may have stored them before its disk got stuck
-    // too.
+    // Judge a peer's disk only by appends sent in the second half of the local stall. It may have stored earlier ones
+    // just before stalling too.
     const sinceMs = this.#clock.monotonicMs() - stuckMs / 2
     const better = new Set<number>()
     for (const [node, { storedSentMs, storedAfterMs }] of this.#peers) {

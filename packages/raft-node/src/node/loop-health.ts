@@ -9,8 +9,8 @@ import { HandOver } from './hand-over.ts'
 /** Event loop stalls shorter than this are normal on a busy machine, however short the election timeout. */
 const STALL_MS_MIN = 1_000
 /**
- * Maximum concurrent leadership transfers. Hundreds of elections would stall the next node, which would pass them all
- * on.
+ * Maximum concurrent leadership transfers away from a stalling node. Hundreds at once would stall the receiving node,
+ * which would then shed its leaderships too.
  */
 const HAND_OVERS_MAX = 16
 

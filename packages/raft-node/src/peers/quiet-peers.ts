@@ -155,8 +155,8 @@ export class QuietPeers {
     if (!this.#isNew(followed, beat)) return
     confirm(followed, beat.heard)
     for (const group of beat.left) {
-      // Do not list the woken Raft group in the response: its leader ended quiescence itself, and may have offered it
-      // again by then.
+      // The leader has ended this Raft group's quiescence. Do not echo that in the heartbeat response: the group may be
+      // quiescent again when it arrives, and would be woken needlessly.
       if (followed.groups.delete(group)) this.#options.wake(group)
     }
     const left = listedIn(followed, beat.number)

@@ -49,7 +49,7 @@ export class Failover {
     this.#initialTerm = replica.initialLeaderNode === 0 ? -1 : term
   }
 
-  /** Whether the leader's death has not been reported yet in the current term. */
+  /** Whether this replica should react to a sign that its leader has died. It does so at most once per term. */
   get acceptsEvidence(): boolean {
     return this.#evidenceTerm !== this.#term
   }
@@ -136,8 +136,8 @@ export class Failover {
   }
 
   /**
-   * Records when this replica's vote in a new term is first seen. The vote may be for itself, after a transfer or an
-   * earlier attempt.
+   * Records the time at which this replica is first found to have voted in the current term, whether for a peer or for
+   * itself.
    */
   #noticeVote(): void {
     const term = this.#term

@@ -105,7 +105,8 @@ export class LimitedElection {
     for (const { message } of this.#grants.values()) stepper.step({ type: 'message', message })
     this.#grants.clear()
     stepper.drain()
-    // In a larger Raft group, the pre-votes delivered so far may not be a quorum yet.
+    // With more than three voters, one peer's pre-vote is not a quorum. Free the election slot unless the replica has
+    // become a candidate.
     if (leadership.role === 'candidate') this.#state = { type: 'running', slot, sinceMs: services.clock.monotonicMs() }
     else this.end()
   }

@@ -100,8 +100,8 @@ export class StateRecovery {
 
   /** The store that receives a peer's state. */
   get receivingStore(): SnapshotStore {
-    // If snapshots are positioned at the log's base, as for partitions, hold the peer's state in memory. On disk it
-    // would become the newest snapshot, and be sent to followers.
+    // A partition's stored snapshots must match the index at which its log starts, so hold the peer's newer state in
+    // memory. On disk it would become the newest snapshot, and be sent to followers.
     const { snapshots } = this.#machine
     return snapshots?.kind === 'applied' ? snapshots.store : this.#held
   }
@@ -131,7 +131,8 @@ export class StateRecovery {
         async () => undefined,
       )
     } catch (error) {
-      // A leader without state would never accept a proposal, and would keep other replicas from leading.
+      // The failed restore left the state machine unusable. Tell Raft, so that this replica does not lead: it could
+      // accept no proposals.
       if (!applier.replacing) this.#replica.inbox.input({ type: 'stateLost' })
       throw error
     } finally {

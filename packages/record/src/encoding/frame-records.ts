@@ -20,7 +20,10 @@ export interface SparseRecords {
   /** The frame covers the offsets [first, end). */
   readonly first: number
   readonly end: number
-  /** The timestamp for offsets after the frame's last record. */
+  /**
+   * Timestamp in the frame's header. It stands in for that of any compacted offsets at the frame's end, and is the base
+   * of the records' timestamp deltas.
+   */
   readonly timestamp: number
   readonly offsets: readonly number[]
   readonly timestamps: readonly number[]

@@ -4,7 +4,10 @@
  * part.
  */
 
-/** A contradicting entry halts the replicas, unless an earlier entry in their log has declared this feature level. */
+/**
+ * Feature level from which a committed entry that is inconsistent with the state resets only the affected feature.
+ * Until their log has declared this level, replicas halt at such an entry.
+ */
 export const PARTS_LEVEL = 8
 
 /**
@@ -24,7 +27,7 @@ export type PartitionPart = (typeof PARTITION_PARTS)[number]
 
 export interface Contradiction {
   readonly part: PartitionPart
-  /** Log index of the contradicting entry. */
+  /** Log index of the entry that was inconsistent with the partition's state. */
   readonly index: number
   readonly reason: string
 }

@@ -60,7 +60,10 @@ export interface CreateIdentity {
   readonly onlyFirst: boolean
 }
 
-/** Allows e-mail addresses and host names, which client certificates often have as their common name. */
+/**
+ * Valid identity names. Includes e-mail addresses and host names, which client certificates often have as their common
+ * name.
+ */
 const NAME = /^[a-zA-Z0-9][a-zA-Z0-9._@-]{0,127}$/
 const NAME_RULE = '1 to 128 of the characters a–z A–Z 0–9 . _ - @ and a letter or digit first'
 const SHOWN_MAX = 140

@@ -62,7 +62,8 @@ export function newIdentityOf({ name, grants, limits, usesCertificate, signerKey
     grants: grants.map(({ permission, topics }) => {
       const granted = grantedPermission(permission)
       if (granted === 'stream') return { permission: granted, topics }
-      // A trailing `/*` means all consumer groups. Without it the grant can be stored at any feature level.
+      // Strip a trailing `/*` (all consumer groups). The bare topic pattern means the same, and can be stored at any
+      // feature level.
       if (granted !== undefined) return { permission: granted, topics: topics.replace(/\/\*$/, '') }
       const known = GRANTED_PERMISSIONS.join(', ')
       const what = PermissionSchema.value[permission]?.name ?? permission

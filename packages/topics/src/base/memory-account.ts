@@ -19,7 +19,7 @@ import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 /** Memory usage is measured on demand, at most once per this interval. */
 const MEASURE_MS = 250
 const RESERVE_PER_LIMIT = 1 / 4
-/** Requests that may overdraw the memory account can exceed its limit by this fraction in total. */
+/** Requests that running flows need in order to finish may exceed the memory limit by this fraction in total. */
 const OVERDRAFT_PER_LIMIT = 1 / 2
 /**
  * The last accepted request may exceed the memory limit by this fraction. Otherwise a node would refuse just below its
@@ -81,7 +81,7 @@ export class MemoryAccount {
   }
 
   /**
-   * Adds a kind of state to the memory account.
+   * Counts a kind of state towards the node's memory limit.
    * @param measure returns its bytes on this node, without iterating over it
    */
   count(kind: string, measure: () => number): void {
@@ -124,7 +124,7 @@ export class MemoryAccount {
     }
   }
 
-  /** Whether the memory account is full and this kind of state exceeds its share, so that it must not grow. */
+  /** Whether the node is at its memory limit and this kind of state exceeds its share, so that it must not grow. */
   isOverShare(kind: string): boolean {
     return this.level !== 'free' && this.exceedsShare(kind)
   }
@@ -134,7 +134,7 @@ export class MemoryAccount {
     return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
 
-  /** Whether the memory account is full because of other kinds of state. */
+  /** Whether the node is at its memory limit because of other kinds of state. */
   isCrowdedOut(kind: string): boolean {
     return this.level !== 'free' && !this.isOverShare(kind)
   }
@@ -164,8 +164,9 @@ export class MemoryAccount {
   }
 
   /**
-   * Whether the request may exceed the memory reserve. Peers report no byte counts, so local usage has to bound the
-   * excess on their behalf. That works only while this node is at its memory limit too.
+   * Whether the request may use memory beyond the limit and its reserve. Followers store the same state but report no
+   * byte counts, so local usage serves as an estimate of theirs. If only a follower is full, that estimate is too low,
+   * and the request is refused.
    */
   #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
     const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)

@@ -33,7 +33,7 @@ export const MEMORY_SIZES = {
   call: 250,
   /** Bytes per consumer group, in each partition of its topic. */
   group: 2_000,
-  /** Extra bytes on the leader while the consumer group has members. */
+  /** Memory for a consumer group's dispatch state, which the partition's leader holds while the group has members. */
   activeGroup: 10_500,
   /** Bytes per consumer group member, in each partition that it has joined. */
   member: 1_050,

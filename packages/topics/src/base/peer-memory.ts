@@ -1,8 +1,8 @@
 /**
- * Tracks how full the memory accounts of other nodes are. A follower must apply every committed entry, so leaders
+ * Tracks how close other nodes are to their memory limits. A follower must apply every committed entry, so leaders
  * refuse requests on its behalf.
  *
- * A node is polled while callers need its level, and until it has free memory again. An unresponsive node counts as
+ * A node is polled while callers need its status, and until it has free memory again. An unresponsive node counts as
  * free, so that it cannot stop the others.
  */
 import type { Clock } from '@millrace/raft-node'
@@ -14,7 +14,7 @@ const ASK_MS = 500
 
 interface Peer {
   level: MemoryLevel
-  /** Whether a caller has read the peer's memory level since the last poll. */
+  /** Whether this peer's cached memory status was used since it was last fetched. If so, polling the peer continues. */
   isWanted: boolean
   timer?: { cancel(): void }
 }

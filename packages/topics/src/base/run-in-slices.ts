@@ -9,8 +9,8 @@ export type GiveWay = () => Promise<void> | undefined
 type Work<T> = Generator<Promise<void> | undefined, T>
 
 /**
- * Calls `ended` or `failed` in the same tick as the last step. Work that never pauses completes synchronously, so
- * appends keep their order.
+ * Runs the generator `steps`, yielding to the event loop when due, and calls `ended` or `failed` in the tick in which
+ * it finishes. A generator that never has to wait completes synchronously, so appends keep their order.
  */
 export async function runInSlices<T>(
   steps: Work<T>,

@@ -12,7 +12,7 @@ export const TOPIC_LIMITS = {
    * THROTTLED.
    */
   attachedAnswersMax: 64,
-  /** Readers waiting for the high watermark of one partition. Above it reads are THROTTLED. */
+  /** Maximum readers waiting for new records in one partition. Further reads fail with THROTTLED. */
   watermarkWaitersMax: 10_000,
   /** Positions of sequential readers remembered per partition. */
   readCursorsMax: 1_024,

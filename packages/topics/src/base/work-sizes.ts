@@ -17,7 +17,7 @@ export const WORK_SIZES = {
   usageMarkBytesMin: 1_048_576,
   /** Records that one change of a consumer group hands out at most. */
   plannedRecords: 4_096,
-  /** A consumer entry is full once it covers this many records. */
+  /** A log entry of consumer group changes is full once it covers this many records. */
   entryRecords: 4_096,
   /** Members with this much credit get more records before the previous hand-out is durable. */
   largeCredit: 1_024,
@@ -34,7 +34,7 @@ export const WORK_SIZES = {
   releasedRecords: 512,
   /** Recurring schedules whose next occurrence is computed in one step. Each takes up to 0.4 ms. */
   repeatedRecords: 64,
-  /** Scheduled records whose ids one call compares with a prefix. */
+  /** Maximum scheduled records that one request examines when searching by id prefix. */
   comparedRecords: 2_048,
   /** Pages of the schedule table per log entry in a resync. */
   pagesPerEntry: 256,

@@ -12,7 +12,10 @@ import { extended, replaced, withoutNodes } from './desired-members.ts'
 
 export interface CatalogueMember {
   readonly node: number
-  /** Id of the data folder that owns the node's replica ids; '' for a folder from the founding of the cluster. */
+  /**
+   * Id of the only data folder that may run this node's replicas; '' if the node still has its folder from the
+   * cluster's bootstrap.
+   */
   readonly folder: string
   /** Whether a new data folder may join as this node. */
   readonly admits: boolean

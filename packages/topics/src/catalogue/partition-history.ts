@@ -35,8 +35,9 @@ export class PartitionHistory {
   }
 
   /**
-   * Whether the key has mapped both to `partition` and to another partition outside the set `isOver`. Called per
-   * record, so it does not allocate.
+   * Whether adding partitions has spread the key over `partition` and at least one other. Called per record, so it does
+   * not allocate.
+   * @param isOver other partitions to disregard
    */
   isShared(key: number, partition: number, isOver: ReadonlySet<number>): boolean {
     let isPlace = false

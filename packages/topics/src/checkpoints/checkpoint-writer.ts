@@ -1,8 +1,7 @@
 /**
  * Writes the checkpoints of one state machine, one after another. Each holds the changes since the previous one.
  *
- * Invariant: the changes that `collect` returned are either stored or returned by `retain`, so a failed checkpoint
- * loses nothing.
+ * Invariant: collected changes are either stored or marked as pending again, so a failed checkpoint loses nothing.
  */
 import type { AppliedPosition } from '@millrace/raft-node'
 import type { StateEntry, StateStore } from './state-store.ts'

@@ -58,8 +58,8 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#name = name
     this.#stateStore = stateStore
     this.#applied = stored?.applied ?? { index: 0, term: 0 }
-    // A joining replica's log has no base yet. Expect the first entry of a new Raft group, because the replica may get
-    // that group's initial snapshot, which has no state.
+    // A joining replica's log is empty, with base 0. Still start applying after `BIRTH_INDEX`, where every new Raft
+    // group's log begins: the group's initial snapshot has no state to restore that would set this index.
     this.#nextIndex = (stored?.applied.index ?? Math.max(base.index, BIRTH_INDEX)) + 1
     this.#checkpoints = new CheckpointWriter(stateStore, group, stored?.applied, full => this.#collect(full))
     if (snapshotStore !== undefined) {

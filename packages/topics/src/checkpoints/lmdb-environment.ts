@@ -170,7 +170,10 @@ function assertFilesFree(folder: string): void {
 /** Free disk space that a small transaction needs at most. LMDB copies each page that it changes. */
 const COMMIT_FREE_BYTES_MIN = 262_144
 
-/** LMDB prints a message to the terminal when a commit finds no space, so it is not called then. */
+/**
+ * Throws if the disk is too full for a commit. Checked in advance because LMDB would print its own error to the
+ * terminal.
+ */
 export function assertSpaceFree(folder: string, bytes = 0): void {
   if (availableBytes(statfsSync(folder)) < bytes + COMMIT_FREE_BYTES_MIN) throw new Error('no space left on the disk')
 }

@@ -31,7 +31,7 @@ export function openWithLockInMemory<T>(folder: string, open: (path: string) => 
   try {
     return open(path)
   } finally {
-    // LMDB keeps both files open, and does not use their names again.
+    // The temporary folder can be deleted now: LMDB holds its data and lock files open, and never reopens them by path.
     rmSync(path, { recursive: true })
   }
 }

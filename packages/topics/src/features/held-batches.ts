@@ -39,7 +39,10 @@ export class HeldBatches {
     )
   }
 
-  /** Resumes a batch after its own check, if any, and after the producer's earlier batches. Their checks overlap. */
+  /**
+   * Calls `resume` for a batch once the promise `check`, if any, has resolved and the producer's earlier batches have
+   * resumed. The promises of several batches may be pending concurrently.
+   */
   inOrder(producer: string, check: Promise<void> | undefined, done: AppendDone, resume: () => void): void {
     if (this.has(producer)) {
       // The batch fails with this error when it is next in line.

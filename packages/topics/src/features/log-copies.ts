@@ -4,8 +4,11 @@ import type { PartitionReplica } from './partition-replica.ts'
 import { itemTimeMs } from './results/state/outbox.ts'
 
 /**
+ * Tells retention which part of the log holds records destined for other partitions: outbox items and the last records
+ * of flows.
+ *
  * @param doneBefore the offset below which all consumer groups have settled every record
- * @returns undefined if the log holds no copies of outbox or flow records, or the topic has no consumer group yet
+ * @returns undefined if the log holds none, or the topic has no consumer group yet
  */
 export function logCopiesOf(
   { machine, handle }: PartitionReplica,
@@ -14,8 +17,8 @@ export function logCopiesOf(
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
-  // While the partition has flows, any entry may hold a copy of a record: a flow's last record is written to the log
-  // when it is scheduled, whether or not it ever enters the outbox.
+  // Outbox item numbers reveal when the newest item was logged. No such time is known for the last records of flows, so
+  // while there are flows, assume that any entry may hold one.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
   let endedBefore = doneBefore

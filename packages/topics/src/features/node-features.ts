@@ -52,7 +52,7 @@ export interface NodeFeaturesOptions {
   readonly replicas: () => readonly HostedReplica[]
   /** False while this node refuses appends for lack of disk space. */
   readonly hasSpace: () => boolean
-  /** Defaults to a memory account without a limit. */
+  /** Enforces the node's memory limit for replica state. Default: no limit. */
   readonly memory?: MemoryAccount
   readonly retention: Pick<RetentionOptions, 'timing' | 'peerSkewsMs' | 'groups'>
   /** Scheduled records that this node may hold, in all replicas. Default 1,500,000. */
@@ -68,7 +68,10 @@ export interface MovableTime {
   advance(ms: number): void
 }
 
-/** Results whose target partition is full do not stop `advanceTime` for longer than this. */
+/**
+ * Maximum time that `advanceTime` waits for results to be delivered. A full target partition could otherwise block it
+ * indefinitely.
+ */
 const RESULTS_WAIT_MS = 5_000
 const COMPACTION_INTERVAL_MS = 500
 
@@ -107,7 +110,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     })
     this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
     this.results = new Results({ ...shared, timeMs, memory, onStored: options.onResultsStored })
-    // Retention only asks about replicas for which `configOf` has just found the topic.
+    // The non-null assertion is safe: retention calls this only after `configOf` has found the replica's topic.
     const topicId = (replica: HostedReplica): number => this.#topicOf(replica)!.id
     this.retention = new Retention({
       ...options.retention,

@@ -29,8 +29,9 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
 }
 
 /**
- * Memory used by the jobs of flows on a node, and by job reports in the flows' homes. Reports arrive later and are
- * rarely refused, so the node counts at least as much for them as its own jobs will cause.
+ * Memory used on a node by the jobs of flows, and by the job count reports that flows' homes store. Reports arrive
+ * later and are rarely refused, so their part is the larger of those stored and those that the local jobs will
+ * generate.
  */
 export function flowJobBytes(replicas: readonly HostedReplica[]): number {
   const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES

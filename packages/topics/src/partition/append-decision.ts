@@ -136,7 +136,7 @@ function decideOffset(state: DecisionState, expected: number): AppendDecision {
     const refusal = refuse('EXPECTATION_FAILED', message, { expected, actual })
     return expected > actual ? { ...refusal, confirm: true } : refusal
   }
-  // The end of the partition is not committed yet, so the message does not name it.
+  // Omit the actual next offset from the error: it depends on appends that are not committed yet.
   const refusal = refuse('EXPECTATION_FAILED', `the partition's next offset is not ${expected} as expected`, {
     expected,
   })

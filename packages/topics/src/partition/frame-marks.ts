@@ -1,6 +1,6 @@
 /**
- * Marks a frame of records as a transfer from another partition, as the records of an `appendAll` decision, or as an
- * erasure. The mark uses the frame's producer fields, so the record set stays as the client encoded it.
+ * Marks a frame of records as a transfer from another partition, as part of an `appendAll` call, or as an erasure. The
+ * mark uses the frame's producer fields, so the record set stays as the client encoded it.
  */
 import type { FrameHeader } from '@millrace/record'
 

@@ -9,7 +9,10 @@ import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 export class ReadCursors {
   readonly #indexes = new Map<number, number>()
 
-  /** @returns an index at or before the frame that holds `offset`, with no record below `offset` in between */
+  /**
+   * Returns the cached log index at which a read from `offset` can start. Only entries without records lie between it
+   * and the frame that holds `offset`.
+   */
   indexOf(offset: number): number | undefined {
     return this.#indexes.get(offset)
   }

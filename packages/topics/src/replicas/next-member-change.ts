@@ -81,7 +81,10 @@ function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): D
   })
 }
 
-/** A node hosts one replica per Raft group, so an obsolete voter that still runs there must be removed first. */
+/**
+ * Before a new replica is added on `node`, removes an unwanted voter that still runs on that node, because a node hosts
+ * only one replica per Raft group.
+ */
 function blockingRemoval(
   node: number | undefined,
   desiredReplicas: ReadonlyMap<number, unknown>,

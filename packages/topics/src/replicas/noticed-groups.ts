@@ -26,7 +26,8 @@ export class NoticedGroups {
   /** @param file undefined disables persistence */
   static async open(file: NotesFile | undefined, log: (event: NodeEvent) => void): Promise<NoticedGroups> {
     const next = Number((await file?.load()) ?? Number.NaN)
-    // Without a stored value, assume that the folder may have had replicas of all older Raft groups.
+    // If the file is missing or invalid, assume that this node has already created its replicas of all existing Raft
+    // groups. Creating one twice would lose its votes.
     return new NoticedGroups(file, log, Number.isSafeInteger(next) ? next : Number.POSITIVE_INFINITY)
   }
 
@@ -35,7 +36,10 @@ export class NoticedGroups {
     return this.#next
   }
 
-  /** Whether the Raft group is durably recorded as seen, so that its replica may be removed. */
+  /**
+   * Whether it is durably recorded that this node has created any initial replica of the Raft group. Only then may the
+   * replica be removed, or a restart would recreate it without its votes.
+   */
   has(group: number): boolean {
     return this.#next !== Number.POSITIVE_INFINITY && group < this.#next
   }

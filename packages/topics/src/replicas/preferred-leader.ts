@@ -16,8 +16,8 @@ export function preferredLeader(
 ): number | undefined {
   const [first, ...others] = places
   if (first === undefined || others.length === 0 || featureLevel < ROTATION_FEATURE_LEVEL) return first?.node
-  // Detect a recovery: all replicas but the first were added later, and so have higher ids than the Raft group's
-  // original ones.
+  // Detect a Raft group that was rebuilt from one surviving replica: the survivor is listed first, and all others have
+  // ids above the group's initial ones.
   const lastOfFounding = Math.max(first.replica, places.length)
   if (!others.every(({ replica }) => replica > lastOfFounding)) return first.node
   const nodes = places.map(({ node }) => node).sort((a, b) => a - b)

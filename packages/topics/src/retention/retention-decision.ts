@@ -2,15 +2,20 @@
  * Decides how much of a partition's log may be deleted. Pure.
  *
  * Invariant: a record is deleted only if it is older than `retentionMs`, or if at least `retentionBytes` of applied
- * entries with records remain without it. Only whole segments are deleted, so more than that is kept. In a log with
- * copies of results, entries without records count too, but only against records that all consumer groups have settled.
+ * entries with records remain without it. Only whole segments are deleted, so more than that is kept.
+ *
+ * Exception: if the log also holds outbox items, all its entries count towards `retentionBytes`. This stricter measure
+ * deletes only records that all consumer groups have settled.
  */
 import type { SegmentExtent } from '@millrace/log-store'
 import type { TopicConfig } from '../base/topic-config.ts'
 
-/** Describes a log with copies of results, of records of `appendAll`, or of last records of flows. */
+/**
+ * Inputs for size-based retention of a log whose commands hold copies of records: results, records of `appendAll`, or
+ * last records of flows.
+ */
 export interface LogCopies {
-  /** No entry with a later timestamp holds a copy of outbox or flow records. */
+  /** Upper bound on the timestamps of the log entries that hold outbox items or last records of flows. */
   readonly untilMs: number
   /** All consumer groups have settled the records below this offset. */
   readonly endedBefore: number
@@ -66,8 +71,8 @@ function countAboveSize(
 }
 
 /**
- * Number of oldest segments that exceed `retentionBytes` if copies of results count too. Stops before an unsettled job,
- * and after the last copy.
+ * Number of oldest segments to delete if logged outbox items also count towards `retentionBytes`. Never includes a
+ * segment with an unsettled record, or one newer than the last such item.
  */
 function countDisplaced(segments: readonly SegmentExtent[], retentionBytes: number, copies: LogCopies): number {
   const aboveSize = countAboveSize(segments, retentionBytes, () => copies.pinnedBytes)

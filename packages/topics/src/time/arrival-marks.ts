@@ -8,7 +8,7 @@
 export interface ArrivalMark {
   /** Every record below this offset had arrived by `atMs`. */
   readonly offset: number
-  /** The wall-clock time by which the records had arrived. */
+  /** Wall-clock time by which this replica had all records below `offset`. */
   readonly atMs: number
 }
 

@@ -63,8 +63,9 @@ export class RecordAges {
   }
 
   /**
-   * Records how far the log has grown, if its newest timestamp lies in the future. Counts only records below
-   * `highWatermark`, because later ones may still be replaced.
+   * Samples the high watermark against the local clock while the log has timestamps in the future. Retention cannot
+   * derive ages from those, and uses these arrival times instead. Uncommitted records are excluded, because they may be
+   * replaced.
    */
   noteArrivals(group: number, newestTimestamp: number, logStart: number, highWatermark: number): void {
     const marks = this.#arrivals.get(group)

@@ -3,8 +3,8 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
 /**
- * By default, replica state gets a quarter of the memory. Permitted overdrafts may double that, and calls in flight may
- * hold another quarter.
+ * Default memory limit of replica state, as a fraction of the available memory. It is low because the state may exceed
+ * its limit to finish flows, and calls in flight may hold another quarter.
  */
 const MEMORY_SHARE = 1 / 4
 /** Maximum size of V8's young generation, which counts towards the heap limit but cannot hold long-lived state. */

@@ -1,7 +1,10 @@
 /** Buffers the input bytes of a record until its end arrives. */
 import { TextError } from './text-error.ts'
 
-/** Bounds the number of buffers of a record that arrives byte by byte. */
+/**
+ * An incomplete record's input chunks are concatenated above this count, so that byte-by-byte input cannot pile up
+ * buffers.
+ */
 const JOIN_AFTER_PIECES = 256
 
 export class UnfinishedRecord {

@@ -6,8 +6,8 @@ import { awaitLineage } from '../catalogue/topic-lookup.ts'
 import { type BrokerContext, PROTOCOL_MAX, PROTOCOL_MIN } from '../cluster/broker-context.ts'
 
 /**
- * Describes the cluster. First waits to learn the id that the cluster had before any restore, because clients keep the
- * first such id that they receive.
+ * Describes the cluster once this node knows `originClusterId`, the cluster's id before any restore. Clients keep the
+ * first value that they receive, so it must not be provisional.
  */
 export async function describeClusterForClient(context: BrokerContext): Promise<DescribeClusterResponse> {
   await awaitLineage(context)

@@ -5,7 +5,10 @@
  */
 import type { Idle } from '@millrace/proto'
 
-/** Idle intervals for which a reader's position may stay stale, as long as it is far from the log start. */
+/**
+ * A reader by key whose partition has advanced without matching records is sent the new offset after at most this many
+ * heartbeat intervals.
+ */
 const STALE_PERIODS_MAX = 12
 
 interface SentPosition {

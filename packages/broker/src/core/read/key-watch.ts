@@ -22,7 +22,8 @@ export class KeyWatch {
    */
   hasChanged = false
   /**
-   * Offset that a reader by key may skip to: no record of the key has arrived below it since the reader began watching.
+   * A reader by key that has read the key's existing records may skip to this offset: all records appended below it
+   * since then have other keys.
    */
   clearBelow = 0
   readonly #partition: Partition
@@ -63,8 +64,8 @@ export class KeyWatch {
     this.#wait?.cancel()
     this.hasChanged = false
     this.#wait = partition.waitForKey(this.#key, () => {
-      // The reader may skip to the log start: a leader trims only records that it applied earlier, so the key's new
-      // record cannot have been trimmed yet.
+      // A record of the watched key was just applied. A leader trims only records that it applied earlier, so the
+      // reader can skip to the log start without missing this one.
       if (leading && partition.leading && partition.term === term)
         this.clearBelow = Math.max(this.clearBelow, partition.logStartOffset)
       this.hasChanged = true

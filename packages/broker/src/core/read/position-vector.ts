@@ -25,9 +25,11 @@ export interface ParsedPositions {
 const ANY_FORM_LEVEL = 2
 
 /**
+ * Encodes a reader's offset in each partition as a string from which the read can resume.
+ *
  * @param topic undefined for a position that is valid in any topic of this name
  * @param featureLevel the cluster's level; below 2, a topic id that does not fit the numeric encoding is omitted
- * @param left records remaining, or `Infinity`; omitted while some nodes may not understand it
+ * @param left how many more records the read may return, or `Infinity`; encoded only once all nodes can parse it
  */
 export function formatPositions(
   positions: PositionVector,

@@ -20,11 +20,11 @@ const TURN_MS = 5_000
 export class BudgetExhaustedError extends Error {}
 
 /**
- * Charges a remote read's events to the memory budget. While the read is behind, the next batch is in flight and is
- * charged too.
+ * Charges the batches read from another node to the memory budget. Until the read reaches the high watermark, the next
+ * batch is already in flight and is charged too.
  *
  * @param reserved memory for the first batch, if records already exist
- * @param over cancels the call to the other node
+ * @param over aborted to cancel the call to the other node
  * @throws BudgetExhaustedError
  */
 export async function* withinBudget(

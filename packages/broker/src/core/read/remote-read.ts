@@ -20,8 +20,8 @@ import type { StartPosition } from './start-position.ts'
 
 export interface RemoteReadOptions extends ReadOptions {
   /**
-   * Whether the reader is already waiting for this partition's records. If not, the reader may first open other
-   * partitions, which also need memory.
+   * Whether the reader needs this partition's records now. If false and the memory budget is exhausted, fetching is
+   * deferred so that the reader can open its other partitions.
    */
   readonly isAwaited: boolean
 }

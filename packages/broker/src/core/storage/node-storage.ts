@@ -53,7 +53,10 @@ export interface Storage {
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
   readonly foundingNodes: readonly number[] | undefined
-  /** Checksum of the backup that all founding nodes must be restored from. Undefined for a new or founded cluster. */
+  /**
+   * Checksum of the backup that all initial nodes must be restored from. Set only while a restored cluster has yet to
+   * bootstrap.
+   */
   readonly restoredFrom?: string | undefined
   /** How the node finds the cluster that it joins. Undefined once it has the catalogue. */
   readonly joining: Joining | undefined

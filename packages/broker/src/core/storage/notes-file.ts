@@ -7,8 +7,8 @@ export const NOTES = {
   /** The file in which retention tracks the age of records. Deleting it only makes records stay longer. */
   recordAges: 'record-ages.json',
   /**
-   * The file that lists the Raft groups that this node has seen in the catalogue. Without it, the node does not create
-   * its initial replica of a new partition that has already been moved to other nodes.
+   * The file with the Raft group id up to which this node has created its initial replicas. If it is deleted, a new
+   * partition that was moved away before this node created its replica may stay leaderless.
    */
   noticedGroups: 'noticed-groups',
   /**

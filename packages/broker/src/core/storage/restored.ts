@@ -14,7 +14,10 @@ import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 const RESTORED_FILE = 'restored'
 
-/** Id of the Raft group used as the restore barrier; larger than any id that a catalogue assigns. */
+/**
+ * Id of a Raft group that restored nodes bootstrap to verify that all of them run and come from the same backup. Larger
+ * than any id that a catalogue assigns.
+ */
 export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
 /**

@@ -29,7 +29,8 @@ interface Offsets {
 /**
  * Yields copies of a key's records, newest first.
  *
- * @param isLate whether the caller's time is up; the next record is then found with as few reads as possible
+ * @param isLate whether the caller's time is up. If so, the search stops reading ahead and looks only for the single
+ * next record
  */
 export async function* newestFirst(
   partition: IndexedPartition,
@@ -43,8 +44,8 @@ export async function* newestFirst(
   let length = 1
   let yielded = 0
   /**
-   * Offset at which reading stopped because an offset range had too many records of the key. Later reads bisect the
-   * range above it.
+   * Offset at which a forward read gave up because it found too many records of the key. The newest ones lie above it,
+   * so the next read starts halfway between it and `end`.
    */
   let crowded = Number.POSITIVE_INFINITY
   for (;;) {

@@ -42,7 +42,10 @@ class Ring {
 export class Series {
   readonly #short = new Ring(SHORT)
   readonly #long = new Ring(LONG)
-  /** Number and running aggregates of the 5 min interval that is being downsampled. */
+  /**
+   * The current 5 min interval of the downsampled metric: its index since the epoch, followed by its running
+   * aggregates.
+   */
   #step = Number.NEGATIVE_INFINITY
   #sum = 0
   #count = 0

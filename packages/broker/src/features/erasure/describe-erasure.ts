@@ -86,8 +86,8 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
 }
 
 /**
- * Minimum age assumed for an erasure whose tombstone has expired. Capped at `eraseWithinMs`, because the tombstone
- * retention may have been raised since.
+ * Minimum age of an erasure whose tombstone has expired, used to estimate the erasure's time. The tombstone retention
+ * may have been raised since and would overstate the age, hence the cap at `eraseWithinMs`.
  */
 function forgottenAfterMs({
   tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback,

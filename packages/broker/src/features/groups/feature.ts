@@ -115,8 +115,8 @@ export const GROUPS: BrokerFeature<'groups'> = {
   metrics: addGroupMetrics,
   memoryBytes: 'only in its replicas',
   logBytes: {
-    // The log bytes of consumer groups include the command entries of schedules and results: partitions do not count
-    // them separately.
+    // Partitions have one byte counter for all log entries without records, so this figure covers schedules and results
+    // as well as consumer groups.
     entries: inAllReplicas('otherEntries'),
   },
   restore: reconcileGroups,

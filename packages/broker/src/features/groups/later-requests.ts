@@ -9,13 +9,16 @@ import { MillraceError } from '@millrace/record'
 import type { CallRights } from '../../access/call-rights.ts'
 import { within } from '../../base/support/timing.ts'
 
-/** How long a member's rejection is delayed so that the leader learns that the member is stopping. */
+/**
+ * When a member's authentication lapses, its stream stays open up to this long to deliver a final `stopping` request to
+ * the leader.
+ */
 const STOPPING_MS = 1_000
 
 export class LaterRequests implements AsyncIterator<ConsumeRequest> {
   readonly #incoming: AsyncIterator<ConsumeRequest>
   #state: 'open' | 'stopping' | 'over' = 'open'
-  /** Ends the wait for the next request. */
+  /** Wakes a `next()` call that is waiting for the consumer group member's next request. */
   #interrupt: ((none: undefined) => void) | undefined
   #refusal: MillraceError | undefined
 

@@ -40,8 +40,8 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
   handle: async (context, local, request) => {
     const { group } = await findGroup(context, request)
     const { partition, keys, from, times } = request
-    // An older node does not send the times of its waiting records. Treat them as the latest, so that they wait for all
-    // unsettled records of their keys in this partition.
+    // The querying partition sends the timestamp of each key's next record, and the older record is handed out first.
+    // Older nodes omit the timestamps; default to Infinity, so that this partition's records go first.
     const last = Number.POSITIVE_INFINITY
     const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
     const { first, later, isOver } = await local.groups.host.openKeys(group, question)

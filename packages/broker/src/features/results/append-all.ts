@@ -64,7 +64,8 @@ export function withCaller(run: Run<Method>): Run<Method> {
 
 function callsOf(context: BrokerContext, partition: string): OpenCalls {
   const all = context.features.results.ownCalls
-  // Clearing the map of caller ids is safe: AppendAll calls in flight keep the id that they started with.
+  // Bound the cache of per-partition ids under which this node deduplicates its AppendAll calls. Clearing is safe:
+  // calls in flight keep their id.
   if (all.size >= NODE_CALLERS_MAX && !all.has(partition)) all.clear()
   const calls = all.get(partition) ?? new OpenCalls()
   all.set(partition, calls)

@@ -62,7 +62,7 @@ export const RESULTS: BrokerFeature<'results'> = {
   },
   metrics: addResultMetrics,
   memoryBytes: 'only in its replicas',
-  // The log bytes of result commands are reported with those of consumer groups.
+  // This feature's log entries are included in the `logBytes` of the consumer groups feature.
   logBytes: 'holds nothing',
   restore: reconcileResults,
 }

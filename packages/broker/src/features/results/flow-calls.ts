@@ -136,8 +136,8 @@ export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>
 
 function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   const isKnown = (topic = ''): boolean => topic === '' || access?.may(Permission.KNOW_TOPIC, topic) !== false
-  // Show all conditions of a started flow, since its creator chose them. Before the start, conditions merely reflect
-  // where the flow's jobs are, so hide those of topics that the caller may not see.
+  // A flow's conditions name the topics and consumer groups that it waits for. After `startFlow` they are its creator's
+  // choice, and all are shown. Before, they are inferred from its jobs, so hide topics that the caller may not see.
   const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
   return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
 }

@@ -29,7 +29,8 @@ export const renewLeases: Handler<typeof StreamService.method.renewLeases> = asy
     answers.push(partition < topic.partitions.length ? await streams.renew(topic, partition, ids) : decodeLeaseIds(ids))
   })
   await within(ANSWER_MS, Promise.all(renewals.map(renewal => renewal.catch(error => errors.push(error)))))
-  // If any partition confirmed, leave the others' errors to the next renewal. Always rethrow bugs.
+  // If any partition renewed its stream leases, ignore the others' errors: the next renewal retries them. Always
+  // rethrow bugs.
   for (const error of errors) if (answers.length === 0 || !(error instanceof MillraceError)) throw error
   if (answers.length === 0 && partitions.length > 0)
     throw new MillraceError('NO_LEADER', `no partition of ${topic.name} has confirmed the renewal in ${ANSWER_MS} ms`)

@@ -29,7 +29,10 @@ export interface FeedListener {
   onRecord(record: FeedRecord): void
   /** Announces a new record's offset to a listener that is catching up. */
   onOffset(offset: number): void
-  /** Signals that the shared partition read has skipped records. It delivers all that are committed from now on. */
+  /**
+   * Tells the listener that it may have missed records and must read them itself. It is notified of all records
+   * committed from now on.
+   */
   missed(): void
   fail(error: unknown): void
 }

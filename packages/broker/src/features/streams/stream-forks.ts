@@ -111,8 +111,9 @@ export function deletedIdIn(error: unknown): number | undefined {
 }
 
 /**
- * Unlinks a deleted stream's ended forks, newest first, up to the first live one.
- * @returns whether no fork remains
+ * Removes forks that no longer exist from a deleted stream's list of forks, newest first, stopping at the first that
+ * exists.
+ * @returns whether the list is now empty
  */
 export async function releaseForks(router: StepRouter, stream: StreamRef, id: number): Promise<boolean> {
   for (;;) {
@@ -125,7 +126,8 @@ export async function releaseForks(router: StepRouter, stream: StreamRef, id: nu
     try {
       await router.run(stream, { type: 'release', from, to })
     } catch (error) {
-      // If the disk is full, the deleted stream's name stays reserved and the caller reports the stream as deleted.
+      // A full disk prevents updating the list of forks. Report that forks remain, which keeps the deleted stream's
+      // name reserved.
       if (error instanceof MillraceError && error.code === 'DISK_FULL') return false
       throw error
     }

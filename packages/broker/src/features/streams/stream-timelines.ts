@@ -27,8 +27,8 @@ export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace
 }
 
 /**
- * Whether a forked stream has survived a restore or recovery that lost records it inherits from its source. Other
- * records may have those offsets now.
+ * Whether a restore or recovery after the fork's creation lost records that the fork inherits. Other records may have
+ * those offsets now.
  */
 export function isPartLost(fork: StreamRef, createdAt: number, owner: StreamRef, part: StreamPart): boolean {
   const timeline = timelineAt(timelinesOf(fork.topic, fork.partition), createdAt + 1)

@@ -42,7 +42,10 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
   readonly #form: BodyForm
   readonly #ahead: Chunk[] = []
   #aheadBytes = 0
-  /** Byte offsets in the body: received, announced by length headers, and consumed by the handler. */
+  /**
+   * Byte positions in the HTTP request body: how far it has arrived, how far its length prefixes say that it extends,
+   * and how far the handler has read.
+   */
   #receivedTo = 0
   #announcedTo: number
   #takenTo = 0

@@ -71,7 +71,10 @@ export class KafkaConnection {
   readonly #openedMs = performance.now()
   #unauthenticatedRequests = 0
   #hasAppended = false
-  /** Whether a request may be in flight that would close the connection if the token expired. */
+  /**
+   * Whether a non-pipelined request has arrived since the last Produce. If such a request finds the token expired, the
+   * connection closes and later responses are lost.
+   */
   #mayLoseAnswers = false
   /** When the node finished sending and began waiting for the client to close its side. */
   #finishedMs: number | undefined
@@ -256,8 +259,9 @@ export class KafkaConnection {
     }
     if (PIPELINED.has(api.key)) budget.acceptAnswer()
     const parts = await answerOf(api, head, call, request)
-    // Recheck the token: had it expired, the response would silently omit topics and offsets. Produce and membership
-    // requests are exempt, because they report what was done and use retryable codes.
+    // Fail if the token expired while the request ran, or the response would silently omit topics and offsets. Produce
+    // and group membership responses are still sent: the client must learn what took effect, and their errors are
+    // retryable.
     if (!PIPELINED.has(api.key) && api !== APIS.apiVersions) access.require(Permission.KNOWN)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
     budget.checkAnswer(answerBytes)

@@ -21,7 +21,8 @@ const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
 /** A caller is allowed one open call per this many bytes of its memory budget. */
 const SHARE_BYTES_PER_CALL = 16_384
 /**
- * A caller may always open this multiple of the maximum number of reads or `take` calls, as headroom for other calls.
+ * A caller's limit on concurrent calls is at least this factor times its limit on reads or `take` calls, so that those
+ * cannot crowd out its other calls.
  */
 const OTHER_CALLS_FACTOR = 1.25
 /**

@@ -31,7 +31,8 @@ export function upgradeCommand(terminal: Terminal): Command {
 
 async function upgrade(cluster: ClusterTarget, dryRun: boolean): Promise<UpgradeClusterResponse> {
   const answer = await change(cluster, ClusterService.method.upgradeCluster, { dryRun })
-  // An older leader assumes that its own feature level is the highest.
+  // Target the highest feature level that any node supports. A leader on older software reports only the highest that
+  // it supports itself.
   const levels = { ...answer, target: Math.max(answer.target, ...answer.nodes.map(({ known }) => known)) }
   if (!dryRun && levels.featureLevel < levels.target) throw new CliError(summaryOf(levels))
   return levels

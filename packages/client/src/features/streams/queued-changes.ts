@@ -54,8 +54,8 @@ export function sharedCount(queue: Iterable<{ readonly change: StreamChange; rea
 }
 
 /**
- * Whether another handle is closing or deleting a leased writer's stream. Such a change does not depend on that
- * writer's appends.
+ * Whether `change` closes or deletes the stream through a handle other than the lease-holding `writer`. Such a change
+ * proceeds even if the writer's earlier appends fail.
  */
 export function stops(change: StreamChange, writer: StreamHandle): boolean {
   const onlyEnds = change.type === 'delete' || (change.type === 'append' && change.data === undefined)

@@ -21,7 +21,7 @@ export interface HeldLease extends StreamName {
  */
 const RENEW_MS_MAX = 1_000
 const RENEWALS_PER_LEASE = 5
-/** Timeout of a renewal call: twice the time that a node waits for the partition leaders. */
+/** Timeout of a call that renews stream leases: twice the time that a node waits for the partition leaders. */
 const CALL_MS = 1_000
 
 export class StreamLeases {
@@ -122,8 +122,8 @@ export class StreamLeases {
       this.#calls.failed(route, reason)
       const error = streamError(reason, route)
       if (!ERRORS[error.code].otherNodeMayHelp) throw error
-      // Try all nodes now. Rejected appends reorder the node list, so the next renewal might start at a dead node
-      // again.
+      // Try the other nodes now. Waiting for the next lease renewal is not enough: failed appends also change which
+      // node is tried first, so it might pick a dead one again.
       return await directory.call(send)
     }
   }

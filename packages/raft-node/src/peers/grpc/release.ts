@@ -7,7 +7,10 @@
 
 /** Buffers below this size are not freed explicitly: they are cheap to collect, and may be pooled. */
 const RELEASE_BYTES_MIN = 32 * 1024
-/** A message's buffer may have an unused prefix of up to this size and still be freed. */
+/**
+ * A message's ArrayBuffer is freed only if it is at most this much larger than the message. That allows for a framing
+ * header; a larger one may hold other data.
+ */
 const PREFIX_BYTES_MAX = 16
 
 /**

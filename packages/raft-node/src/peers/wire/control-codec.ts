@@ -14,7 +14,7 @@ const QUIET = 5
 const QUIET_ANSWER = 4
 const LATE_VOTES = 5
 const VOTES = 2
-/** Encodes the absence of a committed entry in a vote response. */
+/** Wire value for a vote response that omits the optional index and term of the voter's last committed entry. */
 const NO_COMMITTED = { index: 0, term: 0 }
 /** Typical size of a control message, for sizing buffers. */
 const MESSAGE_BYTES = 32

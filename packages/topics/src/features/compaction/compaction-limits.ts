@@ -11,8 +11,8 @@ export const COMPACTION_LIMITS = {
   /** A fold rewrites at least this many bytes of old kept files before it deletes them. */
   runBytesMin: 25_165_824,
   /**
-   * A fold that does not compact installs its files after at most this many bytes, which frees the data that they
-   * replace.
+   * A fold that only moves or purges records, without deduplicating keys, switches to its new files after this many
+   * bytes, so that the old data can be deleted.
    */
   passBytes: 1_073_741_824,
   /** Bytes that a fold reads, or writes and syncs, in one step. An append may have to wait for one step. */

@@ -157,7 +157,10 @@ export class Compaction {
     return [...this.#replicas.keys()].flatMap(group => this.status(group) ?? [])
   }
 
-  /** The leader catches up with the catalogue and decides again, since compaction may have been turned off. */
+  /**
+   * Proposes a fold if one is still due after catching up with the catalogue, where compaction may have been turned
+   * off.
+   */
   #proposeIfDue(replica: HostedReplica): void {
     if (this.#proposing.has(replica) || this.#decide(replica) === undefined) return
     this.#proposing.add(replica)

@@ -55,7 +55,8 @@ export function nextFold(
   const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
   const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
   const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
-  // Backups and new replicas need intact kept files, so a damaged first one is rewritten without its trimmed records.
+  // If the oldest kept file is damaged, rewrite it from the log start on. That removes any damage in its trimmed part;
+  // backups and new replicas need intact files.
   const isCut =
     partition.isFirstFileDamaged && manifest.files[0]!.first < logStartOffset && logStartOffset < manifest.end
   const purgedBelow = isCut ? logStartOffset : rule.purgedBelow
@@ -92,8 +93,8 @@ function withAgedTombstones(
   nowMs: number,
 ): FoldRule {
   const advance = (removedBelow: number, aging: Aging, foldedBelow: number): readonly [number, Aging] => {
-    // Reset a start time that lies in the future, so that a clock that was ahead does not postpone the removal of
-    // tombstones.
+    // If the tombstones' retention period began in the future, a clock was ahead. Restart the period now, so that their
+    // removal is not delayed.
     if (aging.below > removedBelow && aging.sinceMs > nowMs) return [removedBelow, { ...aging, sinceMs: nowMs }]
     if (aging.below > removedBelow)
       return [nowMs - aging.sinceMs < tombstoneRetentionMs ? removedBelow : aging.below, aging]

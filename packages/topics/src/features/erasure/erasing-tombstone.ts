@@ -1,4 +1,7 @@
-/** An erasing tombstone is a marked frame with one record. Folds keep the frame whole, so they need no list of erasures. */
+/**
+ * Erasing a key appends a tombstone in a frame of its own, flagged as an erasure in the header. Folds preserve that
+ * frame, so they learn the erased keys from the data that they read.
+ */
 
 import { crc32, encodeRecordSet, type Frame, framePayload, recordSetIndex } from '@millrace/record'
 import { erasureMark, isErasure } from '../../partition/frame-marks.ts'

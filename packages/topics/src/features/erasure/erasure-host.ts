@@ -15,7 +15,10 @@ export interface Erasure {
   /** When the erasure was requested; the same for all partitions. */
   readonly timeMs: number
   readonly isUrgent: boolean
-  /** Aborts when the caller gives up. A late tombstone would erase records that the caller appended after a retry. */
+  /**
+   * Fires when the caller abandons the erase request. The tombstone must not be appended after that, or it could erase
+   * records that the caller has written since.
+   */
   readonly signal?: AbortSignal
 }
 
@@ -74,7 +77,8 @@ export class ErasureHost {
   async store({ key, timeMs, isUrgent, signal }: Erasure, needsTombstone: boolean): Promise<void> {
     const replica = this.#replica
     await confirmLeader(replica.handle, replica.name)
-    // Check for the key again: a scheduled record may have been released here since the erasure was prepared.
+    // Check again whether the partition has records of the key: a scheduled one may have been released since the
+    // erasure was prepared.
     const appends = needsTombstone || (await this.#hasRecords(key))
     assertWanted(signal)
     if (!appends && !this.#mayHaveHiddenBytes) return

@@ -29,12 +29,12 @@ export class ErasureState implements StatePart {
   /** No record from this offset on is erased. */
   endOffset = 0
   /**
-   * Recent purges, oldest first; not replicated. A replica needs them to finish one purge while newer ones keep
-   * arriving.
+   * Recent purges, oldest first; not replicated. A replica that tracked only the newest might never complete any while
+   * new ones keep arriving.
    */
   recentPurges: readonly PurgeRow[]
   readonly #keys: RowTable<ErasureRow>
-  /** Stores only the last purge. */
+  /** A single-row table with the partition's latest purge. */
   readonly #purge: RowTable<PurgeRow>
 
   /** @param entries from a checkpoint */
@@ -63,7 +63,10 @@ export class ErasureState implements StatePart {
     return Number(this.find(key)?.offset ?? 0)
   }
 
-  /** Applying an erasing tombstone also requests a purge, because the caller may fail before it does. */
+  /**
+   * If the applied frame is an erasing tombstone, records the erasure and requests a purge. The leader proposes its own
+   * purge request next, but may crash before that.
+   */
   stored(frame: Frame): void {
     const key = erasedKeyOf(frame)
     if (key === undefined) return

@@ -130,8 +130,8 @@ export class Purger {
       return fold?.problem ?? fold?.progress ?? 'old kept files are being deleted'
     }
     if (handle.log.base.index >= index) return undefined
-    // A trim needs the Raft configuration at its index, which log damage may hide. Erasing again moves the trim past
-    // the newest configuration, which the replica knows.
+    // A trim needs the Raft configuration at its index, which log damage may hide. If the operator repeats the erasure,
+    // its purge trims at a later index, where the configuration is known.
     if (handle.log.holes.length > 0) return 'the log is damaged and not trimmed yet; if that lasts, erase the key again'
     return 'the log is not trimmed yet'
   }

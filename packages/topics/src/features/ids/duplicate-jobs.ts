@@ -22,7 +22,9 @@ import type { Identified } from './identified-appends.ts'
 type FlowsByOffset = Map<number, string | undefined>
 
 interface Options {
-  /** The flow of a job, while the partition tracks that flow. */
+  /**
+   * Looks up the flow of the job at `offset` in memory. Returns undefined once the partition has forgotten that flow.
+   */
   readonly trackedFlowOf: (offset: number) => FlowName | undefined
   /** Whether the topic of a job's flow was deleted after the job was appended. */
   readonly isOrphan: (offset: number, flow: FlowName) => boolean
@@ -45,7 +47,10 @@ const NAMED_RECORDS_MAX = 400
 
 export class DuplicateJobs {
   readonly #options: Options
-  /** The flows that were read from the log for a waiting batch. */
+  /**
+   * For a batch with duplicate job ids, the flows of the original records. Cached because the batch is validated again
+   * after they have been read from the log.
+   */
   readonly #read = new WeakMap<AppendBatch, FlowsByOffset>()
 
   constructor(options: Options) {

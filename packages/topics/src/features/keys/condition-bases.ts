@@ -35,8 +35,9 @@ export interface BasedCondition extends KeyCondition {
   readonly key: Uint8Array
   readonly hash: number
   /**
-   * Whether the offset in a key condition is meaningful in this partition. `lost` if a different record now has it; the
-   * key's position if only another partition has the key; undefined until checked.
+   * Result of validating the offset that a conditional append expects for its key: `sound` if valid, `lost` if a
+   * different record now has that offset, or the key's location if only another partition has the key. Undefined until
+   * validated.
    */
   basis?: 'sound' | 'lost' | KeyPosition
 }
@@ -91,8 +92,8 @@ export class ConditionBases {
   }
 
   /**
-   * Refuses conditions whose keys are in another partition. A newer leader may have stored the key here, so leadership
-   * must be confirmed.
+   * Refuses a conditional append whose key exists only in another partition. Leadership must be confirmed before
+   * responding, because a deposed leader may have missed a record of the key in this one.
    */
   refuseMisplaced(conditions: readonly BasedCondition[]): Refusal | undefined {
     const found = conditions.flatMap(({ record, basis }) => (typeof basis === 'object' ? { record, ...basis } : []))

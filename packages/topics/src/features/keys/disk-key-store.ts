@@ -75,7 +75,7 @@ class DiskKeyStore implements KeyStore {
 
   async write(group: number, name: string, parts: AsyncIterable<Uint8Array>): Promise<number> {
     const created = await mkdir(this.#path(group), { recursive: true, mode: 0o700 })
-    // The store's own folder was missing too, so the seed file must be written again.
+    // The key index's root folder was missing too, so the file with its hash seed must be written again.
     if (created !== undefined && !created.endsWith(String(group))) this.#isSeedStored = false
     if (!this.#isSeedStored) await writeFile(join(this.#folder, 'seed'), this.#seedBytes, { mode: 0o600 })
     this.#isSeedStored = true

@@ -129,7 +129,8 @@ export class KeyTable implements TableRange {
   }
 
   /**
-   * The position of the first key index entry at or after (hash, offset), within the last page that starts before it.
+   * Binary search for the first key index entry at or after (hash, offset). If that entry begins a page, the result may
+   * point just past the end of the previous page.
    */
   async #seek(hash: number, offset: number): Promise<EntryPosition> {
     const isBefore = (words: Uint32Array, at: number): boolean =>

@@ -118,8 +118,8 @@ export class KeyTables {
     const parts = encodeTable(table, tableTag(store.seed, group, table), runs)
     const bytes = await store.write(group, tableName(table), parts)
     return await KeyTable.open({ store, group, first: table.first, end: table.end }, bytes).catch((cause: Error) => {
-      // Do not report this as damage: the key index is complete without the new file, and a rebuild would fail here
-      // again.
+      // The table just written is unreadable. Throw a plain error so as not to trigger a rebuild: the key index is
+      // complete without this table, and a rebuild would fail the same way.
       throw new Error(`${cause.message}, just after it was written`, { cause })
     })
   }

@@ -14,7 +14,8 @@ export class SkippedHoles {
   readonly #partition: DamagedLog
   readonly #skipped: Hole[] = []
   /**
-   * Last index of a log hole that no operator has abandoned yet. Cached so that retries do not search the log again.
+   * Identifies, by its last index, the log hole that blocks the key index build. Cached so that each build attempt does
+   * not search the log again for an entry that abandons the hole.
    */
   #awaited = 0
 

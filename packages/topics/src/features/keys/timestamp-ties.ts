@@ -9,7 +9,10 @@ import type { AppendBatch, AppendDone } from '../../partition/partition.ts'
 /** A timer of 1 ms can fire within the same millisecond. */
 const WAIT_MS = 2
 
-/** The appends that a node has stamped and confirmed within one millisecond. All its partitions share this. */
+/**
+ * A node's appends that were acknowledged within the millisecond of their timestamp. Used to keep a key's next record
+ * from getting the same timestamp in another partition.
+ */
 export interface InstantAppends {
   timestamp: number
   appends: { readonly topic: string; readonly partition: number; readonly keyHashes: ReadonlySet<number> }[]
@@ -34,7 +37,10 @@ export class TimestampTies {
     this.#instant = options.node.instantAppends
   }
 
-  /** @returns undefined unless another partition of the topic has confirmed one of the keys with the current timestamp */
+  /**
+   * Returns a short delay if another partition has just acknowledged a record with one of the batch's keys, and the
+   * batch would get the same timestamp. Otherwise returns undefined.
+   */
   wait(batch: AppendBatch): Promise<void> | undefined {
     const { topic, partition, timeMs } = this.#options
     const { timestamp, appends } = this.#instant
@@ -44,7 +50,10 @@ export class TimestampTies {
     return others.length > 0 && keyHashesOf(batch).some(isConfirmed) ? this.#outlast(timestamp) : undefined
   }
 
-  /** Wraps an append's callbacks to remember its keys if it is acknowledged within the millisecond of its timestamp. */
+  /**
+   * Wraps an append's callbacks to remember its keys if it is acknowledged within the millisecond of its timestamp.
+   * Only then could a subsequent append of the key get the same timestamp, leaving their order ambiguous.
+   */
   watch(batch: AppendBatch, done: AppendDone): AppendDone {
     if (!this.#covers(batch)) return done
     const stored: AppendDone['stored'] = place => {
@@ -55,8 +64,8 @@ export class TimestampTies {
   }
 
   /**
-   * Whether the batch may be delayed to avoid a timestamp tie. Batches without a producer are exempt, because a delay
-   * could reorder them.
+   * Whether the batch may be delayed so that records of one key in different partitions get distinct timestamps.
+   * Batches without a producer are exempt, because a delay could reorder them.
    */
   #covers({ producer, isCommand }: AppendBatch): boolean {
     return producer !== undefined && isCommand !== true && this.#options.isNeeded()
@@ -71,7 +80,7 @@ export class TimestampTies {
 
   async #outlast(timestamp: number): Promise<void> {
     await new Promise<void>(resolve => this.#options.node.clock.setTimer(WAIT_MS, resolve))
-    // A test may have frozen the wall clock.
+    // Forget the appends that caused the delay, or the batch would be delayed indefinitely under a test's frozen clock.
     if (this.#instant.timestamp === timestamp) this.#instant.appends = []
   }
 }

@@ -56,6 +56,7 @@ export class KnownStreams<Waiting> {
 function isAllInLog({ stream, usedAtMs, open }: KnownStream<unknown>): boolean {
   if (open > 0) return false
   if (stream?.state.ttlSeconds === undefined) return true
-  // Keep the stream if its last use could not be persisted, for example on a full disk.
+  // Do not evict a stream from the cache if its last access time, which its TTL depends on, could not be persisted, for
+  // example on a full disk.
   return usedAtMs <= stream.updateTimeMs + useGraceMs(stream.state)
 }

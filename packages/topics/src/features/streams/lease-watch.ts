@@ -90,8 +90,8 @@ export class LeaseWatch {
 
   #tick(): void {
     const leases = this.#options.leases()
-    // Every stream lease in the replicated state is watched, so a watched one can be missing there only if the counts
-    // differ.
+    // The watched stream leases are a superset of the replicated ones, so comparing the two sizes shows whether any has
+    // left the replicated state.
     const hasEnded = this.#watched.size !== leases.size
     this.#watched.forEach((watched, id) => {
       // A loss of entries drops the leases of open streams. Close them, or their readers would wait indefinitely.

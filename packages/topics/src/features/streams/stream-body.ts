@@ -71,7 +71,10 @@ export function jsonMessages(body: Uint8Array): Uint8Array[] {
   return viewsOf(findMessages(body))
 }
 
-/** The byte ranges of the messages in a JSON body. Creating a view for each of very many would block the node. */
+/**
+ * The byte ranges of the messages in a JSON body. Plain offsets, because allocating a Uint8Array per message would
+ * block the event loop for a large body.
+ */
 interface FoundMessages {
   readonly json: Uint8Array
   readonly starts: readonly number[]

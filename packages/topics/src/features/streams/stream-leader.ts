@@ -289,8 +289,8 @@ export class StreamLeader {
   }
 
   /**
-   * Answers stream reads and duplicate appends although nothing can be written. On a full disk it does so even if a
-   * stream's last use or expiry should be persisted.
+   * After a log write has failed, still answers the stream operations that need none, such as reads and duplicate
+   * appends. On a full disk that includes those that would only persist a stream's last use or expiry.
    */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []

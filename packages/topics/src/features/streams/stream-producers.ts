@@ -11,7 +11,10 @@ import type { StreamNote, StreamProducer } from './stream-state.ts'
 export interface StreamProducers {
   /** The stream's producers, least recently active first. */
   readonly all: readonly StreamProducer[]
-  /** Offset of the newest record in the linked list of producer records. `records` is the list's length. */
+  /**
+   * Offset of the stream's newest record that stores producer state. Each such record points to the previous one, back
+   * to a full copy of the state; `records` is the length of that list.
+   */
   readonly newest: number | undefined
   readonly records: number
 }
@@ -43,7 +46,10 @@ export function judgeProducer({ all }: StreamProducers, { id, epoch, sequence }:
 
 type ProducersNote = Pick<StreamNote, 'producers' | 'earlierProducers'>
 
-/** Returns the stream's producers after the record at `offset`, and the producer fields to store in that record. */
+/**
+ * Updates a stream's producer deduplication state for a new record at `offset`. Returns the new state, and the fields
+ * that persist it in that record.
+ */
 export function noteProducer(
   before: StreamProducers,
   producer: StreamProducer | undefined,

@@ -54,7 +54,7 @@ export interface StreamOrigin {
   readonly source: string
   readonly offset: string
   readonly subOffset: number
-  /** The ranges that the fork inherits, indexed by generation. */
+  /** The offset ranges that the fork inherits, one per ancestor stream, oldest ancestor first. */
   readonly parts: readonly StreamPart[]
 }
 

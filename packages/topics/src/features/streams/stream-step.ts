@@ -26,7 +26,10 @@ export interface CreateStep extends StreamSettings {
 export interface AbandonStep {
   readonly type: 'abandon'
   readonly streamId: number
-  /** Set by the leader if the partition still lists the lease, even though the stream may have no records left. */
+  /**
+   * Whether the stream's writer lease is still in the partition's replicated state, even if the stream has no records
+   * left. Filled in by the leader.
+   */
   readonly isListed?: boolean
 }
 
@@ -59,7 +62,10 @@ export interface ForkStep {
   readonly fork: Omit<StreamFork, 'previous'>
 }
 
-/** Unregisters the newest forks of a deleted stream by a compare-and-set of `lastFork` from `from` to `to`. */
+/**
+ * Removes forks that no longer exist from the head of a deleted stream's linked list of forks. Sets the head pointer
+ * `lastFork` to `to` if it still equals `from`.
+ */
 export interface ReleaseStep {
   readonly type: 'release'
   readonly from: number

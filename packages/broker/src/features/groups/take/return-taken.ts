@@ -43,7 +43,9 @@ export async function returnAllOf(context: BrokerContext, { topic, group }: Grou
 
 const GONE: ReadonlySet<ErrorCode> = new Set(['UNKNOWN_TOPIC', 'TOPIC_REPLACED', 'UNKNOWN_GROUP', 'GROUP_DELETED'])
 
-/** A signal that never fires, so that a stopping node still returns its records. */
+/**
+ * An abort signal that never fires: undelivered records must be returned to their consumer group even during shutdown.
+ */
 const NEVER = new AbortController().signal
 
 async function untilDone(context: BrokerContext, attempt: () => Promise<unknown>): Promise<void> {

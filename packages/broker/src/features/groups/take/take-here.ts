@@ -169,8 +169,8 @@ class LocalTake {
       end: reason => {
         this.#open.delete(partition.partition)
         if (reason.code === 'GROUP_DELETED') this.#deleted = reason
-        // End the long poll if part of the call's record limit is used up: a partition that this node no longer leads
-        // never refunds what it used.
+        // End the long poll if planned hand-outs have used some of its credit. After a loss of leadership that credit
+        // is never restored, so the poll might wait without being able to receive anything.
         if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
       },
     }

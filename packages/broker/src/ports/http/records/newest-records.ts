@@ -68,7 +68,8 @@ async function* until({ events, startOffset }: OpenRead, firstEnd: number): Asyn
       yield event
       continue
     }
-    // Extend the read over records that supersede compacted ones, unless no record of this partition was wanted at all.
+    // If compaction has removed requested records, extend the read to the newer records of their keys. An empty
+    // requested range is never extended.
     if (startOffset < firstEnd) end = endAfter(event, end)
     const wanted = cutAt(event, end)
     if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted

@@ -74,8 +74,8 @@ function protocolHeaders({ code, details }: MillraceError, status: number, seque
   if (code === 'PRODUCER_SEQUENCE_GAP') return sequenceHeaders(String(details.expected), String(details.received))
   return {
     ...(code === 'STREAM_CLOSED' && { 'stream-closed': 'true', 'stream-next-offset': String(details.offset) }),
-    // Report the producer's own sequence number as the expected one. The Durable Streams client treats every 409 as a
-    // sequence gap, and would otherwise resend immediately.
+    // The Durable Streams client treats every 409 as a sequence gap and resends immediately. This conflict is not a
+    // gap, so echo the request's sequence number as the expected one to prevent that.
     ...(status === 409 && sequence !== undefined && sequenceHeaders(sequence, sequence)),
   }
 }

@@ -23,8 +23,8 @@ const FREE_ITEMS = 128
 /** Roughly the most list items that the request limits allow. */
 const ITEMS_MAX = 140_000
 /**
- * Largest Kafka request whose raw bytes are charged as decoded memory instead of receive memory. Exceeds a Fetch of all
- * possible partitions.
+ * A Kafka request up to this size, other than Produce, stops counting against the receive buffer budget once decoded,
+ * so that a long poll cannot block Produce requests. Exceeds a Fetch of all possible partitions.
  */
 const MOVED_BYTES_MAX = 4 * 1_048_576
 

@@ -64,8 +64,8 @@ export class CoordinatedGroup {
   }
 
   /**
-   * Whether the consumer group has a member with the caller's identity, such that the caller may consume everything
-   * that this member may.
+   * Whether some member of the consumer group has the caller's identity and no consume permission that the caller
+   * lacks.
    */
   hasMemberOf(access: CallRights): boolean {
     if (this.#owners.has(ownerKey(access, this.name))) return true

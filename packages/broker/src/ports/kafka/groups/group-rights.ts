@@ -3,8 +3,8 @@
  * Access therefore requires permission for the topics that its members name and for those with committed offsets.
  *
  * Any consumer of a topic can create a group of any name there with the SDK. That must neither lock out a team using
- * the name for other topics, nor expose that team's group. So committed offsets count only in topics that a member may
- * consume or, without members, in the topic where the group was first created.
+ * the name for other topics, nor expose that team's group. So a topic with committed offsets is included in the
+ * permission check only if a member may consume it or, without members, if the group was first created there.
  */
 import { KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'

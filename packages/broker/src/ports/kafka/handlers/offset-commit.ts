@@ -71,9 +71,10 @@ async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPartitio
 }
 
 /**
- * Authorises a commit and creates the consumer group in the topic.
+ * Authorises an offset commit and creates the consumer group in the topic.
  *
- * @param closed another topic of the group that the caller may not consume
+ * @param closed another topic of the group that the caller may not consume; if given, the commit fails group
+ * authorisation
  * @returns an error code if no offset can be committed in this topic
  */
 async function prepare(

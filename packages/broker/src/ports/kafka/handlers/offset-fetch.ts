@@ -116,8 +116,8 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
 }
 
 /**
- * Returns a code if the topic's leaders need not be queried. `NONE` means that the topic does not exist yet, so a
- * consumer may wait for it.
+ * Returns the Kafka error code for an OffsetFetch of this topic, or undefined if its committed offsets can be looked
+ * up. A missing topic yields `NONE`, so that a consumer can wait for its creation.
  */
 async function topicRefusal(
   { access, node }: KafkaCall,

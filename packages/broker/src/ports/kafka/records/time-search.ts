@@ -84,8 +84,9 @@ async function sampledLeadMs(log: Log, timeMs: number, work: WorkMeter): Promise
       const records = new FrameRecords(frame)
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
       const aheadMs = largestLeadIn(records)
-      // A frame sampled D ms before the target time shows the clock skew only in that part of the log. So ignore a
-      // producer clock that was less than D/2 ahead, and cap a larger lead at 2D.
+      // The search must start early enough to cover producer clocks that ran ahead. A sample from D ms before the
+      // target time says little about distant parts of the log: ignore a skew below D/2, which is far from reaching the
+      // target, and cap it at 2D.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
       await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }

@@ -50,7 +50,10 @@ export class HandlerSlots {
     return Math.max(user.running, left - Math.max(0, overdue - this.count))
   }
 
-  /** Number of handlers for which a member should prefetch records. */
+  /**
+   * Number of the worker's handler slots that this member can expect to use. It determines how many records the member
+   * prefetches.
+   */
   expectedBy(user: SlotUser, _nowMs: number): number {
     return this.of(user)
   }

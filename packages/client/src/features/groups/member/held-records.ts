@@ -51,7 +51,7 @@ export class HeldRecords<R extends HeldRecord> {
   readonly #lockQueues = new Map<number, LockQueue<R>>()
   /** Records that were able to start when they were queued, and whose start is not yet announced to the leader. */
   readonly #ready = new Fifo<R>()
-  /** Records that were able to start when they were queued, and whose start is announced to the leader. */
+  /** Records next in line for a handler, which are reported to the leader as started before their handlers run. */
   readonly #next = new Fifo<R>()
   readonly #fences = new Set<number>()
   /** Records, by fence, of the hand-outs that the leader has not confirmed since the last join. */
@@ -203,7 +203,8 @@ export class HeldRecords<R extends HeldRecord> {
   /**
    * Starts the next eligible record.
    *
-   * @param ifAnnounced start a record only if its announcement has been sent; pass false while there is no leader
+   * @param ifAnnounced start a record only after the message that reports its start to the leader has been sent; pass
+   * false while there is no leader
    */
   start(nowMs: number, ifAnnounced = false): R | undefined {
     if (!this.mayStart(nowMs)) return undefined

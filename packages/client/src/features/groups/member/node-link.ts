@@ -312,14 +312,18 @@ export class NodeLink {
     const { notice } = this
     this.notice = newNotice()
     this.#isGathering = true
-    // After pending I/O the kernel has the message, and sends it even if a handler crashes the process.
+    // Mark this request as sent only after the event loop's I/O phase. By then the kernel has it, and delivers it even
+    // if a handler crashes the process.
     afterInput(() => this.#messageSent(notice))
     this.#next = create(ConsumeRequestSchema)
     this.#hasRequest = !this.#results.isEmpty && !request.leave
     return request
   }
 
-  /** Whether acknowledgements can wait for a later message while fast handlers keep starting records. */
+  /**
+   * Whether to leave pending acknowledgements out of this request, to batch them. Allowed for up to `GATHER_MS`, if the
+   * request reports started records and has nothing urgent.
+   */
   #mayGather({ settlements, joins, urgent, leave }: ConsumeRequest): boolean {
     // Never delay acknowledgements past a failure: the leader would revoke later records that are in fact done.
     const isNeeded = settlements.length + joins.length > 0 || urgent || leave

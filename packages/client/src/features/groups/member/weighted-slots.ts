@@ -40,12 +40,18 @@ export class WeightedSlots extends HandlerSlots {
     this.#shares.push({ user, weight, pass: 1 / weight, isEmpty: false, hasWorked: false, startedMs })
   }
 
-  /** With weighted topics, each topic's member sometimes has priority over the others. */
+  /**
+   * Whether the member can outrank another in the competition for handler slots. With weights the order rotates, so
+   * every member can, unless it is alone.
+   */
   override isPreferred(): boolean {
     return this.#shares.length > 1
   }
 
-  /** A recently active member prefetches for its weighted share of the handler slots, even if it has none right now. */
+  /**
+   * A recently active member prefetches for its weighted share of the handler slots, even while other members occupy
+   * them all.
+   */
   override expectedBy(user: SlotUser, nowMs: number): number {
     const { weight, startedMs } = this.#shareOf(user)
     const usual = nowMs - startedMs < AHEAD_MS ? Math.ceil((this.count * weight) / this.#weightsSum) : 0

@@ -85,7 +85,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const all = Buffer.from(bytes)
   if (all.toString('latin1', 0, HEAD_BYTES) !== headOf(all.subarray(HEAD_BYTES)))
     throw new KeptDamage('the manifest does not match its checksum')
-  // At feature level 19, a manifest lacks the bounds of erasures.
+  // Manifests written at feature level 19 lack the fields added for key erasure, so fill in defaults.
   const stored = JSON.parse(all.toString('utf8', HEAD_BYTES)) as Pick<Manifest, 'end'>
   const manifest: Manifest = { ...NO_FILES, latestBelow: stored.end, ...stored }
   if (manifest.files.every(file => FILE_NAME.test(fileName(file)))) return manifest

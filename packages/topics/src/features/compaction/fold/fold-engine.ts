@@ -133,8 +133,8 @@ export class LocalFoldEngine implements FoldEngine {
     const hasErased = isRemoved.includes(1)
     const isPlain = !index.hasStreams && !isErasure(frame.header)
     const isCompacted = isPlain && records.first < this.#latestBelow
-    // A frame that an earlier fold could not decode stays whole. This fold has not scanned the records that supersede
-    // the frame's, so the tombstones of its keys must stay too.
+    // Leave a frame unchanged if an earlier fold could not decode it: this fold has not scanned the range that shows
+    // which of its records are obsolete. Later tombstones for its keys must stay too, or deleted values would reappear.
     const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
     if (isCompacted) this.#markObsolete(records, index, isRemoved)
     const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)
@@ -212,8 +212,8 @@ export class LocalFoldEngine implements FoldEngine {
   #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
     if (key === null || this.#pinned.isFull) return false
-    // Only an earlier uncompacted record of the key keeps the tombstone. A later one may be listed too, because a fold
-    // may rewrite a range twice.
+    // A tombstone must stay while an older record of its key survives uncompacted. Compare offsets, because `#pinned`
+    // may also hold newer records if the fold rewrites a range twice.
     const pinnedAt = this.#pinned.get(key, 0, key.length)
     return pinnedAt < 0 || pinnedAt > offset
   }

@@ -49,8 +49,8 @@ interface Pass {
 }
 
 /**
- * The kept files that a fold has finished, up to the offset `from`. Later records are rewritten together with those
- * from the log.
+ * The finished kept files of a fold, which cover the offsets below `from`. Kept records from that offset on are still
+ * to be rewritten, together with those from the log.
  */
 interface Prefix {
   readonly files: readonly KeptFile[]

@@ -138,8 +138,8 @@ export class Compactor {
   }
 
   /**
-   * Picks the next task that reads kept files: a repair, a fold or a recount. Tasks that fetch or delete files take
-   * priority.
+   * Picks the next task that reads kept files: repairing one, folding, or recounting their records. Called only if no
+   * files need to be fetched or deleted.
    */
   #nextReadingTask(): (() => Promise<void>) | undefined {
     const { kept, machine, handle } = this.#replica
@@ -210,7 +210,8 @@ export class Compactor {
     try {
       return await foldPass(plan, manifest, engine, {
         mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
-        // Waiting for the read lease on the old kept files would block the folds of all other partitions.
+        // Skip installing intermediate results while a peer or backup is reading the old kept files. Waiting for it
+        // would block the folds of all other partitions.
         mayInstall: () => this.source.leaseLeftMs <= 0 && level.allows(INTERMEDIATE_MANIFESTS),
         install: intermediate => this.#install(intermediate),
         read: (offset, bytes) =>
@@ -257,8 +258,8 @@ export class Compactor {
   async #fetch(neededEnd: number): Promise<void> {
     const own = this.#replica.kept.manifest
     const wanted = { ...own, end: Math.max(own.end, neededEnd) }
-    // Forget the required end offset, so that a failed fetch is not retried for an obsolete snapshot. The next snapshot
-    // offer sets it again.
+    // Clear the offset up to which an offered snapshot needs kept files, so that a failed download is not retried once
+    // that snapshot is obsolete. The next offer sets it again.
     this.#neededEnd = 0
     const manifest = await this.#inSlot(this.#options.fetches, () => fetchFiles(this.#fetchIo(), wanted))
     await this.#install(manifest)

@@ -26,7 +26,7 @@ export class HandOutRate {
   }
 
   took(records: number): void {
-    // Records handed out without a limit do not count against a later limit.
+    // Consume no tokens while the rate is unlimited, so that a rate limit set later does not start in debt.
     if (this.#perSecond > 0) this.#left -= records
   }
 

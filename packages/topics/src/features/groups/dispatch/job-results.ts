@@ -77,7 +77,9 @@ export class QueuedResults {
     return new MillraceError('THROTTLED', `${this.#bytes} bytes of results are queued for the partition's full outbox`)
   }
 
-  /** Whether the first results have to wait for capacity in the outbox, or for disk space. Call {@link dropStale} before. */
+  /**
+   * Whether the oldest queued job's results must wait for outbox capacity or disk space. Call {@link dropStale} first.
+   */
   get isBlocked(): boolean {
     const job = this.#queue.first
     return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasCapacityFor(job.results, this.#group))
@@ -128,7 +130,7 @@ export class QueuedResults {
     return jobs
   }
 
-  /** Returns acknowledgements to the front of the queue after their entry was refused. */
+  /** Requeues acknowledged jobs and their results, ahead of newer ones, after proposing them to Raft failed. */
   putBack(jobs: readonly JobResults[]): void {
     if (jobs.length === 0) return
     const later = this.#queue

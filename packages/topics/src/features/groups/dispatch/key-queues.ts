@@ -17,7 +17,7 @@ import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
-/** The key hash of a record without a key. Per-key limits do not apply to it. */
+/** Sentinel used in place of a key hash for keyless records, which are exempt from per-key limits. */
 export const NO_KEY = 0
 
 interface KeyQueue {
@@ -35,7 +35,10 @@ export interface KeyQueuesOptions {
   readonly state: Pick<ConsumerGroupState, 'listed'>
   readonly rates: KeyRates
   readonly share: FailureShare
-  /** The dispatcher's ready queue. Receives keyless records, and the key of each record that no limit delayed. */
+  /**
+   * The dispatcher's queue of work to hand out. An item is a keyless record's offset, or a key that stands for its next
+   * record. Keys that a per-key limit has delayed use a separate queue.
+   */
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
   readonly held: Iterable<number>
@@ -63,7 +66,7 @@ export class KeyQueues {
   readonly #toCount: number[]
   /** Offsets of the postponed records that block their whole key. */
   readonly #postponing: Set<number>
-  /** Whether members may hold records of postponed keys that have not been recalled yet. */
+  /** Whether members must still be asked to return their records of keys that a delayed record blocks. */
   #isRecallDue = false
   /** Queued records whose keys are not known yet. */
   readonly #unknown = new PendingOffsets()
@@ -82,7 +85,10 @@ export class KeyQueues {
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
   }
 
-  /** Number of entries that are ready for dispatch but not in the dispatcher's queue. */
+  /**
+   * Number of records that a per-key limit had delayed and that may now be handed out. They are not in the dispatcher's
+   * ready queue.
+   */
   get resumed(): number {
     return this.#resumed.length
   }
@@ -187,12 +193,18 @@ export class KeyQueues {
     return offsets
   }
 
-  /** Repeats the recall of records with postponed keys, which a reconnecting member may have missed. */
+  /**
+   * Asks members again to return their records of keys that a delayed record blocks. A reconnecting member may have
+   * missed the request.
+   */
   recallAgain(): void {
     this.#isRecallDue = this.#postponing.size > 0
   }
 
-  /** Blocks the key of a postponed record. If the key has not been read yet, {@link learned} calls this again. */
+  /**
+   * Blocks hand-outs of a record's key until that record's delay ends. If the key has yet to be read from the log,
+   * {@link learned} calls this again.
+   */
   #postponeKey(offset: number): void {
     this.#postponing.add(offset)
     const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)
@@ -254,7 +266,7 @@ export class KeyQueues {
     return count
   }
 
-  /** Forgets records that the group has passed while they waited, as after retention. */
+  /** Drops queued records that no longer need a hand-out, for example because retention has removed them. */
   dropPassed(): void {
     for (const [key, queue] of this.#queues) {
       this.#firstOpen(queue)

@@ -90,7 +90,8 @@ export class KeyRates {
     this.#recent.set(key, this.#nowMs + owedMs)
     if (this.#recent.fullAtMs.size <= RATE_KEYS_MAX) return
     this.#forgetOlder()
-    // Wake all rate-limited keys, or their number would be unbounded.
+    // Token buckets were just evicted to bound memory. Wake all throttled keys too, since the set that tracks them has
+    // no size limit of its own.
     this.#mustWakeAll = true
   }
 
@@ -138,7 +139,7 @@ export class KeyRates {
   }
 }
 
-/** The keys of which records were handed out in a span of time. */
+/** The token buckets of the keys that had a hand-out during one period. They are evicted together. */
 class Generation {
   /** When each key's token bucket is full again. */
   readonly fullAtMs = new Map<number, number>()

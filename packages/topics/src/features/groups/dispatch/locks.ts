@@ -11,7 +11,10 @@ export interface Lock {
   held: number
   holder: number
   isReady: boolean
-  /** The key lock's entry in the heap of the member that holds it, while that member may get more of its records. */
+  /**
+   * This key lock's item in its holder's priority queue of keys with more records to hand out. Undefined if it is not
+   * queued.
+   */
   queued: QueuedItem | undefined
 }
 

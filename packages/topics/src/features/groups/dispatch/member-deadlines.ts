@@ -24,8 +24,8 @@ export interface InheritedDeadline {
   readonly remainingMs: number
   readonly isFinal: boolean
   /**
-   * Whether the member's deadline is stored. If not, the leader must store it, or its successor would restart the
-   * timeout.
+   * Whether the time at which the inactive member loses its records is already replicated. If not, the leader must
+   * replicate it, or its successor would restart the timeout.
    */
   readonly isStored: boolean
 }

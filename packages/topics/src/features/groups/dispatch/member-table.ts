@@ -2,10 +2,12 @@
  * The members of one consumer group on a partition's leader: their connections, credit, pending messages and deadlines.
  * Owned by `GroupLeader`.
  *
- * Time in which this process was paused must never count towards a member's deadline.
+ * An inactive member loses its records at its deadline. Time in which this process was paused must never count towards
+ * it.
  *
- * A reconnecting streaming member gets no messages until its stored deadline is cleared. It starts no record before it
- * gets them, so no later leader can revoke a record by that deadline while the member relies on holding it.
+ * Deadlines are replicated to survive leader changes. A streaming member that reconnects gets no messages, and so
+ * starts no record, until the removal of its deadline is committed. Otherwise a later leader could enforce the old
+ * deadline and revoke records that are being processed.
  */
 import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
@@ -43,7 +45,9 @@ export type MemberMessage =
       /** Why the job's results were refused, if they were. */
       readonly refusal?: MillraceError
     }
-  /** The key of these records was postponed: the member should return those that it has not started. */
+  /**
+   * Asks the member to return these records unless it has started them, because a delayed record now blocks their key.
+   */
   | { readonly type: 'recalled'; readonly fence: number; readonly offsets: readonly number[] }
   /** Records are available, but the member has no credit on this node. */
   | { readonly type: 'waiting' }
@@ -69,15 +73,18 @@ export interface Credit {
 }
 
 export interface Member {
-  /** Undefined until the member reconnects to this leader. */
+  /** The member's description for operators. Undefined after a leader change until the member reconnects. */
   readonly info: MemberInfo | undefined
   readonly leaseMs: number
   readonly credit: Credit
   /** When the member loses its records unless it shows activity, on the clock of {@link MemberTable.nowMs}. */
   deadlineMs: number
-  /** Whether a new leader has postponed the deadline. */
+  /** Whether the member's inactivity deadline has had its one extension for a leader change. */
   isDeadlineFinal: boolean
-  /** Messages held back until the member's stored deadline is cleared. Undefined if messages are sent directly. */
+  /**
+   * Messages for a reconnected member, buffered until the removal of its inactivity deadline is committed, so that it
+   * starts no record that a later leader could revoke. Undefined if messages are sent directly.
+   */
   withheld: MemberMessage[] | undefined
   /** When the member last received a record or had one taken back, if ever. */
   servedMs: number | undefined
@@ -110,7 +117,10 @@ export class MemberTable {
   /** Members whose deadlines a later leader would not know. */
   readonly #unstored = new Set<number>()
   readonly #storesDeadlines: () => boolean
-  /** Whether an earlier leader has stored deadlines. This node's feature level may lag behind that leader's. */
+  /**
+   * Whether an earlier leader replicated members' inactivity deadlines. That proves that the cluster supports them,
+   * even if this node has not seen the required feature level yet.
+   */
   #hasInheritedDeadlines = false
   #nowMs = 0
   #tickedMs: number | undefined
@@ -188,8 +198,8 @@ export class MemberTable {
   }
 
   /**
-   * Whether the leader knows exactly which records the member has started: a streaming member announces them, or a
-   * polling call left without delivering any.
+   * Whether the leader knows exactly which records the member has started. True for a streaming member that reports
+   * each start, and for a `take` call that ended before its records reached the client.
    */
   areStartsKnown(member: number): boolean {
     const known = this.#members.get(member)
@@ -283,8 +293,9 @@ export class MemberTable {
   }
 
   /**
-   * Notifies members without credit of a backlog, because their credit may sit unused on another node. Repeated once
-   * per grant, since another partition may have used the grant or the member may have withdrawn it.
+   * Tells members without credit on this node that records are waiting, so that they can move unused credit here. A
+   * member assumes that granting credit resolves this, so it is told again if a grant leaves this partition without
+   * any.
    */
   notifyOfBacklog(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {
@@ -354,8 +365,8 @@ export class MemberTable {
 }
 
 /**
- * Ends the hand-outs of lost members, started records first. Returning an unstarted record first would revoke a later,
- * started one of its key before the member's loss is counted against it.
+ * Ends the hand-outs of lost members. Their started records come first, to increment each one's crash count. Returning
+ * a record also revokes the later ones of its key, so in the opposite order a started record could escape that count.
  */
 export function lostEnds(
   lost: ReadonlyMap<number, Member>,

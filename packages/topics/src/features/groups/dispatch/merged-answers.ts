@@ -9,7 +9,10 @@ interface Addressed {
   readonly message: MemberMessage
 }
 
-/** Preserves the message order per member, and keeps the offsets in each message ascending. */
+/**
+ * Merges a member's consecutive settlement confirmations for one hand-out into one message. Preserves the message order
+ * per member, and keeps the offsets in each message ascending.
+ */
 export function mergedAnswers(messages: readonly Addressed[]): readonly Addressed[] {
   const merged: Addressed[] = []
   const lastAnswers = new Map<number, { readonly fence: number; readonly offsets: number[] }>()

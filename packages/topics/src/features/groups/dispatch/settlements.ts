@@ -1,9 +1,9 @@
 /**
- * Collects the settlements from members and turns them into the hand-out ends of an entry.
+ * Collects the settlements from members and orders them for the next log entry.
  *
- * An end that returns a record for redelivery also revokes the member's later records of that key. So final outcomes
- * are ordered first, and later records before earlier ones, regardless of arrival order. Otherwise one failure would
- * undo the settlements of the following records, and they would be handled again.
+ * Returning a record for redelivery also revokes the member's later records of that key. So final outcomes are ordered
+ * first, and later records before earlier ones, regardless of arrival order. Otherwise one failure would undo the
+ * settlements of the following records, and they would be handled again.
  */
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, OpenRecord } from '../state/consumer-group-state.ts'

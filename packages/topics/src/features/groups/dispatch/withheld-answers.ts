@@ -14,12 +14,14 @@ import type { EndedMessage, JobResults } from './job-results.ts'
 type Job = Pick<JobResults, 'fence' | 'offset'>
 
 /**
- * How long a response waits for the results to reach their target before the key's further records are taken back. Must
- * exceed two transfers under full load, or the redeliveries would add to that load.
+ * How long the leader delays confirming a job's acknowledgement while its results are in transit. It then revokes the
+ * member's later records of that key. Must exceed two transfers under full load, or the redeliveries would add to that
+ * load.
  */
 export const STREAM_WAIT_MS = 1_000
 /**
- * Polling members get a longer wait, because they are not notified of revoked records and would process them in vain.
+ * How long a job's results may be in transit before a polling member loses its later records of that key. Longer than
+ * for streaming members, because it is not notified and would process them in vain.
  */
 const CALL_WAIT_MS = 2_000
 
@@ -35,8 +37,8 @@ interface Withheld {
   answer: Answer | undefined
   dueMs: number
   /**
-   * Whether the key's later records are being taken back. The response then stays withheld even if the job's results
-   * arrive, so that the member does not start them.
+   * Whether the member's later records of the job's key are being revoked. Until that is done the job's acknowledgement
+   * is not confirmed, because the member would then start them.
    */
   isTakingBack: boolean
 }
@@ -95,8 +97,8 @@ export class WithheldAnswers {
   }
 
   /**
-   * The key locks whose records the caller must take back. A lock is returned again later in case an in-flight hand-out
-   * was missed.
+   * Returns the key locks of jobs whose results have been in transit too long. The caller must revoke those keys'
+   * records from their members. Locks are reported periodically, to catch hand-outs that were not yet applied.
    */
   takeOverdueLocks(nowMs: number): ReadonlySet<number> {
     const locks = new Set<number>()

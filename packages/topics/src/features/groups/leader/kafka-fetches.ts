@@ -27,7 +27,10 @@ export class KafkaFetches {
     this.#endOffset = Math.max(this.#endOffset, endOffset)
   }
 
-  /** Adds `skippedFrom` to a commit that passes records which were never fetched. The replica must lead. */
+  /**
+   * If a Kafka offset commit jumps over records that no client has fetched, sets `skippedFrom` so that flows count them
+   * as cancelled rather than done. The replica must lead.
+   */
   mark(commit: GroupCommit): GroupCommit {
     this.#followTerm()
     const isMarked = commit.offset > this.#endOffset && this.#replica.level.allows(GroupCommitSchema.field.skippedFrom)

@@ -6,7 +6,7 @@ import type { KeyAnswer, KeyQuery, MovedKeys } from '../dispatch/moved-keys.ts'
 import type { ActiveGroup } from './active-group.ts'
 import { recordTimes } from './record-times.ts'
 
-/** Interval between key queries to other partitions. */
+/** Interval for asking other partitions whether they hold older records of keys that are blocked here. */
 export const ASK_MS = 20
 /** A warning is logged when a partition has not responded for this long. */
 const UNANSWERED_MS = 10_000

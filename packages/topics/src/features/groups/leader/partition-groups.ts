@@ -88,8 +88,8 @@ export class PartitionGroups {
   }
 
   /**
-   * Opens the unused consumer groups that would lose records below `offset`, because only an open group counts removed
-   * records. The replica must lead.
+   * Before a trim to `offset`, creates this partition's state for consumer groups that have none yet and would lose
+   * records, so that the loss is counted. The replica must lead.
    *
    * @returns undefined if there are no such groups
    * @throws MillraceError NOT_LEADER, NO_LEADER

@@ -37,7 +37,10 @@ export interface MemberDeadline {
    * have no deadline.
    */
   readonly remainingMs: number | undefined
-  /** A new leader has extended the deadline, and later leaders may not extend it again. */
+  /**
+   * Whether the member's inactivity deadline was already extended for a leader change. Later leaders may not extend it
+   * again.
+   */
   readonly isFinal: boolean
 }
 
@@ -64,7 +67,10 @@ export interface CommitFence {
 }
 
 export interface GroupCommit extends CommittedPosition, CommitFence {
-  /** No Kafka client has fetched the records from this offset on. Flows count those that the commit passes as cancelled. */
+  /**
+   * First offset that no Kafka client has fetched. Records from here to the committed offset were never processed, so
+   * flows count them as cancelled.
+   */
   readonly skippedFrom?: number
 }
 
@@ -85,8 +91,8 @@ export interface GroupChange {
   /** Offsets of records to cancel, whatever their state. */
   readonly cancels?: readonly number[]
   /**
-   * Ascending offset ranges that compaction has removed. Offsets in them that are not held, failed or settled are
-   * cancelled.
+   * Ascending offset ranges that compaction has removed. The consumer group settles them as `cancelled`, except for
+   * open or already settled records.
    */
   readonly gaps?: readonly OffsetSpan[]
   readonly commit?: GroupCommit | undefined

@@ -25,7 +25,10 @@ export class JobsInTransit {
   readonly #groups = new Map<number, GroupJobs>()
   #version = Symbol()
 
-  /** A token that changes whenever a job in transit ends, and differs between instances. */
+  /**
+   * A value for change detection, replaced whenever a job stops being in transit. It is a symbol so that a rebuilt
+   * table never matches an old value.
+   */
   get version(): symbol {
     return this.#version
   }

@@ -18,15 +18,18 @@ export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, 
 }
 
 /**
- * Whether a flow condition names no topic and a consumer group that does not exist yet. That group might be created in
- * any topic, so the flow's jobs must not be cancelled for the other groups there.
+ * Whether the flow waits for a consumer group that does not exist yet, without specifying its topic. It might be
+ * created in any topic, so cancelling the flow must not fall back to cancelling jobs for a topic's existing groups.
  */
 function lacksGroup(conditions: readonly FlowCondition[], catalogue: CatalogueState): boolean {
   const existing = new Set(Array.from(catalogue.consumers.list(), ({ name }) => name))
   return conditions.some(({ topic, group }) => topic === '' && !existing.has(group))
 }
 
-/** Whether the cancellation propagates to the inner flows that wait in a topic. */
+/**
+ * Whether cancelling a flow also cancels its inner flows whose home is in `topic`. It does if the canceller's
+ * permissions cover that topic.
+ */
 export function reachesInnerFlows({ rights }: Cancel, topic: string): boolean {
   return rights.some(right => matchesName(grantedNames(right).topic, topic))
 }

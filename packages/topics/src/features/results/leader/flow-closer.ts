@@ -28,11 +28,11 @@ const PENDING_MS = 50
  */
 const REFUSAL_MIN_MS = 5_000
 /**
- * A flow id stays reserved this long after its close is confirmed. A delayed earlier request would otherwise close the
- * next flow with that id.
+ * A flow's id stays reserved this long after the partitions with its jobs have acknowledged its end. A delayed
+ * duplicate of that notification would otherwise hit a new flow with the same id.
  */
 const LATE_CALL_MS = 5_000
-/** Maximum consumer group names and grants per request. */
+/** Maximum consumer group names and permission patterns in one `CloseJobs` request. */
 const NAMES_PER_REQUEST = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
 
@@ -72,16 +72,19 @@ export class FlowCloser {
     await waiter.promise
   }
 
-  /** The keys of the outer flows whose cancellation has propagated to flows that are still being closed. */
+  /**
+   * Identifies the cancelled outer flows that have an inner flow here whose own cancellation is not yet confirmed by
+   * all partitions.
+   */
   cancellingFor(): ReadonlySet<string | undefined> {
     const { table } = this.#term.tables.flows.counts
     return new Set(Array.from(this.#closing.keys(), id => table.get(id)?.cancelledBy))
   }
 
   /**
-   * Whether cancelling more inner flows must wait, because too many partitions have yet to confirm earlier
-   * cancellations, which takes memory. One partition per flow is not counted: it takes no more memory than the waiting
-   * flow did, and so a single dead partition blocks nothing.
+   * Whether cancelling more inner flows must wait, to bound the memory for cancellations that partitions have not
+   * confirmed. Each flow's first outstanding confirmation is exempt: it costs no more than the flow did before, and
+   * otherwise one dead partition could block all cancellations.
    */
   get isBusy(): boolean {
     const { table } = this.#term.tables.flows.counts
@@ -162,7 +165,7 @@ export class FlowCloser {
     return taken
   }
 
-  /** @returns undefined once the partition has confirmed the end of the flow */
+  /** Looks up a partition that must still be told that the flow has ended. Returns undefined once it has confirmed. */
   #sourceOf(id: string, key: string): JobSource | undefined {
     const { flows } = this.#term.tables
     return flows.isClosing(id) ? flows.counts.sourcesOf(id).find(source => targetKey(source) === key) : undefined

@@ -21,7 +21,7 @@ import type { ResultsTerm } from './results-term.ts'
 const RETRY_MS = 500
 /** How long the removal of expired flows waits to piggyback on an entry that ends other flows. */
 const FORGET_DELAY_MS = 60_000
-/** Maximum total of conditions, grants and partitions in one `endFlows` entry. */
+/** Maximum total of flow conditions, permission patterns and partitions to notify in one `endFlows` entry. */
 const ITEMS_PER_ENTRY = 1_024
 
 export class FlowEnder {

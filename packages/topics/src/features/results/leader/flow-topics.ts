@@ -16,7 +16,10 @@ function deletedTopicsOf({ tables, options, replica }: ResultsTerm): FlowTopic[]
   )
 }
 
-/** Proposes to forget the flows of deleted topics. After a failure, the next job or recount retries. */
+/**
+ * Proposes to forget the flows of deleted topics. A failure is retried when a job is next appended, or at the periodic
+ * report of job counts.
+ */
 export function forgetDeletedTopics(term: ResultsTerm): void {
   for (const value of deletedTopicsOf(term))
     term

@@ -66,7 +66,10 @@ export class FlowTotals {
     })
   }
 
-  /** Whether the flow waits for the jobs of a partition although none of its conditions names a group there. */
+  /**
+   * Whether any consumer group may complete the flow's jobs in this partition. That applies if the flow waits for all
+   * its jobs in all topics, but the groups that it names do not consume this one.
+   */
   awaitsAnyGroup(source: JobSource): boolean {
     const isAwaited = this.#after.some(({ awaitsAll, topic }) => awaitsAll && topic === '')
     return isAwaited && !this.#after.some(condition => this.#names(condition, source))
@@ -95,7 +98,8 @@ export class FlowTotals {
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
     const { topic, group, awaitsAll, done } = condition
-    // Until the consumer group that the condition names appears, other groups must not count as progress.
+    // If the flow waits for a minimum number of jobs from a named consumer group, ignore jobs finished by other groups
+    // until the named one exists in a topic with jobs of the flow.
     const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)
@@ -121,8 +125,8 @@ export class FlowTotals {
   }
 
   /**
-   * The consumer groups that receive the most jobs of the flow. A group that started later counts the jobs that it
-   * missed as removed, which must not count as progress.
+   * The consumer groups that missed the fewest of the flow's jobs. A group that started late reports the earlier jobs
+   * as removed, so using its counts would end the flow too early.
    */
   #groupsWithAllJobs({ topicId, report: { groups } }: Reported): readonly GroupJobs[] {
     const removed = new Map(groups.map(({ group, counts }) => [group, Number(counts?.removed ?? 0)]))

@@ -1,5 +1,5 @@
 /**
- * Closes the jobs of ended flows, on the leader of the jobs' partition.
+ * Stops tracking the jobs of ended flows and cancels them where requested, on the leader of the jobs' partition.
  *
  * Once the entry is applied, no replica hands out a cancelled job. The leader revokes the handed-out jobs before it
  * responds, and settles the others in the background so that they do not count as backlog.
@@ -29,8 +29,8 @@ export class JobCloser {
   }
 
   /**
-   * Closes the jobs of ended flows.
-   * @returns the log index up to which this partition's job count reports for them are obsolete
+   * Stops tracking the jobs of ended flows, and cancels them where requested.
+   * @returns a log index of this partition; the flows' home can ignore delayed job count reports made up to it
    */
   async close(closed: ClosedFlows): Promise<number> {
     const term = this.#term

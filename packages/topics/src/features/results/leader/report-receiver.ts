@@ -19,7 +19,10 @@ import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { cancelledGroups } from './cancel-scope.ts'
 import type { ResultsTerm } from './results-term.ts'
 
-/** Once this many flows have job reports only in memory, reports about further unscheduled flows are dropped. */
+/**
+ * Limit on flows whose job count reports the leader holds only in memory, as it does at older feature levels. Beyond
+ * it, reports for further flows are dropped unless `startFlow` was called for them.
+ */
 const UNSTORED_MAX = 200_000
 
 export class ReportReceiver {
@@ -61,8 +64,8 @@ export class ReportReceiver {
     const stored = new Set(this.#hasMemoryFor(active.length - known.length) ? active : known)
     if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: [...stored] } })
     for (const { id } of stored) this.dropUnstored(id)
-    // The reporting partition forgets these jobs when it gets the response. Their stale totals would block the next
-    // flow with the same id indefinitely.
+    // Delete the stored job counts of flows that were never started and have expired. The reporting partition is about
+    // to forget them, and stale counts would block a new flow with the same id indefinitely.
     const ids = abandoned.map(({ id }) => id)
     if (ids.length > 0) await this.#term.propose({ case: 'forgetCounts', value: { sources: [{ source, ids }] } })
     return flows.map(report =>
@@ -110,8 +113,8 @@ export class ReportReceiver {
   }
 
   /**
-   * Whether there is memory for the first job reports about this many unscheduled flows. If not, the reporting
-   * partition resends them later.
+   * Whether there is memory to begin tracking this many flows whose jobs are reported before `startFlow`. If not, the
+   * reporting partition resends its counts later.
    */
   #hasMemoryFor(flows: number): boolean {
     try {

@@ -26,7 +26,10 @@ interface Caller {
   readonly index: number
   readonly timeMs: number
   readonly openFrom: number
-  /** Record positions by call number. The deciding partition's position comes first. */
+  /**
+   * Where each of a client's `appendAll` calls stored its records, by call number. This partition's position comes
+   * first.
+   */
   readonly calls: Map<number, PartPosition[]>
 }
 
@@ -38,9 +41,9 @@ export class Callers {
   readonly table: RowTable<Caller>
   /** `appendAll` calls up to this time may have been forgotten. */
   forgottenMs: number
-  /** The keys of `appendAll` clients, least recently active first. */
+  /** The encoded ids of `appendAll` clients, least recently active first. */
   readonly #byAge: Set<string>
-  /** The number of remembered calls, over all callers. */
+  /** Total number of `appendAll` calls remembered to deduplicate retries. */
   #calls = 0
 
   constructor(rows: readonly Row[], forgottenMs: number) {
@@ -64,7 +67,7 @@ export class Callers {
     return number < (this.table.get(callerKey(caller))?.openFrom ?? 0)
   }
 
-  /** @param header of the entry with the records of the deciding partition */
+  /** Remembers a committed `appendAll` call, given the header of the entry with this partition's own records. */
   decided({ caller, number, openFrom, others }: Decision, { index, timestamp, baseOffset }: FrameHeader): void {
     const key = callerKey(caller)
     const before = this.table.get(key)

@@ -19,7 +19,7 @@ import { SettledRanges } from './settled-ranges.ts'
 export class CancelledJobs {
   /** The flows whose new jobs are refused, by {@link flowKey}. */
   readonly flows: RowTable<ClosedFlow>
-  /** The jobs that are never handed out, by the name of the consumer group. */
+  /** Offsets of the jobs of cancelled flows, by the name of the consumer group that must not receive them. */
   readonly byGroup: RowTable<OffsetRanges>
   /** Called during apply when jobs were marked as cancelled. */
   onAdded: (() => void) | undefined
@@ -40,7 +40,7 @@ export class CancelledJobs {
     return bytes
   }
 
-  /** @returns undefined unless new jobs of the flow are refused at `timeMs` */
+  /** Returns the flow's cancellation if it still blocks new jobs at `timeMs`, or else undefined. */
   get(name: FlowName | undefined, timeMs: number): ClosedFlow | undefined {
     if (name === undefined || this.flows.all.size === 0) return undefined
     const flow = this.flows.get(flowKey(name))
@@ -48,7 +48,8 @@ export class CancelledJobs {
   }
 
   /**
-   * @param state the consumer group's state; jobs that it has settled are excluded, so that a seek still replays them
+   * Marks jobs as cancelled for a consumer group.
+   * @param state the group's state; jobs that it has already settled are not marked, so that a seek still replays them
    */
   add(group: string, jobs: OffsetRanges, state?: ConsumerGroupState): void {
     const cancelled = this.byGroup.get(group) ?? new OffsetRanges()

@@ -31,7 +31,10 @@ export class CountedJobs {
     this.missed(oldest)
   }
 
-  /** Marks the acknowledgements of hand-outs up to this fence as possibly missing. */
+  /**
+   * Notes that this cache of applied acknowledgements may be incomplete for hand-outs up to `fence`, so that a miss
+   * means "unknown".
+   */
   missed(fence: number): void {
     this.#completeAbove = Math.max(this.#completeAbove, fence)
   }

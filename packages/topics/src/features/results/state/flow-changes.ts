@@ -45,7 +45,10 @@ export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: Frame
   })
 }
 
-/** The outer flow that tracks the inner flow with this last record, unless it is cancelled. */
+/**
+ * Given a flow's last record, returns the outer flow of which it is a job. Undefined if there is none or the outer flow
+ * is cancelled.
+ */
 function countingFlow({ cancelled }: ResultTables, recordSet: Uint8Array, header: FrameHeader): FlowName | undefined {
   const outer = header.level < JOB_ENDS_LEVEL ? undefined : outerFlowOf(recordSet)
   return cancelled.get(outer, header.timestamp) === undefined ? outer : undefined

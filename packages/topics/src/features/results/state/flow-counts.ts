@@ -107,8 +107,8 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
 }
 
 /**
- * A lower bound on the jobs of an earlier report that are still parked. Any job that has ended since may be one of
- * them, and must not count twice.
+ * A lower bound on how many jobs that were parked in the `earlier` counts are still parked. Assumes that every job that
+ * has ended since was one of them, so that none counts as both parked and ended.
  */
 function stillParked(earlier: JobCounts, later: JobCounts): bigint {
   return excess(earlier.parked, endedOf(later) - endedOf(earlier))

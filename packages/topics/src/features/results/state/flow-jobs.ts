@@ -22,7 +22,7 @@ import { SettledRanges } from './settled-ranges.ts'
 /** A consumer group, right after an entry has changed it. */
 export interface GroupAt {
   readonly id: number
-  /** Undefined if the entry does not carry the consumer group's name. */
+  /** The consumer group's name, if the log entry includes it. */
   readonly name?: string | undefined
   readonly state: ConsumerGroupState
   /** Timestamp of the entry. */
@@ -53,7 +53,10 @@ export class FlowJobs {
     return this.table.all.size
   }
 
-  /** Estimated memory use, excluding the counts of consumer groups. */
+  /**
+   * Estimated memory for tracking the jobs of flows in this partition, excluding the progress counters kept per
+   * consumer group.
+   */
   get bytes(): number {
     return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
   }
@@ -107,10 +110,7 @@ export class FlowJobs {
     for (const flow of flows.values()) this.#changed(flow, timeMs)
   }
 
-  /**
-   * Counts child jobs that were sent to or received from another partition.
-   * @param added its key identifies that partition
-   */
+  /** Counts child jobs that were sent to or received from the partition that `added.key` identifies. */
   added(flow: JobsOfFlow, direction: 'sent' | 'received', added: AddedJobs, timeMs: number): void {
     flow[direction] = withAdded(flow[direction], added)
     this.#changed(flow, timeMs)
@@ -199,8 +199,8 @@ export class FlowJobs {
   }
 
   /**
-   * Handles the deletion of a consumer group. Flows keep its job counts unless they track too many groups; their homes
-   * have stored the counts too. Counts that lack the group's name cannot be reported, and are dropped.
+   * Handles the deletion of a consumer group. Each flow keeps the group's job counts, with two exceptions: the flow
+   * tracks too many groups (its home has the counts too), or the group's name, which reports need, was never recorded.
    */
   groupClosed(id: number): void {
     this.#cursors.delete(id)

@@ -11,7 +11,10 @@ export interface EndedJobs extends Record<OutcomeName, number> {
   readonly jobs: OffsetRanges
   /** The consumer group's name; empty until an entry has carried it. */
   name: string
-  /** The fences of the jobs that are not counted yet because their results are in the outbox, by offset. */
+  /**
+   * Fences of the flow's jobs in transit, by offset. These jobs count as done only once their results have left the
+   * outbox.
+   */
   delivering: Map<number, number> | undefined
 }
 

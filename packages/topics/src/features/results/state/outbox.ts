@@ -69,7 +69,10 @@ export function itemTimeMs({ number }: Pick<OutboxItem, 'number'>): number {
   return Math.floor(number / NUMBERS_PER_MS)
 }
 
-/** Returns 0 for an invalid record set. Nodes refuse those, but apply must not throw if an entry has one anyway. */
+/**
+ * Number of records in the record set, or 0 if it is invalid. Nodes refuse invalid sets, but apply must not throw if an
+ * entry has one anyway.
+ */
 function countOf({ recordSet }: AddressedRecords): number {
   try {
     return recordSetIndex(recordSet).count

@@ -104,7 +104,10 @@ export class PartitionResults {
     return new MillraceError('INVALID_ARGUMENT', message, { details: { flowTopic: flow.topic, flowId: flow.id } })
   }
 
-  /** Whether the changes of consumer groups have to carry the names of their groups. */
+  /**
+   * Whether log entries must identify consumer groups by name as well as by id. Needed while the partition tracks jobs
+   * of flows, because flows refer to groups by name.
+   */
   needsGroupNames(level: number): boolean {
     return level >= JOB_ENDS_LEVEL && (this.tables.jobs.size > 0 || !this.tables.cancelled.isEmpty)
   }
@@ -163,8 +166,8 @@ export class PartitionResults {
   }
 
   /**
-   * Must be called first for every entry. Discards a `decide` or `announce` command that is not directly followed by
-   * its records.
+   * Must be called first for every entry. An `appendAll` call or a transfer of child jobs is written as a command
+   * followed by its records; this discards the command if any other entry follows it.
    */
   next(header: FrameHeader): void {
     const { staged, announced } = this.tables
@@ -226,12 +229,13 @@ export class PartitionResults {
   }
 
   /**
-   * Requires a resync after abandoned entries or a contradicting entry.
+   * Requires a resync after abandoned entries, or after an entry that was inconsistent with the state.
    *
    * @param level feature level of the triggering entry
    */
   interrupt(level: number): void {
-    // The next applied records may belong to a different `appendAll` call than the staged one.
+    // Discard any `appendAll` command that awaits its records: after lost entries, the next records may belong to a
+    // different call.
     this.tables.unstage()
     const rows = this.tables.rows()
     this.counted.missed(this.#groups.lastFence)
@@ -272,8 +276,9 @@ export class PartitionResults {
   }
 
   /**
-   * Removes delivered items from the outbox. The offsets of `appendAll` records are derived from the last transfer's
-   * end offset, which works because such a transfer is recorded before the next one is sent.
+   * Removes delivered items from the outbox, and computes the target offsets of `appendAll` records by counting back
+   * from the last transfer's end offset. They are always in that transfer, because the sender commits their delivery
+   * before it sends more.
    */
   #delivered(target: Delivered, timeMs: number): void {
     const { outbox, callers, jobs } = this.tables

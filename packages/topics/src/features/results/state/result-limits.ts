@@ -13,7 +13,7 @@ export const RESULT_LIMITS = {
   nodeOutboxBytes: 268_435_456,
   /** Bytes of results per consumer group that the leader queues while the outbox is full. */
   queuedBytes: 33_554_432,
-  /** A consumer entry is full at this many bytes of results. */
+  /** A log entry of consumer group changes is full at this many bytes of results. */
   entryBytes: 1_048_576,
   /** Small outbox items are merged into transfers of up to this size. */
   transferBytes: 262_144,
@@ -42,7 +42,10 @@ export const RESULT_LIMITS = {
    * Interval at which every flow is reported again. That repairs lost entries in its home, and finds abandoned flows.
    */
   recountMs: 3_600_000,
-  /** Ranges of cancelled jobs that a partition keeps for a consumer group that has passed them. Replicated. */
+  /**
+   * Once a consumer group has more than this many offset ranges of cancelled jobs, the partition forgets those below
+   * the group's position, to bound memory. Replicated.
+   */
   cancelledRanges: 65_536,
   /** A flow's home pauses cancelling inner flows while this many confirmations from partitions are outstanding. */
   unconfirmedCancels: 4_096,

@@ -35,11 +35,20 @@ export class ResultTables {
   readonly deletedTopics: RowTable<DeletedTopicRow>
   /** Set after lost entries, while replicas may differ, until the leader has resynced them. */
   isRestoring: boolean
-  /** The `appendAll` decision of the previous entry. It takes effect only if the next entry has its records. */
+  /**
+   * The previous entry's `appendAll` command, with the records for other partitions. It takes effect only if the next
+   * entry has this partition's records of the call.
+   */
   staged: Decision | undefined
-  /** The child jobs that the previous entry announced. They count only if the next entry is their transfer. */
+  /**
+   * Per-flow counts of incoming child jobs, from the previous entry. They are added to the received totals only if the
+   * next entry is the transfer with those jobs.
+   */
   announced: AnnouncedJobs | undefined
-  /** Whether a checkpoint may contain the entry with the counters and flags of outbox and flows. */
+  /**
+   * Whether the `COMMON` row of counters and flags was ever loaded or written. If so, checkpoints must delete it when
+   * it becomes empty.
+   */
   #wasUsed: boolean
 
   constructor(rows: readonly Row[] = []) {

@@ -3,7 +3,7 @@ import { firstWhere } from '@millrace/record'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../../groups/state/consumer-limits.ts'
 
-/** Below this length, checking each offset is cheaper than sorting the open records. */
+/** For an offset range shorter than this, checking each offset is cheaper than sorting the open records. */
 const LONG_RANGE = 256
 
 /** The records that members hold, that wait for another attempt, or that are parked, in no order. */

@@ -5,7 +5,10 @@
 import { nextOccurrence, type Repetition } from './recurrence.ts'
 
 export class BatchTimes {
-  /** Stores only times, because a parsed cron expression takes 80 KB. */
+  /**
+   * Caches the next occurrence per time zone and cron expression. Parsed expressions are not cached, because each takes
+   * 80 KB.
+   */
   readonly #known = new Map<string, { readonly fromMs: number; readonly nextMs: number }>()
 
   /** The first occurrence after `timeMs`. Throws like `nextOccurrence`. */

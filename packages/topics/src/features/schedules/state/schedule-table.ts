@@ -110,7 +110,8 @@ export class ScheduleTable {
   }
 
   /**
-   * Replaces the schedule table's pages [first, end). Afterwards only `entries` may be called, to build a new instance.
+   * Replaces the schedule table's pages [first, end) during a resync. This leaves derived state stale, so before
+   * further use the table must be rebuilt from its `entries()`.
    */
   replacePages(first: number, end: number, pages: readonly SchedulePage[]): void {
     this.#rows.replacePages(first, end, pages)
@@ -170,7 +171,10 @@ export class ScheduleTable {
     return true
   }
 
-  /** Points a record to the copy of its content. Does nothing if the record has changed since. */
+  /**
+   * Updates a scheduled record's log position after its content was copied forward ahead of a trim. Does nothing if the
+   * record has changed since.
+   */
   move(number: number, place: ContentPosition): void {
     const state = this.state(number)
     if (state !== RowState.waiting && state !== RowState.past) return
