@@ -67,7 +67,7 @@ export class LogHoles {
     return all.some(range => range.first <= last && first <= range.last)
   }
 
-  /** Replaces the list of log holes. Terms and configurations that were read before stay known. */
+  /** Replaces the list of log holes. Terms and configurations read before the damage occurred stay known. */
   found(ranges: readonly HoleRange[]): void {
     this.#ranges = ranges.map(({ first, last }) => ({ first, last }))
   }

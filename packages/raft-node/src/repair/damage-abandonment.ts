@@ -53,7 +53,7 @@ export interface DamageAbandonmentOptions {
 export class DamageAbandonment {
   readonly #options: DamageAbandonmentOptions
   #searching = false
-  /** Search progress: no entry up to `to` abandons the blocking range [first, last]. */
+  /** The log up to index `to` is known to have no `lostRange` entry that abandons the entries [first, last]. */
   #searched = { first: 0, last: 0, to: 0 }
 
   constructor(options: DamageAbandonmentOptions) {
