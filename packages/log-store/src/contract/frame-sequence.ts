@@ -92,6 +92,11 @@ export function holeAt(holes: readonly Hole[], index: number): Hole | undefined 
   return holes.find(({ before, last }) => before.index < index && index <= last.index)
 }
 
+/** Whether any log entry in (after, upTo] is in a hole. */
+export function hasHoleBetween(holes: readonly Hole[], after: number, upTo: number): boolean {
+  return holes.some(({ before, last }) => Math.max(before.index, after) < Math.min(last.index, upTo))
+}
+
 function isPartOf(hole: Hole, { before, last }: Hole): boolean {
   const startsInside = before.index > hole.before.index || isSamePosition(before, hole.before)
   return startsInside && (last.index < hole.last.index || isSamePosition(last, hole.last))

@@ -7,7 +7,7 @@
  */
 
 import { type Frame, FrameKind } from '@millrace/record'
-import type { PatchFrames } from '../contract/frame-sequence.ts'
+import { hasHoleBetween, type PatchFrames } from '../contract/frame-sequence.ts'
 import type { Ballot, BaseRecord, LogPosition } from '../contract/log-store.ts'
 import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
@@ -154,10 +154,9 @@ export class LogWriter {
       ({ header }) => !configurations.some(c => c.header.index === header.index),
     )
     this.#configurations = [...known, ...configurations].sort((a, b) => a.header.index - b.header.index)
-    const isInHole = this.repair.holes.some(
-      ({ before, last }) => before.index < this.#unreadConfiguration && this.#unreadConfiguration <= last.index,
-    )
-    if (!isInHole) this.#unreadConfiguration = 0
+    const unread = this.#unreadConfiguration
+    const newestRead = this.#configurations.findLast(({ header }) => header.index <= unread)?.header.index ?? 0
+    if (!hasHoleBetween(this.repair.holes, newestRead, unread)) this.#unreadConfiguration = 0
     return true
   }
 

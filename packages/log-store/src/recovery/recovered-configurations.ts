@@ -32,6 +32,7 @@ export async function recoverConfigurations(
   }
   for (const { source, configurations } of parts.patches)
     for (const frame of configurations) if (frame.header.index <= source.limit) add(frame)
+  const newestPatched = Math.max(0, ...known.keys())
   for (const frame of parts.segments.at(-1)?.header.configurations ?? []) add(frame)
   for (const frame of scan?.configurations ?? []) add(frame)
   const named = scan?.lastRound?.record.configurationIndex ?? 0
@@ -47,9 +48,9 @@ export async function recoverConfigurations(
       throw damaged(parts.segments.at(-1)!.path, `the configuration at ${named} that its last round names is missing`)
     unread = named
   }
-  const suspected = scan?.unreadConfiguration ?? 0
-  if (!known.has(suspected) && judgeUnreadConfiguration(suspected, holes, newestInForce) === 'unread')
-    unread = Math.max(unread, suspected)
+  // A patch may have restored a configuration entry while its predecessor stays in the rest of the hole.
+  const suspected = Math.max(scan?.unreadConfiguration ?? 0, newestPatched)
+  if (judgeUnreadConfiguration(suspected, holes, newestInForce) === 'unread') unread = Math.max(unread, suspected)
   return { configurations: inForce > 0 ? configurations.slice(inForce) : configurations, unread }
 }
 

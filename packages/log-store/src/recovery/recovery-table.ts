@@ -2,6 +2,7 @@
  * The decisions of recovery, as pure functions of what was found. They follow the tables in
  * docs/internals/log-format.md, "Recovery", row by row. Nothing else decides what damage means.
  */
+import { hasHoleBetween } from '../contract/frame-sequence.ts'
 import type { Ballot, Hole, LogPosition } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
@@ -70,7 +71,7 @@ export function judgeNewest(found: { readonly hasRound: boolean; readonly hasGap
 
 /**
  * Classifies a configuration entry that recovery could not read: superseded, in a repairable hole, or inexplicably
- * missing (log-format.md, "A log with holes").
+ * missing (log-format.md, "A log with holes"). `index` is only an upper bound: a hole may hide several such entries.
  */
 export function judgeUnreadConfiguration(
   index: number,
@@ -78,7 +79,7 @@ export function judgeUnreadConfiguration(
   newestInForce: number,
 ): 'unread' | 'passed' | 'refuse' {
   if (index <= newestInForce) return 'passed'
-  return holes.some(({ before, last }) => before.index < index && index <= last.index) ? 'unread' : 'refuse'
+  return hasHoleBetween(holes, newestInForce, index) ? 'unread' : 'refuse'
 }
 
 export interface EndEvidence {

@@ -2,7 +2,7 @@ import { MemoryLogStore } from '@millrace/log-store/memory'
 import { TestLog, testBase } from '@millrace/log-store/testing'
 import { FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { encodeLostRange, findLostRange } from './lost-range.ts'
+import { encodeLostRange, findLostRange, isGivenUp } from './lost-range.ts'
 
 test.each([
   [4, 8, true],
@@ -14,9 +14,11 @@ test.each([
   const store = new MemoryLogStore()
   const log = await store.create(7, { replicaId: 1, base: testBase() })
   const source = new TestLog(7, log.base)
-  const payload = encodeLostRange({ first: 4, last: 8, nextOffset: 0 })
-  const frames = [...source.append(10, { kind: FrameKind.noop }), source.next({ kind: FrameKind.lostRange, payload })]
+  const frames = source.append(10)
+  const payload = encodeLostRange({ first: 4, last: 8, nextOffset: frames[7]!.header.baseOffset })
+  frames.push(source.next({ kind: FrameKind.lostRange, payload }))
   await new Promise<void>(done => log.write({ frames, commit: 12 }, done))
   store.damage(7, first, last)
   expect(await findLostRange(log, log.holes[0]!, last + 1, 12)).toBe(isCovered ? frames.at(-1) : undefined)
+  expect(await isGivenUp(log, log.holes[0]!, 12)).toBe(isCovered)
 })

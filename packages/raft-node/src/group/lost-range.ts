@@ -60,11 +60,16 @@ export function findLostRange(
 }
 
 /**
- * Whether a `lostRange` entry up to index `to` overlaps a hole. Damage need not end at the same entry on all replicas.
+ * Whether the `lostRange` entries up to index `to` abandon every entry of a hole. A hole that extends beyond them can
+ * still be partly repaired.
  */
 export async function isGivenUp(log: GroupLog, { before, last }: Hole, to: LogIndex): Promise<boolean> {
-  const overlaps = (range: LostRange): boolean => range.first <= last.index && range.last > before.index
-  return (await findRange(log, last.index + 1, to, overlaps)) !== undefined
+  for (let next = before.index + 1; next <= last.index; ) {
+    const found = await findRange(log, last.index + 1, to, range => range.first <= next && next <= range.last)
+    if (found === undefined) return false
+    next = decodeLostRange(framePayload(found)).last + 1
+  }
+  return true
 }
 
 async function findRange(

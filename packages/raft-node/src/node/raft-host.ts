@@ -4,6 +4,7 @@
  * Owns the replicas by group id, and routes each message to its replica's inbox without inspecting it further.
  */
 import type { GroupLog } from '@millrace/log-store'
+import { FEATURE_LEVEL } from '@millrace/record'
 import { LeaseClock } from '../base/lease-clock.ts'
 import { checkLeaseTiming, leaseMsOf } from '../base/lease-duration.ts'
 import { systemClock, systemRandomInt } from '../base/system-clock.ts'
@@ -107,6 +108,7 @@ class RaftHost implements RaftNode, TransportHandler {
         mayGoBack: options.entryTimes?.mayGoBack() ?? false,
         level: options.entryTimes?.level?.() ?? 0,
       }),
+      featureLevel: () => options.entryTimes?.level?.() ?? FEATURE_LEVEL,
       randomInt,
       timing,
       store: options.logStore,

@@ -180,8 +180,7 @@ test('each replica is asked again, and one that may still have the entries is na
   const position = { term: 1, chain: 1, timestamp: 1 }
   const hole = { before: { ...position, index: 7, nextOffset: 10 }, last: { ...position, index: 9, nextOffset: 14 } }
   const asked: number[] = []
-  let frames: FrameAnswer['status'] = 'damaged'
-  let uncommitted: FrameAnswer['status'] = 'damaged'
+  let frames: FrameAnswer['status'] = 'absent'
   let state: StateAnswer = 'behind'
   let leads = true
   const abandonment = new DamageAbandonment({
@@ -196,23 +195,19 @@ test('each replica is asked again, and one that may still have the entries is na
     propose: () => 'not in this test',
     skip: () => undefined,
     peers: () => [2, 3].map(node => ({ node, replica: 10 + node })),
-    requestFrames: async ({ node }, _first, { term }) => {
+    requestFrames: async ({ node }) => {
       asked.push(node)
-      return term === 0 ? frames : uncommitted
+      return frames
     },
     requestState: async () => state,
   })
   const range = { first: 8, last: 9, firstOffset: 10, nextOffset: 14 }
   expect([await abandonment.examine([]), asked.splice(0)]).toEqual([range, [2, 3]])
   expect([await abandonment.examine([2]), asked.splice(0)]).toEqual([range, [3]])
-  for (const has of ['frames', 'busy'] as const) {
+  for (const has of ['frames', 'busy', 'differs', 'damaged'] as const) {
     frames = has
-    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 may have some of the entries')
+    await expect(abandonment.abandon([])).rejects.toThrow('nothing was given up: node 2 ')
   }
-  frames = 'differs'
-  await expect(abandonment.examine([])).rejects.toThrow('node 2 may have some of the entries')
-  uncommitted = 'differs'
-  expect(await abandonment.examine([])).toEqual(range)
   frames = 'absent'
   state = 'coming'
   await expect(abandonment.abandon([2])).rejects.toThrow(

@@ -11,11 +11,20 @@ import { MillraceError } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import type { GivenUp } from '../group/group-handle.ts'
 import { encodeLostRange, findLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
-import { committedUpTo, type FrameAnswer, type FrameRequest } from '../peers/frame-calls.ts'
+import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 
 /** Polling interval while waiting for the abandonment to commit and take effect. */
 const POLL_MS = 20
+
+/** Why entries are not abandoned, by a peer's response to the request for them. */
+const REFUSALS: Readonly<Record<Exclude<FrameAnswer['status'], 'absent'>, string>> = {
+  frames: 'has some of the entries, which will be fetched from it: finish any upgrade, and try again',
+  busy: 'is busy with repairs, and may have the entries: try again',
+  differs:
+    'has entries of that range, but cannot tell whether they were committed: try again, or save its data folder and declare it permanently lost',
+  damaged: 'cannot tell which of the entries it has: upgrade it, or declare it permanently lost',
+}
 
 /** A replica that may still have the damaged entries. */
 export interface PeerReplica {
@@ -35,11 +44,8 @@ export interface DamageAbandonmentOptions {
   /** Whether the current configuration may be in an unreadable log range. */
   readonly hidesConfiguration: () => boolean
   readonly peers: () => readonly PeerReplica[]
-  readonly requestFrames: (
-    peer: PeerReplica,
-    first: LogIndex,
-    last: FrameRequest['last'],
-  ) => Promise<FrameAnswer['status']>
+  /** Asks a peer for any committed entry of the damaged range. */
+  readonly requestFrames: (peer: PeerReplica, obstacle: Obstacle) => Promise<FrameAnswer['status']>
   readonly requestState: (peer: PeerReplica, least: LogIndex) => Promise<StateAnswer>
   /**
    * Proposes a `lostRange` entry.
@@ -143,23 +149,14 @@ export class DamageAbandonment {
     return undefined
   }
 
-  async #mayHaveAny(peer: PeerReplica, { before, last }: Obstacle): Promise<boolean> {
-    const { requestFrames } = this.#options
-    const committed = await requestFrames(peer, before.index + 1, committedUpTo(last.index))
-    if (committed !== 'differs') return committed === 'frames' || committed === 'busy'
-    // The peer has uncommitted entries in the damaged range. They count unless its log diverges or ends there.
-    const uncommitted = await requestFrames(peer, before.index + 1, last)
-    return uncommitted !== 'differs' && uncommitted !== 'absent'
-  }
-
   async #ask(peer: PeerReplica, obstacle: Obstacle, appliedBefore: LogIndex): Promise<void> {
     const refuse = (why: string): never => {
       throw new MillraceError('REPLICA_BEHIND', `nothing was given up: node ${peer.node} ${why}`)
     }
     try {
       const isHole = obstacle.reason === undefined
-      if (isHole && (await this.#mayHaveAny(peer, obstacle)))
-        refuse('may have some of the entries, which will be fetched from it; try again')
+      const frames = isHole ? await this.#options.requestFrames(peer, obstacle) : 'absent'
+      if (frames !== 'absent') refuse(REFUSALS[frames])
       if (obstacle.last.index <= appliedBefore) return
       const state = await this.#options.requestState(peer, obstacle.last.index)
       if (state === 'coming') refuse('has a state that covers the entries, which will be fetched')

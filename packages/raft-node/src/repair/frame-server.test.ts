@@ -109,6 +109,8 @@ test('a request for committed entries skips trimmed and damaged ones, and stops 
   })
   expect(await ask({ first: 12, last })).toEqual({ status: 'differs' })
   expect(await ask({ first: 8, last: committedUpTo(9) })).toEqual({ status: 'absent' })
+  store.damage(GROUP, 12, 15)
+  expect(await ask({ first: 12, last })).toEqual({ status: 'absent' })
 })
 
 test('answers only replicas of the group on their own nodes, and only requests for its own replica', async () => {

@@ -65,20 +65,23 @@ async function readUpToEntry(replica: FrameHolder, { first, last, bytesMax }: Fr
   return { status: 'frames', frames: await log.read(first, last.index + 1, bytesMax) }
 }
 
-/** Reads the first committed entries of the requested range, skipping those that are trimmed or damaged locally. */
+/**
+ * Reads the first committed entries of the requested range, skipping those that are trimmed or damaged locally.
+ * Responds `absent` only if no entry of the range is readable, committed or not.
+ */
 async function readCommitted(replica: FrameHolder, { first, last, bytesMax }: FrameRequest): Promise<FrameAnswer> {
   const { storedLog: log, stepper } = replica
   const stored = Math.min(last.index, log.durable.index)
   const committed = Math.min(stored, stepper.storedCommit)
-  let from = Math.max(first, log.base.index + 1)
-  while (from <= committed) {
+  for (let from = Math.max(first, log.base.index + 1); from <= stored; ) {
     try {
-      const frames = await log.read(from, committed + 1, bytesMax)
+      const frames = await log.read(from, Math.max(from, committed) + 1, bytesMax)
+      if (from > committed) return { status: 'differs' }
       return { status: 'frames', frames, before: await readPosition(log, from - 1) }
     } catch (error) {
       if (!(error instanceof LogDamaged)) throw error
       from = error.hole.last.index + 1
     }
   }
-  return { status: from <= stored ? 'differs' : 'absent' }
+  return { status: 'absent' }
 }

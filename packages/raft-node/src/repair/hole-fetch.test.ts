@@ -10,6 +10,7 @@ import { fetchCommittedParts, fetchHole, type HoleFetchOptions, type HoleSource 
 
 const GROUP = 7
 const PAYLOAD_BYTES = 1_000
+const PARTIAL = { commit: 41, featureLevel: 20, isSourceLeader: false }
 const base = birthRecord({
   clusterId: 't',
   group: GROUP,
@@ -124,14 +125,38 @@ describe('a hole', () => {
     const { log, frames } = await damagedLog()
     const leader = peerWith([...frames.slice(0, 19), ...framesAfter(positionAfter(frames[18]!), 20, 99, 3)])
     const source: HoleSource = { ask: request => leader.ask({ ...request, bytesMax: 4 * PAYLOAD_BYTES }) }
-    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, commit)
+    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, { ...PARTIAL, commit })
     expect(ranges(log)).toEqual([[first, 30]])
   })
 
-  test('is not partly filled by an older peer, whose stored entries may trail its commit index', async () => {
+  test.each([
+    [false, 11],
+    [true, 14],
+  ])('is partly filled by an older peer only if that leads: %s', async (isSourceLeader, first) => {
     const { log, frames } = await damagedLog()
-    const source = peerWith(frames, () => ({ status: 'frames', frames: frames.slice(9, 12) }))
-    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, 41)
+    const source = peerWith(frames, request =>
+      request === 1 ? { status: 'frames', frames: frames.slice(9, 12) } : { status: 'damaged' },
+    )
+    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, { ...PARTIAL, isSourceLeader })
+    expect(ranges(log)).toEqual([[first, 30]])
+  })
+
+  test.each([
+    [19, 30],
+    [20, 15],
+  ])('whose start no peer has ends, at feature level %i, at entry %i', async (featureLevel, last) => {
+    const { log, frames } = await damagedLog()
+    const source: HoleSource = { ask: request => peerWith(frames).ask({ ...request, first: 16 }) }
+    await fetchCommittedParts({ log, source, patched: () => undefined }, log.holes[0]!, { ...PARTIAL, featureLevel })
+    expect(ranges(log)).toEqual([[11, last]])
+  })
+
+  test('is not patched with frames that were verified for an earlier hole at the same indexes', async () => {
+    const { log, frames } = await damagedLog()
+    const other = framesAfter(positionAfter(frames[8]!), 20, 99)
+    const earlier = { ...log.holes[0]!, last: positionAfter(other.at(-1)!) }
+    const options = { log, source: peerWith(other), patched: () => undefined, partBytesMax: 8 * PAYLOAD_BYTES }
+    expect(await fetchHole(options, earlier)).toBe('gone')
     expect(ranges(log)).toEqual([[11, 30]])
   })
 

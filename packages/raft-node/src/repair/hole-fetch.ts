@@ -26,6 +26,9 @@ import {
 /** Maximum repair bytes held in memory. A longer damaged range is repaired in parts. */
 const REPAIR_PART_BYTES_MAX = 16_777_216
 
+/** Feature level from which a patch may begin inside a hole. Earlier versions would recover wrong terms around it. */
+const INNER_PATCH_LEVEL = 20
+
 export interface HoleSource {
   /**
    * Requests frames from the peer.
@@ -63,20 +66,33 @@ export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<
   return 'repaired'
 }
 
+export interface PartialRepair {
+  /** The local stored log is committed up to this index. */
+  readonly commit: LogIndex
+  readonly featureLevel: number
+  readonly isSourceLeader: boolean
+}
+
 /**
  * Repairs every part of a hole that is committed in both logs and readable on the peer. The checksum chain cannot tie
  * such a part to the ends of the hole, but committed entries are the same in all logs.
  *
- * @param commit the stored log is committed up to this index
  * @throws the errors of {@link fetchHole}
  */
-export async function fetchCommittedParts(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
+export async function fetchCommittedParts(
+  options: HoleFetchOptions,
+  hole: Hole,
+  { commit, featureLevel, isSourceLeader }: PartialRepair,
+): Promise<void> {
   const last = committedUpTo(Math.min(commit, hole.last.index))
   for (let at = hole.before; at.index < last.index; ) {
     const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_CHUNK_BYTES_MAX })
-    if (answer.status !== 'frames' || answer.before === undefined || answer.frames.length === 0) return
+    if (answer.status !== 'frames' || answer.frames.length === 0) return
+    // An older peer omits the start position. Unless it leads, it may also send entries that it is about to replace.
+    const before = answer.before ?? (isSourceLeader ? at : undefined)
+    if (before === undefined || (before.index > at.index && featureLevel < INNER_PATCH_LEVEL)) return
     at = positionAfter(answer.frames.at(-1)!)
-    if (!(await patch(options, hole, answer.frames, { before: answer.before, last: at }))) return
+    if (!(await patch(options, hole, answer.frames, { before, last: at }))) return
   }
 }
 

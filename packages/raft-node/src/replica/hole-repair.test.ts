@@ -430,11 +430,15 @@ test('entries count as committed for a repair only when the write that stores th
   const held = vi.spyOn(storedLog, 'write').mockReturnValue()
   const { index } = (await c.append('b')).header
   await c.append('c')
-  await until('the follower knows the commit', () => stepper.commit >= index)
-  const whileHeld = stepper.storedCommit
-  const writes = [...held.mock.calls]
+  await until('the follower knows the commit', () => stepper.commit > index)
+  const [first, ...later] = held.mock.calls
   held.mockRestore()
-  for (const write of writes) storedLog.write(...write)
-  expect(whileHeld).toBeLessThan(index)
+  const afterFirst = Promise.withResolvers<number>()
+  storedLog.write(first![0], () => {
+    first![1]()
+    afterFirst.resolve(stepper.storedCommit)
+  })
+  for (const write of later) storedLog.write(...write)
+  expect(await afterFirst.promise).toBeLessThanOrEqual(index)
   await until('the writes are complete', () => stepper.storedCommit > index)
 })

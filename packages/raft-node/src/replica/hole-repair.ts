@@ -119,19 +119,22 @@ export class HoleRepair {
   }
 
   /**
-   * Whether a leader has lacked an entry for an election timeout while another voter may have it: one that can be reached and
-   * has not answered that the entry is damaged there too.
+   * Whether a leader has lacked an entry for an election timeout while another voter may have it: a reachable one whose
+   * log extends past a hole, and that has not reported the same damage.
    */
   isStuck(): boolean {
     if (this.#missed === undefined || !this.isNeeded) return false
-    const { services, peers, configuration } = this.#replica
+    const { services, peers, configuration, stepper } = this.#replica
     const { electionTimeoutMinMs } = services.timing
     if (this.#missed.lastMs - this.#missed.sinceMs < electionTimeoutMinMs) return false
     if (services.clock.monotonicMs() - this.#missed.lastMs > electionTimeoutMinMs) return false
-    const mayHelp = (refusal: FetchEnd | undefined): boolean => refusal !== 'damaged' && refusal !== 'differs'
+    const pastHole = stepper.status().peers.filter(({ match }) => match >= this.#holes[0]!.last)
+    const mayHelp = (replica: ReplicaId): boolean => {
+      const refusal = this.#refusals.get(replica)
+      return refusal !== 'damaged' && refusal !== 'differs' && pastHole.some(({ id }) => id === replica)
+    }
     return peers.some(
-      ({ replica, node }) =>
-        configuration.voters.includes(replica) && services.isConnected(node) && mayHelp(this.#refusals.get(replica)),
+      ({ replica, node }) => configuration.voters.includes(replica) && services.isConnected(node) && mayHelp(replica),
     )
   }
 
@@ -188,7 +191,7 @@ export class HoleRepair {
    */
   async #round(): Promise<boolean> {
     const repairedBefore = this.#framesRepaired
-    const { storedLog, peers, stepper } = this.#replica
+    const { storedLog, peers, stepper, services } = this.#replica
     for (const hole of storedLog.holes) {
       for (const peer of peers) {
         const end = await this.#fetch(peer, hole, options => fetchHole(options, hole))
@@ -198,7 +201,9 @@ export class HoleRepair {
     }
     for (const peer of peers) {
       for (const hole of storedLog.holes) {
-        await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, stepper.storedCommit))
+        const isSourceLeader = peer.node === this.#replica.leaderNode
+        const repair = { commit: stepper.storedCommit, featureLevel: services.featureLevel(), isSourceLeader }
+        await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, repair))
       }
     }
     return this.#framesRepaired > repairedBefore

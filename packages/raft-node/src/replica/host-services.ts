@@ -32,6 +32,8 @@ export interface HostServices {
   readonly electionSlots: ElectionSlots
   /** Raft groups exempt from the limit on concurrent elections. */
   readonly urgentGroups: readonly number[]
+  /** The cluster's feature level, or this version's if the application tracks none. */
+  featureLevel(): number
   fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer>
   fetchState(node: number, request: StateRequest): Promise<StateAnswer>
   readonly store: LogStore

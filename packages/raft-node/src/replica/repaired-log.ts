@@ -113,7 +113,8 @@ export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
         return await run()
       } catch (error) {
         if (!(error instanceof LogDamaged) || attempt === ATTEMPTS_MAX) throw error
-        if (!(await this.#repair.whenReadable(error.hole.last.index))) throw error
+        // Even if the end of the hole stays unreadable, the entries that this operation needs may have been repaired.
+        if (!(await this.#repair.whenReadable(error.hole.last.index))) return await run()
       }
     }
   }

@@ -16,6 +16,7 @@ import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { plainBody } from '../group/entry-frame.ts'
 import type { Obstacle } from '../group/lost-range.ts'
 import type { StateMachine } from '../group/state-machine.ts'
+import { committedUpTo } from '../peers/frame-calls.ts'
 import { DamageAbandonment } from '../repair/damage-abandonment.ts'
 import { contentOf } from '../snapshots/snapshot-content.ts'
 import type { GroupReplica } from './group-replica.ts'
@@ -51,8 +52,8 @@ export class StateRecovery {
       leads: () => leadership.role === 'leader',
       hidesConfiguration: () => stepper.status().hidesConfiguration,
       peers: () => replica.peers,
-      requestFrames: async (peer, first, { index, term, chain }) => {
-        const range = { first, last: { index, term, chain }, bytesMax: 1 }
+      requestFrames: async (peer, { before, last }) => {
+        const range = { first: before.index + 1, last: committedUpTo(last.index), bytesMax: 1 }
         const answer = await services.fetchFrames(peer.node, { group, from: replicaId, to: peer.replica, ...range })
         if (answer.status === 'frames') replica.repair.repairIfNeeded()
         return answer.status

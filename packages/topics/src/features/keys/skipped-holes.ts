@@ -14,10 +14,10 @@ export class SkippedHoles {
   readonly #partition: DamagedLog
   readonly #skipped: Hole[] = []
   /**
-   * Identifies, by its last index, the log hole that blocks the key index build. Cached so that each build attempt does
-   * not search the log again for an entry that abandons the hole.
+   * The log hole that blocks the key index build. Cached so that each build attempt does not search the log again for
+   * an entry that abandons the hole.
    */
-  #awaited = 0
+  #awaited: Hole | undefined
 
   constructor(partition: DamagedLog) {
     this.#partition = partition
@@ -38,9 +38,9 @@ export class SkippedHoles {
     const { before, last } = hole
     if (!(before.nextOffset <= fromOffset && fromOffset < last.nextOffset)) return false
     if (last.nextOffset <= logStartOffset()) return true
-    if (last.index === this.#awaited) return false
+    if (before.index === this.#awaited?.before.index && last.index === this.#awaited.last.index) return false
     const isLost = await isGivenUp(log, hole, machine.forgottenAt)
-    if (!isLost) this.#awaited = last.index
+    if (!isLost) this.#awaited = hole
     return isLost
   }
 

@@ -1,0 +1,138 @@
+// @module-tag slow
+/** Replicas that start from prepared segment files, in which entry 5 and the rest of its round are unreadable. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { openSegmentedLogStore } from '@millrace/log-store'
+import { TestLog } from '@millrace/log-store/testing'
+import { type Frame, FrameKind } from '@millrace/record'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { encodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { birthRecord } from '../group/initial-record.ts'
+import { damageEntries } from '../testing/damaged-files.ts'
+import { configurationOf, TestCluster } from '../testing/test-cluster.ts'
+import { until } from '../testing/until.ts'
+import type { RaftGroupHandle } from './raft-group-handle.ts'
+
+const GROUP = 7
+const base = birthRecord({
+  clusterId: 'test',
+  group: GROUP,
+  createIndex: 3,
+  createTimestamp: 1000,
+  configuration: configurationOf([1, 2, 3]),
+})
+
+/** Entries 2 to 8 of term 2, and 9 to 20 of term 3. */
+function twoTerms(): Frame[] {
+  const source = new TestLog(GROUP, base)
+  return [...source.append(7, { term: 2 }), ...source.append(12, { term: 3 })]
+}
+
+async function preparedCluster(frames = twoTerms()) {
+  const folder = await mkdtemp(join(tmpdir(), 'millrace-raft-node-'))
+  const dirOf = (node: number) => join(folder, `node-${node}`)
+  const onFatal = (error: Error) => {
+    throw error
+  }
+  const openStore = (node: number) =>
+    openSegmentedLogStore({ dir: dirOf(node), onFatal, onProblem: () => undefined, diskReserveBytes: 0 })
+  const c = new TestCluster({ openStore, crashStore: (_node, store) => store.close() })
+  onTestFinished(async () => {
+    await c.stop()
+    await rm(folder, { recursive: true })
+  })
+  const replica = (node: number) => (c.handle(node) as RaftGroupHandle).replica
+  const holes = (node: number) =>
+    replica(node)
+      .storedLog.holes.map(({ before, last }) => `${before.index + 1}-${last.index}`)
+      .join()
+
+  /** Writes rounds that end at the given indexes, each committing its predecessor, and starts the node. */
+  async function start(node: number, roundEnds: readonly number[], { damaged = [5], commitMax = 20 } = {}) {
+    const store = await openStore(node)
+    const log = await store.create(GROUP, { replicaId: node + 10, base })
+    for (const end of roundEnds) {
+      const { index } = log.end
+      const write = {
+        frames: frames.slice(index - 1, end - 1),
+        commit: Math.min(index, commitMax),
+        ballot: { term: 3, vote: 0 },
+      }
+      await new Promise<void>(done => log.write(write, done))
+    }
+    await store.close()
+    await damageEntries(dirOf(node), GROUP, damaged)
+    await c.startNode(node)
+    return replica(node)
+  }
+  return { c, start, replica, holes }
+}
+
+test.each([
+  { where: 'a later round', roundEnds: [4, 10, 11, 12] },
+  { where: 'the damaged round', roundEnds: [4, 11, 12, 13] },
+])(
+  'a configuration stays hidden in the rest of a hole while the next one, in $where, is uncommitted',
+  async ({ roundEnds }) => {
+    const source = new TestLog(GROUP, base)
+    const change = (...nodes: number[]) =>
+      source.next({ kind: FrameKind.configuration, payload: encodeGroupConfiguration(configurationOf(nodes)) })
+    const frames = [
+      ...source.append(4, { term: 2 }),
+      change(1, 2, 3, 4),
+      ...source.append(4),
+      change(1, 2, 3, 4, 5),
+      ...source.append(2),
+    ]
+    const { c, start, replica, holes } = await preparedCluster(frames)
+    await start(1, roundEnds, { commitMax: 10 })
+    await start(2, [4, 7, 10, 11, 12, 13])
+    await expect.poll(() => holes(1)).toBe('5-7')
+    await c.kill(1)
+    await c.startNode(1)
+    expect(replica(1).stepper.status().hidesConfiguration).toBe(true)
+  },
+)
+
+test('a replica fetches no part beyond its stored commit index, and tells Raft the term before the part', async () => {
+  const { start, holes } = await preparedCluster()
+  const { stepper } = await start(1, [4, 12, 19, 20])
+  vi.spyOn(stepper, 'storedCommit', 'get').mockReturnValue(10)
+  const filled = vi.spyOn(stepper, 'filled')
+  // The peer lacks entry 12, so the checksum chain cannot verify entry 11.
+  await start(2, [4, 8, 11, 12, 19, 20], { damaged: [5, 12] })
+  await expect.poll(() => filled).toHaveBeenCalledWith(expect.anything(), 2)
+  expect(holes(1)).toBe('5-8,11-12')
+})
+
+test('a waiting read succeeds if its entry is repaired and the end of the hole is not', async () => {
+  const { c, start, holes } = await preparedCluster()
+  const { repair } = await start(1, [4, 12, 19, 20])
+  const timeout = Promise.withResolvers<boolean>()
+  vi.spyOn(repair, 'whenReadable').mockReturnValue(timeout.promise)
+  const read = c.handle(1).log.read(5, 6, 1)
+  await start(2, [4, 10, 12, 19, 20], { damaged: [11] })
+  await expect.poll(() => holes(1)).toBe('11-12')
+  timeout.resolve(false)
+  expect(await read).toMatchObject([{ header: { index: 5 } }])
+})
+
+test('a request for a known hole does not cut the backoff of its repair short', async () => {
+  const { start } = await preparedCluster()
+  const { repair } = await start(1, [4, 12, 19, 20])
+  await until('the hole is known', () => repair.isNeeded)
+  const woken = vi.spyOn(repair, 'repairIfNeeded')
+  repair.repairNewDamage()
+  expect(woken).not.toHaveBeenCalled()
+})
+
+test('a leader does not step down for a voter whose log ends inside the common hole', async () => {
+  const { start } = await preparedCluster()
+  const replicas = [await start(1, [4, 12, 19, 20]), await start(2, [4, 12, 19, 20])]
+  const checks = replicas.map(({ repair }) => vi.spyOn(repair, 'isStuck'))
+  await start(3, [4, 10], { damaged: [] })
+  const verdicts = () => checks.flatMap(({ mock }) => mock.results.map(({ value }) => value))
+  await expect.poll(() => verdicts().length).toBeGreaterThan(100)
+  expect(verdicts()).not.toContain(true)
+})
