@@ -8,3 +8,4 @@ export {
 } from './envelope-reader.ts'
 export { type HeldMessages, IncompleteMessageError, MessageReader } from './message-reader.ts'
 export { ConnectionQueue, MessageWriter, PIECE_BYTES } from './message-writer.ts'
+export { CLIENT_SESSION_MEGABYTES_MAX } from './session-memory.ts'

@@ -83,3 +83,21 @@ test('a process that only waits for TLS to begin does not end', async () => {
   expect({ said, exitCode }).toEqual({ said: 'opened\n', exitCode: 0 })
   server.close()
 })
+
+test.each([
+  { what: 'unsent requests', requestBytes: 1_000_000, responseBytes: 1 },
+  { what: 'unread responses', requestBytes: 1, responseBytes: 1_000_000 },
+])('$what do not block other calls of their session', async ({ requestBytes, responseBytes }) => {
+  const server = createServer({ maxSessionMemory: 1_000 }, (_, response) => response.write(Buffer.alloc(responseBytes)))
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const session = new Http2Session(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, new Credentials())
+  await session.opened
+  for (let i = 0; i < 30; i++) {
+    const stream = session.open({ ':method': 'POST' }, true)!
+    stream.write(Buffer.alloc(requestBytes))
+    await once(stream, 'readable')
+    expect(stream.readableLength).toBeGreaterThan(0)
+  }
+  session.end(new Error('the test is over'))
+  server.close()
+})

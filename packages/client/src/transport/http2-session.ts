@@ -10,6 +10,7 @@ import {
   constants,
   type OutgoingHttpHeaders,
 } from 'node:http2'
+import { CLIENT_SESSION_MEGABYTES_MAX } from '@millrace/connect-stream'
 import { type Credentials, dialProblem } from '@millrace/credentials'
 import { runningMs, type TimeLimit, timeLimit } from '../base/running-clock.ts'
 import { NotProcessedError } from './not-processed-error.ts'
@@ -59,6 +60,7 @@ export class Http2Session {
     this.#authority = authority
     const http2 = connect(authority, {
       ...(authority.startsWith('https:') && credentials.dialOptions),
+      maxSessionMemory: CLIENT_SESSION_MEGABYTES_MAX,
       settings: { initialWindowSize: STREAM_WINDOW_BYTES, enablePush: false },
       // Node passes `signal` on to the socket, although its types do not list the option.
       ...{ signal: this.#dialling?.signal },

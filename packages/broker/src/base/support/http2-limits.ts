@@ -29,10 +29,11 @@ export function queueOf(session: Http2Session | undefined): ConnectionQueue {
 /**
  * Memory limit of an HTTP/2 session. Above it, Node refuses new streams and then closes the connection. It must
  * therefore exceed what stalled readers can accumulate, plus one message begun below the queue limit, plus requests in
- * flight.
+ * flight. Node.js 24.24 also counts unread request data, up to one flow-control window per stream. The caller's memory
+ * budget bounds that data without stalling the connection.
  */
 function sessionBytesMax(streamsMax: number): number {
-  return 2 * QUEUE_BYTES_MAX + SESSION_WINDOW_BYTES + streamsMax * STREAM_BYTES_MAX
+  return 2 * QUEUE_BYTES_MAX + SESSION_WINDOW_BYTES + streamsMax * (STREAM_BYTES_MAX + STREAM_WINDOW_BYTES)
 }
 
 export function http2Options(streamsPerConnectionMax: number): ServerOptions {

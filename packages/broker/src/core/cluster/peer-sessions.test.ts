@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { createServer as createHttp2Server } from 'node:http2'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { ConnectError } from '@connectrpc/connect'
 import { Credentials } from '@millrace/credentials'
@@ -27,5 +28,24 @@ test('a connection that does not open in time fails its calls as not sent, and t
     const error = await sessions.request('POST', '/', {}, {}).catch((cause: unknown) => ConnectError.from(cause))
     expect(toMillraceError(error)).toMatchObject({ code: 'UNREACHABLE', outcome: 'not_stored' })
     await dialled
+  }
+})
+
+test.each([
+  { what: 'unsent requests', requestBytes: 200_000, responseBytes: 1 },
+  { what: 'unread responses', requestBytes: 1, responseBytes: 200_000 },
+])('$what do not block other calls of their connection', async ({ requestBytes, responseBytes }) => {
+  const server = createHttp2Server({ maxSessionMemory: 1_000 }, (_, response) => {
+    response.write(Buffer.alloc(responseBytes))
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const sessions = new PeerSessions(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}, {})
+  onTestFinished(() => sessions.abort())
+  for (let i = 0; i < 200; i++) {
+    const stream = await sessions.request('POST', '/', {}, {})
+    stream.on('error', () => {}).write(Buffer.alloc(requestBytes))
+    await once(stream, 'readable')
+    expect(stream.readableLength).toBeGreaterThan(0)
   }
 })

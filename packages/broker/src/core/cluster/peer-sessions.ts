@@ -4,6 +4,7 @@ import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import { Http2SessionManager } from '@connectrpc/connect-node'
+import { CLIENT_SESSION_MEGABYTES_MAX } from '@millrace/connect-stream'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /**
@@ -30,7 +31,10 @@ export class PeerSessions extends Http2SessionManager {
     { openingMs = OPENING_MS, ...pings }: Timing,
     { createConnection = plainSocket }: Pick<SecureClientSessionOptions, 'createConnection'>,
   ) {
-    super(url, pings, { createConnection: (...dial) => this.#watch(createConnection(...dial), openingMs) })
+    super(url, pings, {
+      maxSessionMemory: CLIENT_SESSION_MEGABYTES_MAX,
+      createConnection: (...dial) => this.#watch(createConnection(...dial), openingMs),
+    })
   }
 
   override abort(reason?: Error): void {

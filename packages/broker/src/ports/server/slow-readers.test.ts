@@ -4,6 +4,7 @@ import { type ClientHttp2Session, connect, type OutgoingHttpHeaders } from 'node
 import { create, toBinary } from '@bufbuild/protobuf'
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
+import { CLIENT_SESSION_MEGABYTES_MAX } from '@millrace/connect-stream'
 import { LogService, ReadRequestSchema } from '@millrace/proto'
 import { encodeRecordSet } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -29,7 +30,7 @@ async function start(streamsPerConnectionMax: number): Promise<void> {
     appendTimeoutMs: '2s',
   })
   await nodes[0]!.topics.create({ name: 'demo', config: { partitions: 2 }, ifNotExists: false })
-  session = connect(nodes[0]!.url)
+  session = connect(nodes[0]!.url, { maxSessionMemory: CLIENT_SESSION_MEGABYTES_MAX })
   isClosed = false
   session.on('error', () => undefined).once('close', () => (isClosed = true))
 }

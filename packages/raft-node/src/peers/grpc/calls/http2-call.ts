@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2'
 import { connect as connectSocket, type Socket } from 'node:net'
 import type { ChannelCredentials } from '@grpc/grpc-js'
-import { EnvelopeReader, MessageWriter } from '@millrace/connect-stream'
+import { CLIENT_SESSION_MEGABYTES_MAX, EnvelopeReader, MessageWriter } from '@millrace/connect-stream'
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import type { MessageSlices } from '../../wire/message-slices.ts'
 import { splitAddress } from '../reachability-probe.ts'
@@ -63,7 +63,11 @@ class Http2Call implements StreamCall<MessageSlices> {
     await once(this.#socket, 'connect')
     const socket = await secured(this.#socket, credentials)
     if (this.#isClosed) return
-    const session = connect(`http://${address}`, { createConnection: () => socket, settings: { enablePush: false } })
+    const session = connect(`http://${address}`, {
+      createConnection: () => socket,
+      maxSessionMemory: CLIENT_SESSION_MEGABYTES_MAX,
+      settings: { enablePush: false },
+    })
     this.#session = session
     session.on('error', (error: Error) => this.#fail(error))
     session.on('close', () => this.#fail(new Error('the connection was closed')))
