@@ -27,6 +27,8 @@ import { renderTopicMetrics } from './topic-metrics.ts'
 export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'> {
   readonly counters: BrokerCounters
   readonly topics: Topics
+  /** Counts the replicas on this node that could not be opened. */
+  readonly unopenedReplicas?: () => number
   readonly node: Pick<RaftNode, 'snapshots' | 'repairs' | 'elections'>
   readonly access?: Pick<AccessControl, 'refused' | 'held'> | undefined
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends'>
@@ -203,7 +205,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   for (const [name, help, read] of SNAPSHOT_GAUGES) addGauge(registry, name, help, () => read(node.snapshots()))
   let replicas: readonly SeenReplica[] = []
   const seen = (): readonly SeenReplica[] => replicas
-  addReplicaMetrics(registry, seen)
+  addReplicaMetrics(registry, seen, () => sources.unopenedReplicas?.() ?? 0)
   addPartitionMetrics(registry, { ...sources, seen })
   const features = FEATURES.flatMap(({ metrics }) => (metrics === 'no metrics' ? [] : [metrics(registry, topics)]))
   addStateMemory(registry, topics)

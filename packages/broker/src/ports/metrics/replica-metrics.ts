@@ -7,7 +7,7 @@ import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'
 import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
 
-const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplica[]) => number])[] = [
+const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplica[], unopened: number) => number])[] = [
   ['millrace_leader_replicas', 'Replicas on this node that lead.', all => all.filter(({ leading }) => leading).length],
   [
     'millrace_follower_replicas',
@@ -26,8 +26,9 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
   [
     'millrace_halted_replicas',
-    'Replicas on this node that have halted while running. Excludes replicas that could not be opened.',
-    all => sum(all, ({ status }) => Number(status.halted !== undefined || status.applyFailure !== undefined)),
+    'Replicas on this node that have halted or could not be opened.',
+    (all, unopened) =>
+      unopened + sum(all, ({ status }) => Number(status.halted !== undefined || status.applyFailure !== undefined)),
   ],
   [
     'millrace_state_missing_replicas',
@@ -51,9 +52,16 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
 ]
 
-/** @param seen returns the replica statuses sampled for the current scrape */
-export function addReplicaMetrics(registry: Registry, seen: () => readonly SeenReplica[]): void {
-  for (const [name, help, read] of GAUGES) addGauge(registry, name, help, () => read(seen()))
+/**
+ * @param seen returns the replica statuses sampled for the current scrape
+ * @param unopened counts the replicas that could not be opened, and so have no status
+ */
+export function addReplicaMetrics(
+  registry: Registry,
+  seen: () => readonly SeenReplica[],
+  unopened: () => number,
+): void {
+  for (const [name, help, read] of GAUGES) addGauge(registry, name, help, () => read(seen(), unopened()))
 }
 
 function sum(replicas: readonly SeenReplica[], read: (replica: SeenReplica) => number): number {
