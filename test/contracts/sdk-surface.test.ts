@@ -252,3 +252,12 @@ describe('when the observable of a group ends', () => {
     await expect.poll(() => unsettled(topic)).toBe(0)
   })
 })
+
+test('the advice for an unknown topic suits key calls and deletions', async () => {
+  await expect(none.latest('ada')).rejects.toThrow(/millrace topics create none.*--keys/)
+  await expect(client.topics.delete('none')).rejects.toMatchObject({
+    code: 'UNKNOWN_TOPIC',
+    message: 'there is no topic none; check the name with: millrace topics list',
+    details: { topic: 'none' },
+  })
+})

@@ -1,7 +1,10 @@
 import { MillraceError } from '@millrace/record'
 
-/** The UNKNOWN_TOPIC error for a name that the catalogue lacks. */
+/**
+ * The UNKNOWN_TOPIC error for a name that the catalogue lacks. It always mentions `--keys`, because clients look up a
+ * topic's partitions before the node learns what they will call.
+ */
 export function unknownTopicError(topic: string): MillraceError {
-  const remedy = `check the name, or create the topic with topics.ensure() or: millrace topics create ${topic}`
+  const remedy = `check the name, or create the topic with topics.ensure() or: millrace topics create ${topic} (add --keys for calls by key and for streams)`
   return new MillraceError('UNKNOWN_TOPIC', `there is no topic ${topic}; ${remedy}`, { details: { topic } })
 }

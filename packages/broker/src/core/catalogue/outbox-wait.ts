@@ -12,7 +12,7 @@ import type { TopicInfo } from '@millrace/topics'
 import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, RoutedCall, Run } from '../cluster/node-call.ts'
-import { findTopic, knownTopic } from './topic-lookup.ts'
+import { findTopicOrAdvise, knownTopic } from './topic-lookup.ts'
 
 type DeleteTopic = typeof TopicService.method.deleteTopic
 
@@ -40,7 +40,8 @@ const CONCURRENT_PARTITIONS = 64
 export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.outboxWaitMs): Run<DeleteTopic> {
   return async (context, request, call) => {
     if (call.forwarded || !context.topics.results.isSupported) return remove(context, request, forDeletion(call))
-    const outboxes = new Outboxes(context, await findTopic(context, request.name))
+    const topic = await findTopicOrAdvise(context, request.name, 'check the name with: millrace topics list')
+    const outboxes = new Outboxes(context, topic)
     await outboxes.wait(call, waitMs)
     const answer = await remove(context, request, forDeletion(call))
     outboxes.logLoss()

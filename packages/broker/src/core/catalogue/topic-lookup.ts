@@ -39,6 +39,17 @@ export async function findTopic(
   return withId(topics.describe(name), id)
 }
 
+/** Looks up a topic like {@link findTopic}, but an UNKNOWN_TOPIC error names the given remedy. */
+export function findTopicOrAdvise(context: LookupContext, name: string, remedy: string): Promise<TopicInfo> {
+  return findTopic(context, name).catch((error: unknown) => {
+    if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) throw error
+    throw new MillraceError(error.code, `there is no topic ${name}; ${remedy}`, {
+      cause: error,
+      details: error.details,
+    })
+  })
+}
+
 function withId(topic: TopicInfo, id: bigint): TopicInfo {
   if (id === 0n || BigInt(topic.id) === id) return topic
   throw topicReplaced(topic.name, { id: Number(id), now: topic.id })

@@ -17,7 +17,7 @@ import {
   type TopicInfo,
 } from '@millrace/topics'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
-import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, findTopic, findTopicOrAdvise } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { chunkBytes, NO_BYTES } from './chunk-bytes.ts'
 import { findLastItems } from './last-items.ts'
@@ -60,9 +60,11 @@ export class NodeStreams implements Streams {
   async find(topicName: string, name: string): Promise<StreamRef> {
     const context = this.#context
     validateStreamName(name)
-    let topic = await findTopic(context, topicName).catch((error: unknown) => {
-      throw withAdvice(error, topicName)
-    })
+    let topic = await findTopicOrAdvise(
+      context,
+      topicName,
+      `create it with: millrace topics create ${topicName} --keys`,
+    )
     if (topic.config.keys !== true) {
       await requireKeys(context, topic)
       topic = await findTopic(context, topicName, BigInt(topic.id))
@@ -263,11 +265,4 @@ function infoOf(stream: StreamRef, { state, origin, updateTimeMs }: StreamView):
     updateTimeMs,
     source: origin?.source,
   }
-}
-
-/** Replaces the remedy of an UNKNOWN_TOPIC error with the command that creates a topic for streams. */
-function withAdvice(error: unknown, topic: string): unknown {
-  if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) return error
-  const message = `there is no topic ${topic}; create it with: millrace topics create ${topic} --keys`
-  return new MillraceError(error.code, message, { cause: error, details: error.details })
 }
