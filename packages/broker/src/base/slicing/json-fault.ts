@@ -31,6 +31,20 @@ export function* findJsonFault(text: string): Steps<string | undefined> {
   return grammar.expected === 'the end' ? undefined : fault(`expected ${grammar.expected}`)
 }
 
+/**
+ * Describes the first syntax error of a UTF-8 request body. Returns undefined if the body is JSON.
+ *
+ * @param ndjsonAdvice added if each of the first two non-blank lines is a JSON value
+ */
+export function* findBodyFault(body: Uint8Array, ndjsonAdvice: string): Steps<string | undefined> {
+  const text = new TextDecoder().decode(body)
+  const fault = yield* findJsonFault(text)
+  if (fault === undefined) return undefined
+  const [first, second] = text.matchAll(/\S[^\r\n]*/g)
+  for (const line of [first, second]) if ((yield* findJsonFault(line?.[0] ?? '')) !== undefined) return fault
+  return `${fault}; it looks like NDJSON: ${ndjsonAdvice}`
+}
+
 /** The JSON token at index `at`: a string, number or literal, or else one character. */
 function tokenAt(text: string, at: number): string {
   if (text[at] === '"') return text.slice(at, stringEnd(text, at) + 1)

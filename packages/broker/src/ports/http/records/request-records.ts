@@ -10,6 +10,7 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { LIMITS, MillraceError, type RecordInput } from '@millrace/record'
+import { findBodyFault } from '../../../base/slicing/json-fault.ts'
 import type { Steps } from '../../../base/slicing/run-sliced.ts'
 import { JsonSplitter } from '../../../base/text/json-splitter.ts'
 import { parseJson } from '../../../base/text/json-text.ts'
@@ -51,7 +52,7 @@ export function* requestRecords(
   const record = (value: Uint8Array, stored: string): RecordInput => ({ key, value, contentType: stored, createTime })
   switch (type) {
     case 'application/json':
-      return { records: [record(jsonBody(body, contentType), 'application/json')], many: false }
+      return { records: [record(yield* jsonBody(body, contentType), 'application/json')], many: false }
     case 'application/x-ndjson':
     case 'application/ndjson':
     case 'application/jsonl': {
@@ -84,9 +85,14 @@ function mediaType(contentType: string | undefined): string {
   return (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase()
 }
 
-function jsonBody(body: Uint8Array, contentType: string | undefined): Uint8Array {
+function* jsonBody(body: Uint8Array, contentType: string | undefined): Steps<Uint8Array> {
   const text = utf8Text(body, contentType)
-  checkJson('body', text)
+  try {
+    checkJson('body', text)
+  } catch (cause) {
+    const fault = isUtf8(text) ? yield* findBodyFault(text, 'send it as application/x-ndjson') : undefined
+    throw fault === undefined ? cause : new MillraceError('INVALID_ARGUMENT', `body: is not JSON: ${fault}`, { cause })
+  }
   return text
 }
 

@@ -241,6 +241,17 @@ describe('refusals', () => {
     expect(JSON.stringify(answer.body)).toContain('line 2')
   })
 
+  test.each([
+    ['{\n"a": x}', /^body: is not JSON: expected a value at line 2, column 6$/],
+    ['{"a":1}\n}', /expected the end at line 2, column 1$/],
+    ['{"a":1}\r\n{"a":2}\r\n', /at line 2, column 1; .*application\/x-ndjson$/],
+  ])('the JSON body %j is refused with the position of its syntax error', async (body, message) => {
+    expect(await post(0, body, { type: 'application/json' })).toMatchObject({
+      status: 400,
+      body: { error: { message: expect.stringMatching(message) } },
+    })
+  })
+
   test('an append without a commit ends with the outcome unknown', async () => {
     await Promise.all(nodes.map(node => node.close()))
     nodes = await startMemoryNodes(1, { appendTimeoutMs: '100ms' })

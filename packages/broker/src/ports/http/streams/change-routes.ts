@@ -1,6 +1,8 @@
 /** PUT, POST and DELETE of a stream. */
 import { Permission } from '@millrace/proto'
-import { LIMITS } from '@millrace/record'
+import { LIMITS, MillraceError } from '@millrace/record'
+import { findBodyFault } from '../../../base/slicing/json-fault.ts'
+import { runSliced } from '../../../base/slicing/run-sliced.ts'
 import { schemeOf } from '../../../base/support/connection.ts'
 import { closedSignal, hostOf } from '../../../base/support/node-http.ts'
 import { splitUrl } from '../query.ts'
@@ -16,7 +18,9 @@ export async function createStreamRoute(call: RouteCall): Promise<void> {
   const stream = await streams.find(topic, name)
   const body = await takeBody(call)
   if (settings.fork !== undefined) access.requireStream(Permission.READ, topic, settings.fork.source)
-  const { info, isCreated } = await streams.create(stream, { ...settings, body })
+  const { info, isCreated } = await streams
+    .create(stream, { ...settings, body })
+    .catch((error: unknown) => rethrowWithPosition(error, body, call))
   const headers = positionHeaders(info)
   headers['content-type'] = info.contentType
   headers['content-length'] = '0'
@@ -31,7 +35,9 @@ export async function appendToStreamRoute(call: RouteCall): Promise<void> {
   const { streams } = context.features
   const stream = await streams.find(topic, name)
   const append = appendOf(request, await takeBody(call))
-  const appended = await streams.append(stream, append)
+  const appended = await streams
+    .append(stream, append)
+    .catch((error: unknown) => rethrowWithPosition(error, append.body, call))
   const headers = positionHeaders(appended)
   const { producer, body } = append
   if (producer !== undefined) {
@@ -59,4 +65,12 @@ async function takeBody({ access, request, response }: RouteCall): Promise<Uint8
   access.recheck()
   if (access.isLimited) await access.paceAppend(body.length, closedSignal(response))
   return body
+}
+
+/** Rethrows the error of a partition leader. If it refused the body as invalid JSON, adds the line and column. */
+async function rethrowWithPosition(cause: unknown, body: Uint8Array, { response }: RouteCall): Promise<never> {
+  const prefix = 'the body is not JSON: '
+  if (!(cause instanceof MillraceError && cause.message.startsWith(prefix))) throw cause
+  const fault = await runSliced(findBodyFault(body, 'send the messages as one JSON array'), closedSignal(response))
+  throw fault === undefined ? cause : new MillraceError(cause.code, prefix + fault, { cause })
 }

@@ -211,3 +211,13 @@ describe('browsers', () => {
     await open.body?.cancel()
   })
 })
+
+test.each([
+  ['\n{"a": x}', /^the body is not JSON: expected a value at line 2, column 7$/],
+  ['{"a":1}\n{"a":2}\n', /at line 2, column 1; .*NDJSON.*array$/],
+])('the JSON body %j is refused with the position of its syntax error', async (body, message) => {
+  const { send, write } = await startHttpStreams()
+  await write('PUT', 'a', JSON_TYPE)
+  for (const answer of [await send('POST', 'a', JSON_TYPE, body), await send('PUT', 'b', JSON_TYPE, body)])
+    expect(await errorOf(answer)).toMatchObject({ status: 400, message: expect.stringMatching(message) })
+})
