@@ -22,12 +22,12 @@ function closed(entries: v.ObjectEntries, example: string): Schema {
   )
 }
 
-function oneOrMore(item: Schema): Schema {
+function oneOrMore(item: Schema, remedy: string): Schema {
   return v.pipe(
     v.unknown(),
     v.transform(value => (Array.isArray(value) ? value : [value])),
     v.array(item),
-    v.minLength(1, 'must not be empty'),
+    v.minLength(1, `must not be empty: ${remedy}`),
   )
 }
 
@@ -72,9 +72,11 @@ const parameters: Schema = v.pipe(
   ),
 )
 
+const CLAIM_VALUE_REMEDY = "name the claim's value, or '*' for any"
+
 /** Claim values must not be YAML numbers: the parser would round long ones and drop leading zeros. */
 const claimValue: Schema = v.pipe(
-  v.custom(value => value !== null && value !== '', "must not be empty: name the claim's value, or '*' for any"),
+  v.custom(value => value !== null && value !== '', `must not be empty: ${CLAIM_VALUE_REMEDY}`),
   v.union([v.string(), v.boolean()], 'must be text, true or false: put a number in quotes'),
   v.transform(String),
   v.regex(/^[^*]*\*?$/, 'may have a * only as its last character'),
@@ -94,7 +96,7 @@ const WHEN_RULE = "must be a map of claims and their values, such as { groups: o
 const when: Schema = v.pipe(
   v.custom<object>(value => typeof value === 'object' && value !== null && !Array.isArray(value), WHEN_RULE),
   v.transform((value): unknown => new Map(Object.entries(value))),
-  v.map(claimName, oneOrMore(claimValue)),
+  v.map(claimName, oneOrMore(claimValue, CLAIM_VALUE_REMEDY)),
   v.minSize(1, WHEN_RULE),
   v.transform(claims => Object.fromEntries(claims)),
 )
@@ -127,7 +129,10 @@ function grantOf(written: string): GrantInfo | string {
   }
 }
 
-const line = closed({ when, allow: oneOrMore(grant) }, "{ when: { groups: shop }, allow: ['read:orders'] }")
+const line = closed(
+  { when, allow: oneOrMore(grant, 'name a permission such as read:orders') },
+  "{ when: { groups: shop }, allow: ['read:orders'] }",
+)
 
 const limits = closed(
   mapFields(IDENTITY_LIMITS, name => v.optional(quantity(IDENTITY_LIMITS[name]), 0)),
@@ -138,12 +143,12 @@ const provider: Schema = v.pipe(
   closed(
     {
       issuer,
-      audience: oneOrMore(text),
+      audience: oneOrMore(text, 'name the audience that the provider puts in its tokens'),
       audienceClaim: v.optional(claimName),
-      subjectClaim: v.optional(oneOrMore(claimName)),
-      permissions: oneOrMore(line),
+      subjectClaim: v.optional(oneOrMore(claimName, 'name a claim such as sub')),
+      permissions: oneOrMore(line, 'add a rule with when and allow'),
       clientId: v.optional(text),
-      scopes: v.optional(oneOrMore(text), ['openid']),
+      scopes: v.optional(oneOrMore(text, 'name a scope such as openid'), ['openid']),
       redirectUri: v.optional(redirectUri),
       parameters: v.optional(parameters),
       ca: v.optional(text),
