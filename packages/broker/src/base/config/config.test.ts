@@ -88,6 +88,14 @@ describe('sources', () => {
     expect(loadConfig({ env: { MILLRACE_DATA_DIR: named } }).dataDir).toBe(named)
   })
 
+  test('a flag may end as Windows ends lines, unless it names an existing data folder', () => {
+    const dataDir = join(temporaryFolder(), 'data')
+    const sources = { file: `${file('node: 2\n')}\r`, flags: { dataDir: `${dataDir}\r`, 'log.level': 'warn\r' } }
+    expect(loadConfig(sources)).toMatchObject({ node: 2, dataDir, log: { level: 'warn' } })
+    mkdirSync(`${dataDir}\r`)
+    expect(loadConfig(sources).dataDir).toBe(`${dataDir}\r`)
+  })
+
   test('a variable may end as Windows ends lines, and be in quotes', () => {
     const path = file('node: 2\n')
     const env = {

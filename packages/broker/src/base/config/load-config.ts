@@ -56,12 +56,12 @@ interface Given {
 export function loadConfig(sources: ConfigSources = {}): NodeConfig {
   checkOptions('loadConfig()', sources, ['file', 'env', 'flags'])
   const given = new Map<string, Given>()
-  const named = sources.env?.MILLRACE_CONFIG
-  const file = sources.file ?? (named === undefined ? undefined : variableText(named))
-  if (file !== undefined) readFile(file, given)
+  const file = sources.file ?? sources.env?.MILLRACE_CONFIG
+  if (file !== undefined) readFile(variableText(file), given)
   readVariables(sources.env ?? {}, given)
   for (const [name, value] of Object.entries(sources.flags ?? {})) {
-    if (value !== undefined) put(given, name, value, `flag ${name}`)
+    if (value !== undefined)
+      put(given, name, typeof value === 'string' ? settingText(name, value) : value, `flag ${name}`)
   }
   return assemble(given)
 }
@@ -96,11 +96,15 @@ function readVariables(env: Readonly<Record<string, string | undefined>>, given:
     const name = byVariable.get(variable)
     if (name === undefined && ofServices.has(variable)) continue
     if (name === undefined) throw unknownName('variable', variable, [...byVariable.keys()])
-    // Keep quotes and newlines in `dataDir` if a folder of exactly that name exists: an earlier version, which did not
-    // strip them, may have created it.
-    const isFolder = name === 'dataDir' && existsSync(value)
-    put(given, name, isFolder ? value : variableText(value), variable)
+    put(given, name, settingText(name, value), variable)
   }
+}
+
+/** Strips the line ending and quotes that a script or env file left on the value of a flag or variable. */
+function settingText(name: string, value: string): string {
+  // Keep quotes and newlines in `dataDir` if a folder of exactly that name exists: an earlier version, which did not
+  // strip them, may have created it.
+  return name === 'dataDir' && existsSync(value) ? value : variableText(value)
 }
 
 function put(given: Map<string, Given>, name: string, value: unknown, where: string): void {
