@@ -977,6 +977,9 @@ importers:
       playwright-core:
         specifier: 'catalog:'
         version: 1.66.1
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.6.0
       rxjs:
         specifier: 'catalog:'
         version: 7.8.2

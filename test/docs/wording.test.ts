@@ -42,3 +42,13 @@ test('a docstring may not begin with "Of", on one line or several', () => {
     [2, 3].map(line => `src/a.ts:${line}: name the subject before "Of"`),
   )
 })
+
+test.each([
+  ["// test('is synced')", 1],
+  ["/*\ntest('is synced')\n*/", 1],
+  ["test('other', () => /'/) // is synced", 1],
+  ["/** … is synced */ test('http://a/* is synced') /* b */", 0],
+])('the title of a test does not count in a comment: %j', (source, problems) => {
+  const files = { 'docs/concepts/guarantees.md': '- Durable\n  <!-- a.ts: is synced -->', 'a.ts': source }
+  expect(untestedGuarantees(repositoryWith(files))).toHaveLength(problems)
+})

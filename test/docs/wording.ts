@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseSync } from 'rolldown/utils'
 
 /** Words are counted as by `wc -w`, so code and the bars of tables count too. */
 const WORDS_MAX: Readonly<Record<string, number>> = { docs: 85_000, 'docs/concepts': 18_000 }
@@ -25,9 +26,17 @@ export function untestedGuarantees(root: string): readonly string[] {
     const tests = [...guarantee.matchAll(/<!-- (\S+): (.+) -->/g)]
     if (tests.length === 0) return `this guarantee names no test: ${guarantee.split('\n')[0]}`
     return tests.flatMap(([, file = '', title = '']) =>
-      existsSync(join(root, file)) && read(root, file).includes(title) ? [] : `${file} has no test "${title}"`,
+      existsSync(join(root, file)) && readWithoutComments(root, file).includes(title)
+        ? []
+        : `${file} has no test "${title}"`,
     )
   })
+}
+
+function readWithoutComments(root: string, file: string): string {
+  const source = read(root, file)
+  const { comments } = parseSync(file, source)
+  return comments.reduceRight((code, { start, end }) => `${code.slice(0, start)}\n${code.slice(end)}`, source)
 }
 
 /** Finds docstrings that begin with "Of", and so leave out the noun that they describe. */
