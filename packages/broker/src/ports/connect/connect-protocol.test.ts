@@ -2,6 +2,8 @@
  * Calls that violate the Connect protocol (https://connectrpc.com/docs/protocol), or are cancelled. The broker
  * implements streams of binary messages itself, and connect-es those of JSON. Both must return the same errors.
  */
+
+import { once } from 'node:events'
 import { type ClientHttp2Session, connect, constants } from 'node:http2'
 import { LogService, TopicService } from '@millrace/proto'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -105,4 +107,10 @@ test('answers are not compressed, even if the client accepts it', async () => {
   })
   expect(answer.headers.get('content-encoding')).toBeNull()
   expect(((await answer.json()) as { topics: unknown[] }).topics).toHaveLength(41)
+})
+
+test('a HEAD request is refused, and releases its memory', async () => {
+  const stream = session.request({ ':method': 'HEAD', ':path': `/${LogService.typeName}/Append` }).resume()
+  expect((await once(stream, 'response'))[0]).toMatchObject({ ':status': 405 })
+  await expect.poll(() => node.access.held.bytes).toBe(0)
 })

@@ -26,7 +26,9 @@ export async function writeResponse(
   }
   const unsent = holds.count('answer', 0)
   let lastBytes = 0
-  for await (const chunk of answer.body ?? []) {
+  // A response to HEAD has no body. Over HTTP/2, writing one would wait indefinitely for `drain` or `close`.
+  const body = response.req.method === 'HEAD' ? undefined : answer.body
+  for await (const chunk of body ?? []) {
     unsent.resize(chunk.length)
     holds.prepare(0)
     writeHead()
