@@ -114,3 +114,10 @@ test('a HEAD request is refused, and releases its memory', async () => {
   expect((await once(stream, 'response'))[0]).toMatchObject({ ':status': 405 })
   await expect.poll(() => node.access.held.bytes).toBe(0)
 })
+
+test('a call whose Host is not valid in a URL is refused', async () => {
+  const headers = { ':method': 'POST', ':path': `/${LogService.typeName}/Append`, ':authority': '127.0.0.1:99999' }
+  const stream = session.request(headers).end('{}').resume()
+  expect((await once(stream, 'response'))[0]).toMatchObject({ ':status': 400 })
+  await expect.poll(() => node.access.held.bytes).toBe(0)
+})

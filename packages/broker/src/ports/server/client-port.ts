@@ -42,7 +42,11 @@ export function clientPortHandler(
   const entrance = new PortEntrance(control, unauthenticated)
   const calls = new OpenCalls(context.settings)
   return (request, response) => {
-    if (!admit(context, control.log, rules, request, response) || !checkExpected(request, response)) {
+    if (
+      !admit(context, control.log, rules, request, response) ||
+      !checkCallHost(request, response) ||
+      !checkExpected(request, response)
+    ) {
       entrance.dismiss(request, response)
       return
     }
@@ -119,6 +123,18 @@ function refuseEarly(
   if ((request.url ?? '').startsWith(SERVICE_PREFIX)) refuseCall(response, error, headers)
   else if (isNavigation(request)) sendErrorPage(response, error, headers)
   else sendError(response, error, headers)
+}
+
+/**
+ * Rejects an RPC whose Host is not valid in a URL, on which connect-node would throw. Returns false if the request was
+ * rejected.
+ */
+function checkCallHost(request: NodeRequest, response: NodeResponse): boolean {
+  const host = hostOf(request) ?? ''
+  if (!splitUrl(request.url ?? '/').path.startsWith(SERVICE_PREFIX) || URL.canParse(`http://${host}`)) return true
+  const message = `Host ${JSON.stringify(host)} is not a valid host and port`
+  refuseEarly(request, response, new MillraceError('INVALID_ARGUMENT', message))
+  return false
 }
 
 function expectsContinue(request: NodeRequest): boolean {
