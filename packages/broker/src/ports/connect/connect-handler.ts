@@ -47,7 +47,7 @@ import { append, appendStream, isForwarded, read } from './log-service.ts'
 import { recordsAnswer } from './records-answer.ts'
 import { checkedAnswer } from './unary-answer.ts'
 import { withErrorDetail } from './unary-error.ts'
-import { writeResponse } from './write-response.ts'
+import { closeAfterTrailers, writeResponse } from './write-response.ts'
 
 const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
 
@@ -85,6 +85,7 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     if (handler === undefined) return false
     // Disable nginx buffering, which would delay the messages of a stream.
     if (handler.method.methodKind !== 'unary') response.setHeader('x-accel-buffering', 'no')
+    if (handler.method.methodKind === 'bidi_streaming') closeAfterTrailers(response)
     const values = createContextValues().set(CALL_ACCESS, access).set(CALL_RESPONSE, response)
     const large = new LargeMessages(handler.method, header(request, 'content-type') ?? '', access, response)
     const body = new IncomingBody(request, access.holds, {

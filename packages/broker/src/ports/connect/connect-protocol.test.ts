@@ -121,3 +121,12 @@ test('a call whose Host is not valid in a URL is refused', async () => {
   expect((await once(stream, 'response'))[0]).toMatchObject({ ':status': 400 })
   await expect.poll(() => node.access.held.bytes).toBe(0)
 })
+
+test('a failed bidirectional gRPC call is closed after its status, although its client keeps it open', async () => {
+  const path = `/${LogService.typeName}/AppendStream`
+  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc+json' })
+  stream.resume().write(envelope(0, Buffer.from('{')))
+  expect((await once(stream, 'trailers'))[0]).toHaveProperty('grpc-status')
+  await expect.poll(() => stream.closed).toBe(true)
+  await expect.poll(() => node.access.held.bytes).toBe(0)
+})
