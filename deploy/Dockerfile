@@ -1,4 +1,3 @@
-# syntax=docker/dockerfile:1
 # The millrace command as an image. In the root of the repository:
 #     docker build -f deploy/Dockerfile -t millrace .
 ARG NODE_IMAGE=node:24-trixie-slim
