@@ -24,6 +24,16 @@ function bringFiles({ folder }: Machines): void {
   writeFileSync(join(folder, 'millrace.tgz'), '')
 }
 
+/** The test provider listens only on loopback, so each machine runs its own. It saves a token for that machine's node. */
+const PROVIDER = `
+import { readFileSync, writeFileSync } from 'node:fs'
+import { TestProvider } from '@millrace/test-provider'
+
+const tls = { cert: readFileSync('provider/node-1.crt', 'utf8'), key: readFileSync('provider/node-1.key', 'utf8') }
+const provider = await TestProvider.start({ port: 8443, path: '/realms/company', tls })
+writeFileSync('ann-' + process.argv[2] + '.token', provider.token({ sub: 'ann', realm_access: { roles: ['millrace-reader'] } }))
+`
+
 page('leads from empty machines to a secure cluster, and through its maintenance', OPTIONS, async ({ expect }) => {
   await using machines = startMachines()
   bringFiles(machines)
@@ -66,19 +76,27 @@ page('leads from empty machines to a secure cluster, and through its maintenance
   )
   expect(records.split('\n')).toEqual(expect.arrayContaining(['from a program', 'from curl', 'from the command']))
 
-  // test/keycloak signs in. Here nothing answers at the provider's address, which the first restart has to show.
-  const withProvider = settingsOf('Tell the nodes').replace('login.example.com', 'localhost')
+  // test/keycloak signs in with a real provider. This one starts late, so the script has to wait for it and say why.
+  save(machines, new Map([['provider.mjs', PROVIDER]]))
+  const withProvider = settingsOf('Tell the nodes').replace('login.example.com', '127.0.0.1:8443')
   appendFileSync(join(machines.folder, 'millrace.yaml'), withProvider)
-  await machines.run('cp old-ca.crt certs/provider-ca.crt')
-  await machines.run(
-    commandsOf('Tell the nodes')[0]!.replace(
-      'sh restart.sh',
-      'ssh root@10.0.0.1 "systemctl stop millrace; systemctl start millrace"',
-    ),
-  )
+  await machines.run(`
+    millrace certs create-ca --out provider
+    millrace certs create-node 1 --host 127.0.0.1 --ca-dir provider --out provider
+    cp provider/ca.crt certs/provider-ca.crt
+    touch restart.log
+    (${commandsOf('Tell the nodes').join('')}) > restart.log 2>&1 &
+    restart=$!`)
   await expect
-    .poll(() => machines.run('millrace cluster status || true'))
-    .toMatch(/node 1: it has no keys of https:\/\/localhost\/realms\/company.*ECONNREFUSED/)
+    .poll(() => machines.run('cat restart.log'))
+    .toMatch(/node 1: it has no keys of https:\/\/127.0.0.1:8443\/realms\/company.*ECONNREFUSED/)
+  await machines.run(`
+    for n in 1 2 3; do ssh root@10.0.0.$n "cd $PWD; node --conditions=millrace-source provider.mjs $n" & done
+    wait $restart`)
+  for (const n of [1, 2, 3])
+    expect(await machines.run(`millrace whoami --url https://10.0.0.${n}:7070 --token @ann-${n}.token`)).toContain(
+      'realms/company#ann',
+    )
   expect([...left]).toEqual([CHANGE_TO_TLS, ...ACCOUNT_STEPS])
 })
 
