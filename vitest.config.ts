@@ -15,6 +15,7 @@ const END_TO_END_TESTS = [
   'test/console/**/*.test.ts',
   'test/meetings/table.test.ts',
   'test/docs/commands.test.ts',
+  'test/deploy/live/*.test.ts',
 ]
 const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']
 /** All other test files, so that a file in a new folder cannot be left out. */

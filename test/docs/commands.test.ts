@@ -1,6 +1,6 @@
 /**
  * Runs the shell blocks of docs/start.md, docs/concepts, docs/operate and docs/reference against nodes on loopback.
- * Each command runs here or is listed in one of the two tables. Commands inside sentences and tables are not covered.
+ * Each command runs here or is listed in `RUN_ELSEWHERE`. Commands inside sentences and tables are not covered.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,6 +9,7 @@ import { isExhaustive } from '@millrace/log-store/testing'
 import { TestProvider } from '@millrace/test-provider'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { compileCacheFolder } from '../../packages/cli/src/process/compilation.ts'
+import { DOCKER_STEPS, KUBERNETES_STEPS, SYSTEMD_STEPS } from '../deploy/live/steps.ts'
 import {
   appendOne,
   ClusterUser,
@@ -20,17 +21,16 @@ import {
   type TestCluster,
   temporaryFolder,
 } from '../end-to-end/testkit.ts'
-import { COMMANDS, type Command, CommandRunner, commandsIn } from './shell-commands.ts'
+import { COMMANDS, type Command, CommandRunner, commandsIn, select } from './shell-commands.ts'
 
 /** Prefixes of command ids, by the test that runs them. */
 const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   // With stand-ins for ssh, scp, npm and systemd.
-  'test/end-to-end/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes: sh copy.sh'],
-  // Without sudo.
-  'test/end-to-end/three-machines.test.ts': [
-    'operate/cluster.md#3. Found the cluster: sudo -u millrace millrace init',
-    'operate/cluster.md#3. Found the cluster: millrace cluster status',
-  ],
+  'test/end-to-end/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes'],
+  // These three run only where environment variables provide an engine, a cluster or machines.
+  'test/deploy/live/docker.test.ts': DOCKER_STEPS,
+  'test/deploy/live/kubernetes.test.ts': KUBERNETES_STEPS,
+  'test/deploy/live/systemd.test.ts': SYSTEMD_STEPS,
   'test/keycloak/keycloak.test.ts': [
     'operate/sign-in.md#Prepare Keycloak',
     'operate/sign-in.md#Log in with the command',
@@ -52,29 +52,10 @@ const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** Prefixes of the ids of commands that no test runs, by what they need. */
-const NOT_RUN: Readonly<Record<string, readonly string[]>> = {
-  Docker: ['operate/cluster.md#Containers: docker', 'operate/kubernetes.md#1. Make the image: docker'],
-  'kubectl and a Kubernetes cluster': [
-    'operate/kubernetes.md#2. Make the certificates: kubectl',
-    'operate/kubernetes.md#3. Start the cluster: kubectl',
-    'operate/kubernetes.md#From outside of Kubernetes: kubectl',
-    'operate/kubernetes.md#A volume is lost: kubectl',
-  ],
-  'root on a machine with systemd': [
-    'operate/cluster.md#3. Found the cluster: sudo useradd',
-    'operate/cluster.md#3. Found the cluster: sudo install',
-    'operate/cluster.md#3. Found the cluster: sudo systemctl',
-    'operate/nodes.md#May a node stop?: millrace cluster may-stop 2 --wait && systemctl',
-  ],
-  'an identity provider that three machines can reach': ['operate/sign-in.md#Tell the nodes: sh restart.sh'],
-}
-
 /** `dev` uses four rows of three ports, ten apart. */
 const DEV_PORTS = 33
 
-const select = (prefix: string): Command[] => COMMANDS.filter(({ id }) => id.startsWith(prefix))
-const listedPrefixes = [RUN_ELSEWHERE, NOT_RUN].flatMap(table => Object.values(table).flat())
+const listedPrefixes = Object.values(RUN_ELSEWHERE).flat()
 const listed = listedPrefixes.flatMap(select)
 const runHere: Command[] = []
 
@@ -349,12 +330,12 @@ describeNightly('after a disaster', () => {
   })
 })
 
-test('every command runs here or is listed in a table, exactly once', () => {
+test('every command runs here or is listed in the table, exactly once', () => {
   const ids = (commands: readonly Command[]): string[] => commands.map(({ id }) => id).toSorted()
   expect(ids([...runHere, ...listed])).toEqual(ids(COMMANDS))
 })
 
-test('the tables name only commands and tests that exist', () => {
+test('the table names only commands and tests that exist', () => {
   expect(listedPrefixes.filter(prefix => select(prefix).length === 0)).toEqual([])
   expect(Object.keys(RUN_ELSEWHERE).filter(file => !existsSync(join(import.meta.dirname, '../..', file)))).toEqual([])
 })

@@ -23,6 +23,10 @@ export const COMMANDS: readonly Command[] = PAGES.flatMap(page =>
   commandsIn(page, readFileSync(join(DOCS, page), 'utf8')),
 )
 
+export function select(prefix: string): Command[] {
+  return COMMANDS.filter(({ id }) => id.startsWith(prefix))
+}
+
 export function commandsIn(page: string, markdown: string): Command[] {
   const indented = markdown.replace(/^ *```(\w*)\n(.*?)^ *```$/gms, (_, language: string, code: string) =>
     /^(sh|bash|shell|console|)$/.test(language) ? code.replace(/^(?=.)/gm, '    ') : '',
@@ -48,11 +52,14 @@ export class CommandRunner {
   readonly terminal: Terminal
   readonly #remaining: string[]
   readonly #replacements = new Map([['npx millrace', 'millrace']])
+  readonly #isLocal: boolean
 
-  constructor(folder: string, commands: readonly Command[]) {
+  /** @param remotely wraps a script so that it runs on another machine, which may use the manual's paths and ports */
+  constructor(folder: string, commands: readonly Command[], remotely?: (script: string) => string) {
+    this.#isLocal = remotely === undefined
     this.#remaining = commands.map(({ text }) => text)
-    this.terminal = new Terminal(folder, text => text)
-    this.terminal.save([['.curlrc', 'silent\nshow-error\nfail-with-body\n']])
+    this.terminal = new Terminal(folder, remotely ?? (text => text))
+    if (this.#isLocal) this.terminal.save([['.curlrc', 'silent\nshow-error\nfail-with-body\n']])
   }
 
   /** Replaces addresses, paths and placeholders in all later commands. */
@@ -85,7 +92,7 @@ export class CommandRunner {
     while (!this.#remaining[0]!.includes(words)) await this.runThrough('')
     let command = this.#remaining.shift()!
     for (const [shown, actual] of this.#replacements) command = command.replaceAll(shown, actual)
-    expect(command).not.toMatch(NOT_LOCAL)
+    if (this.#isLocal) expect(command).not.toMatch(NOT_LOCAL)
     return `set -o pipefail\n${command}`
   }
 }
