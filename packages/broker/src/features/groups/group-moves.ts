@@ -27,7 +27,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     const { group } = await findGroup(context, request)
     const to = await startOffset(partition, fromWirePosition(request.to))
     const { host } = partition.groups
-    const from = host.state(group.id)?.cursor ?? startOf(group, partition)
+    const from = cursorOf(group, partition)
     if (!request.dryRun) await host.seek(group, to)
     return { partitions: [{ partition: partition.partition, from: BigInt(from), to: BigInt(to) }] }
   },
@@ -141,6 +141,14 @@ export const takeBack: PartitionMethod<Calls['takeBack']> = {
 /** The start offset of a consumer group in a partition that it has not read yet. */
 export function startOf({ start }: ConsumerGroupInfo, { partition, logStartOffset }: Partition): number {
   return Math.max(start[partition] ?? 0, logStartOffset)
+}
+
+/** A consumer group's cursor in a partition, even if it has not started there or lost entries have reset its state. */
+export function cursorOf(group: ConsumerGroupInfo, partition: Partition): number {
+  const { host } = partition.groups
+  const state = host.state(group.id)
+  if (state !== undefined) return state.cursor
+  return Math.max(host.position(group.id)?.offset ?? startOf(group, partition), partition.logStartOffset)
 }
 
 function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | undefined }>): readonly number[] {

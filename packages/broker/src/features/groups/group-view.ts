@@ -22,7 +22,7 @@ import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { hasOnlyControl, isControlAt } from '../../core/read/control-records.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
-import { startOf } from './group-moves.ts'
+import { cursorOf } from './group-moves.ts'
 import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
 import { type Holders, type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
 
@@ -83,15 +83,16 @@ async function partitionView(
   const state = host.state(group.id)
   const { highWatermark } = partition
   const holders = holdersOf(host, group.id)
+  const cursor = cursorOf(group, partition)
   const view = create(GroupPartitionSchema, {
     partition: partition.partition,
     leaderNode: context.nodeId,
     highWatermark: BigInt(highWatermark),
-    cursor: BigInt(state?.cursor ?? startOf(group, partition)),
-    unsettled: BigInt(state?.unsettledBelow(highWatermark) ?? highWatermark - startOf(group, partition)),
+    cursor: BigInt(cursor),
+    unsettled: BigInt(state?.unsettledBelow(highWatermark) ?? highWatermark - cursor),
     members: [...holders.members.values()],
   })
-  const oldest = state?.firstUnsettled ?? startOf(group, partition)
+  const oldest = state?.firstUnsettled ?? cursor
   await addOldest(view, partition, oldest, state?.firstOpen ?? oldest, state?.listed.size ?? 0)
   if (state === undefined) return view
   const open = openRecords(state).sort((a, b) => a.offset - b.offset)

@@ -7,7 +7,7 @@ import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
-import { startOf } from './group-moves.ts'
+import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 
@@ -30,7 +30,7 @@ export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
     const { host } = partition.groups
     const offset = Number(request.offset)
     checkThere(partition, offset)
-    const cursor = host.state(group.id)?.cursor ?? startOf(group, partition)
+    const cursor = cursorOf(group, partition)
     const { offsetsAheadMax } = CONSUMER_LIMITS
     if (offset - cursor >= offsetsAheadMax) {
       const message = `offset ${offset} of ${request.topic}/${request.partition}: group ${group.name} is at ${cursor}, and remembers at most ${offsetsAheadMax} offsets ahead of that; cancel it later`
@@ -85,13 +85,11 @@ function placeOf(
   group: ConsumerGroupInfo,
   state: ConsumerGroupState | undefined,
 ): RecordPlace {
+  const cursor = cursorOf(group, partition)
   // A seek may have moved the consumer group to before its original start offset.
-  const first = Math.min(
-    startOf(group, partition),
-    Math.max(state?.cursor ?? Number.POSITIVE_INFINITY, partition.logStartOffset),
-  )
+  const first = Math.min(startOf(group, partition), Math.max(cursor, partition.logStartOffset))
   if (offset < first) return RecordPlace.REMOVED
-  return state === undefined || state.isFree(offset) ? RecordPlace.AHEAD : RecordPlace.DONE
+  return (state?.isFree(offset) ?? offset >= cursor) ? RecordPlace.AHEAD : RecordPlace.DONE
 }
 
 function recordsBefore(
@@ -100,5 +98,5 @@ function recordsBefore(
   group: ConsumerGroupInfo,
   state: ConsumerGroupState | undefined,
 ): number {
-  return state?.unsettledBelow(offset) ?? offset - startOf(group, partition)
+  return state?.unsettledBelow(offset) ?? offset - cursorOf(group, partition)
 }
