@@ -13,7 +13,7 @@ import {
   type HandlerContext,
   type Interceptor,
 } from '@connectrpc/connect'
-import type { Compression } from '@connectrpc/connect/protocol'
+import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { universalRequestFromNodeRequest } from '@connectrpc/connect-node'
 import {
   ClusterService,
@@ -93,10 +93,14 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
       isEnveloped: large.isEnveloped,
       isStream: handler.method.methodKind !== 'unary',
     })
-    const call = { ...universalRequestFromNodeRequest(request, response, undefined, values), body: forConnect(body) }
-    dropLongLimits(call.header)
     values.set(LARGE_MESSAGES, large)
-    handler(large.forConnect(call, MESSAGE_BYTES_MAX))
+    // Asynchronous, so that a request on which connect-node throws fails its call instead of the process.
+    const run = async (): Promise<UniversalServerResponse> => {
+      const call = { ...universalRequestFromNodeRequest(request, response, undefined, values), body: forConnect(body) }
+      dropLongLimits(call.header)
+      return await handler(large.forConnect(call, MESSAGE_BYTES_MAX))
+    }
+    run()
       .then(withErrorDetail)
       .then(answer => large.forClient(answer))
       .then(answer => writeResponse(answer, response, access.holds, body))
