@@ -381,6 +381,16 @@ test('with the same range damaged on all replicas the group goes on, and reads o
   expect(c.handle(leader).log.holes).toEqual([])
 })
 
+test('a read does not wait for the election timeout if every replica has the same damage', async () => {
+  const { c, damage } = await memoryCluster({ timing: { ...FAST, electionTimeoutMinMs: 3_600_000 } })
+  const { index } = (await c.append('a')).header
+  await c.append('b')
+  await c.converged(2)
+  await Promise.all(c.nodeIds.map(node => damage(node, index - 1, index)))
+  for (const node of c.nodeIds) await c.startNode(node)
+  await expect(c.handle(1).log.read(index, index + 1, 1)).rejects.toThrow('are damaged on this disk')
+})
+
 test('a hole with committed and replaced entries is repaired up to the commit index, and then replaced', async () => {
   const { c, damage } = await memoryCluster({ timing: { ...FAST, electionTimeoutMinMs: 2_000 } })
   for (let i = 0; i < 3; i++) await c.append(`committed ${i}`)

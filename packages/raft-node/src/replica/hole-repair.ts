@@ -174,15 +174,23 @@ export class HoleRepair {
 
   async #run(): Promise<void> {
     for (let delayMs = RETRY_MS_MIN; this.isNeeded && !this.#closed; ) {
+      const tried = this.#holes
       const isBetter = await this.#replica.services.repairs.run(() => this.#round())
       if (isBetter) delayMs = RETRY_MS_MIN
       else if (this.isNeeded && !this.#closed) {
+        this.#failHopelessReads(tried)
         this.#replica.state.holesUnrepairable(rangesOf(this.#replica.storedLog))
         await this.#sleep(delayMs)
         delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)
       }
       this.#updateHoles()
     }
+  }
+
+  /** Fails the reads of holes that every peer has just reported as damaged too, so that their callers do not time out. */
+  #failHopelessReads(holes: readonly HoleRange[]): void {
+    if (!this.#replica.peers.every(({ replica }) => this.#refusals.get(replica) === 'damaged')) return
+    for (const waiter of this.#waiters) if (covers(holes, waiter.index)) waiter.settle(false)
   }
 
   /**
