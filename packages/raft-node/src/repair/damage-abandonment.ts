@@ -101,7 +101,7 @@ export class DamageAbandonment {
     if (obstacle === undefined) {
       throw new MillraceError(
         'INVALID_ARGUMENT',
-        'no damaged or failing entry blocks the leader: there is nothing to give up',
+        'no damaged or failing entry blocks the leader: there is nothing to give up. Damaged records that block nothing can be trimmed',
       )
     }
     const applied = this.#options.applied()

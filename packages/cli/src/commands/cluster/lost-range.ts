@@ -84,6 +84,8 @@ const WHAT_IS_LOST = [
   'No queried replica can read any record of this range. The records were acknowledged, and are lost.',
   'The partition continues after them, with the same offsets. It forgets its producers: each starts a new epoch, and the',
   'outcome of an earlier append that is retried is unknown. Reads of the range get RANGE_DAMAGED, with the offset to resume at.',
+  'Record ids are forgotten too, so a repeated id is stored again. If the range blocks the partition, all later schedules,',
+  'cancellations and releases of scheduled records are undone: check them afterwards with millrace schedules list.',
 ]
 
 const GIVEN_UP = [
