@@ -92,9 +92,10 @@ export function holeAt(holes: readonly Hole[], index: number): Hole | undefined 
   return holes.find(({ before, last }) => before.index < index && index <= last.index)
 }
 
-/** Whether any log entry in (after, upTo] is in a hole. */
-export function hasHoleBetween(holes: readonly Hole[], after: number, upTo: number): boolean {
-  return holes.some(({ before, last }) => Math.max(before.index, after) < Math.min(last.index, upTo))
+/** The index of the last log entry in (after, upTo] that is in a hole, or 0 if there is none. */
+export function lastUnreadable(holes: readonly Hole[], after: number, upTo: number): number {
+  const index = Math.min(upTo, holes.findLast(({ before }) => before.index < upTo)?.last.index ?? 0)
+  return index > after ? index : 0
 }
 
 function isPartOf(hole: Hole, { before, last }: Hole): boolean {

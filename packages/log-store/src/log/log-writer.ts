@@ -7,7 +7,7 @@
  */
 
 import { type Frame, FrameKind } from '@millrace/record'
-import { hasHoleBetween, type PatchFrames } from '../contract/frame-sequence.ts'
+import { lastUnreadable, type PatchFrames } from '../contract/frame-sequence.ts'
 import type { Ballot, BaseRecord, LogPosition } from '../contract/log-store.ts'
 import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
@@ -125,8 +125,9 @@ export class LogWriter {
     const truncates = first <= this.#end.index
     const before = truncates ? await this.repair.positionOf(first - 1) : this.#end
     const configurations = this.#configurationsWith(frames, before.index, commit)
-    const unread = this.#unreadConfiguration > before.index ? 0 : this.#unreadConfiguration
-    const configurationIndex = Math.max(configurations.at(-1)?.header.index ?? this.#base.configurationIndex, unread)
+    const unread = this.#stillUnread(configurations, before.index, commit)
+    // A round names a hidden configuration in preference to a newer, uncommitted one, or a restart would forget it.
+    const configurationIndex = unread || (configurations.at(-1)?.header.index ?? this.#base.configurationIndex)
     const content: RoundContent = { frames, before, configurationIndex, ballot, commit }
     const written =
       purgeAt === 0 || this.#needsSegment(truncates)
@@ -138,6 +139,13 @@ export class LogWriter {
     if (this.#end.index === this.#journaledEnd?.index) this.#journaledEnd = undefined
     this.#updateMark()
     return true
+  }
+
+  /** The highest index up to `end` at which a hole may hide the Raft configuration in force, or 0 if none can. */
+  #stillUnread(configurations: readonly Frame[], end: number, commit: number): number {
+    if (this.#unreadConfiguration === 0) return 0
+    const inForce = configurations.findLast(({ header }) => header.index <= commit)?.header.index ?? 0
+    return lastUnreadable(this.repair.holes, inForce, Math.min(this.#unreadConfiguration, end))
   }
 
   /**
@@ -154,9 +162,6 @@ export class LogWriter {
       ({ header }) => !configurations.some(c => c.header.index === header.index),
     )
     this.#configurations = [...known, ...configurations].sort((a, b) => a.header.index - b.header.index)
-    const unread = this.#unreadConfiguration
-    const newestRead = this.#configurations.findLast(({ header }) => header.index <= unread)?.header.index ?? 0
-    if (!hasHoleBetween(this.repair.holes, newestRead, unread)) this.#unreadConfiguration = 0
     return true
   }
 

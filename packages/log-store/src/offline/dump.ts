@@ -16,14 +16,13 @@ import { groupFolder, listGroups } from '../log/store-context.ts'
 import { limitPatch } from '../recovery/recovered-patches.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
 import { FILE_MISSING } from '../segments/live-segments.ts'
-import type { Patch } from '../segments/log-ranges.ts'
+import { isPatched, type Patch } from '../segments/log-ranges.ts'
 import { openPatch, parsePatchFileName } from '../segments/patch-file.ts'
 import { segmentPath } from '../segments/segment.ts'
 import { type GroupFiles, listGroupFiles } from './group-files.ts'
 import { type OfflineFolder, openOffline } from './offline-folder.ts'
 import { type WalkStep, walkRounds } from './round-walk.ts'
 import { readSegmentHeader } from './segment-file.ts'
-import { isPatched } from './verify-patches.ts'
 
 export interface DumpOptions {
   /** The Raft group to dump. Default: all. */

@@ -11,13 +11,13 @@ import { groupFolder } from '../log/store-context.ts'
 import { judgeEnd, judgeReplica } from '../recovery/recovery-table.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
 import { FILE_MISSING } from '../segments/live-segments.ts'
-import type { Patch } from '../segments/log-ranges.ts'
+import { isPatched, type Patch } from '../segments/log-ranges.ts'
 import { segmentPath } from '../segments/segment.ts'
 import { type GroupFiles, listGroupFiles } from './group-files.ts'
 import { faultOf } from './segment-file.ts'
 import type { NodeEvidence, VerifyContext } from './verify-context.ts'
 import { verifyBase, verifyJoint } from './verify-joints.ts'
-import { isPatched, verifyPatches } from './verify-patches.ts'
+import { verifyPatches } from './verify-patches.ts'
 import { type CheckedSegment, verifySegment } from './verify-segment.ts'
 
 export async function verifyGroup(context: VerifyContext, group: number, evidence: NodeEvidence): Promise<void> {
@@ -262,6 +262,6 @@ function verifyConfiguration(
   )
   const all = [...header.configurations, ...scan.configurations, ...patched]
   const newest = all.reduce((highest, frame) => Math.max(highest, frame.header.index), 0)
-  if (expected > base.index && expected !== newest)
+  if (expected > base.index && expected !== newest && !isPatched(patches, expected, expected))
     findings.damaged(path, 0, `the configuration at entry ${expected}, which its last round names, is missing`)
 }

@@ -30,10 +30,3 @@ export async function verifyPatches(
   }
   return live.sort((a, b) => a.source.header.base.index - b.source.header.base.index)
 }
-
-/** Whether patches contain all entries [first, last]. */
-export function isPatched(patches: readonly Patch[], first: number, last: number): boolean {
-  let next = first
-  for (const { source } of patches) if (source.header.base.index < next) next = Math.max(next, source.limit + 1)
-  return next > last
-}

@@ -6,13 +6,12 @@ import type { LogPosition } from '../contract/log-store.ts'
 import { openIfExists } from '../disk/disk.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
-import type { Patch } from '../segments/log-ranges.ts'
+import { isPatched, type Patch } from '../segments/log-ranges.ts'
 import { segmentPath } from '../segments/segment.ts'
 import { type SegmentScan, scanSegment } from '../segments/segment-scanner.ts'
 import { type FileFault, faultOf, readSegmentHeader } from './segment-file.ts'
 import type { VerifyContext } from './verify-context.ts'
 import { verifyIndex } from './verify-index.ts'
-import { isPatched } from './verify-patches.ts'
 
 export interface CheckedSegment extends LiveSegmentName {
   readonly path: string

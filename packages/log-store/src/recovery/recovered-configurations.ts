@@ -4,9 +4,10 @@
  * or in its own segment.
  */
 import { type Frame, FrameKind } from '@millrace/record'
+import { lastUnreadable } from '../contract/frame-sequence.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged } from '../segments/live-segments.ts'
-import { holesOf, type LogParts } from '../segments/log-ranges.ts'
+import { holesOf, isPatched, type LogParts } from '../segments/log-ranges.ts'
 import { segmentOf } from '../segments/segment.ts'
 import { judgeUnreadConfiguration } from './recovery-table.ts'
 import { assertOneHistory, type ScannedSegment, scanWhole } from './segment-scans.ts'
@@ -32,25 +33,22 @@ export async function recoverConfigurations(
   }
   for (const { source, configurations } of parts.patches)
     for (const frame of configurations) if (frame.header.index <= source.limit) add(frame)
-  const newestPatched = Math.max(0, ...known.keys())
   for (const frame of parts.segments.at(-1)?.header.configurations ?? []) add(frame)
   for (const frame of scan?.configurations ?? []) add(frame)
   const named = scan?.lastRound?.record.configurationIndex ?? 0
-  if (named > parts.base.index && !known.has(named))
-    for (const frame of await scanForConfigurations(context, parts, named, scan)) add(frame)
+  // While a hole hides a configuration, rounds name only an upper bound of its index. Patching that one entry proves
+  // nothing about the rest of the hole.
+  const isRepaired = isPatched(parts.patches, named, named)
+  const mayHideOne = (): boolean => named > parts.base.index && (!known.has(named) || (isRepaired && named > commit))
+  if (mayHideOne()) for (const frame of await scanForConfigurations(context, parts, named, scan)) add(frame)
   const configurations = [...known.values()].sort((a, b) => a.header.index - b.header.index)
   const inForce = configurations.findLastIndex(frame => frame.header.index <= commit)
   const newestInForce = configurations[inForce]?.header.index ?? parts.base.index
   const holes = holesOf(parts)
-  let unread = 0
-  if (named > parts.base.index && !known.has(named)) {
-    if (judgeUnreadConfiguration(named, holes, newestInForce) === 'refuse')
-      throw damaged(parts.segments.at(-1)!.path, `the configuration at ${named} that its last round names is missing`)
-    unread = named
-  }
-  // A patch may have restored a configuration entry while its predecessor stays in the rest of the hole.
-  const suspected = Math.max(scan?.unreadConfiguration ?? 0, newestPatched)
-  if (judgeUnreadConfiguration(suspected, holes, newestInForce) === 'unread') unread = Math.max(unread, suspected)
+  if (mayHideOne() && !isRepaired && judgeUnreadConfiguration(named, holes, newestInForce) === 'refuse')
+    throw damaged(parts.segments.at(-1)!.path, `the configuration at ${named} that its last round names is missing`)
+  const suspected = Math.max(scan?.unreadConfiguration ?? 0, mayHideOne() ? named : 0)
+  const unread = lastUnreadable(holes, newestInForce, suspected)
   return { configurations: inForce > 0 ? configurations.slice(inForce) : configurations, unread }
 }
 

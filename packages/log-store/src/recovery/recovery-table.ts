@@ -2,7 +2,7 @@
  * The decisions of recovery, as pure functions of what was found. They follow the tables in
  * docs/internals/log-format.md, "Recovery", row by row. Nothing else decides what damage means.
  */
-import { hasHoleBetween } from '../contract/frame-sequence.ts'
+import { lastUnreadable } from '../contract/frame-sequence.ts'
 import type { Ballot, Hole, LogPosition } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
@@ -79,7 +79,7 @@ export function judgeUnreadConfiguration(
   newestInForce: number,
 ): 'unread' | 'passed' | 'refuse' {
   if (index <= newestInForce) return 'passed'
-  return hasHoleBetween(holes, newestInForce, index) ? 'unread' : 'refuse'
+  return lastUnreadable(holes, newestInForce, index) > 0 ? 'unread' : 'refuse'
 }
 
 export interface EndEvidence {

@@ -91,3 +91,10 @@ function rangeAfter(before: LogPosition, end: LogPosition, segment: Segment, pat
 function earlier(a: LogPosition, b: LogPosition): LogPosition {
   return a.index <= b.index ? a : b
 }
+
+/** Whether patches contain all entries [first, last]. */
+export function isPatched(patches: readonly Patch[], first: number, last: number): boolean {
+  let next = first
+  for (const { source } of patches) if (source.header.base.index < next) next = Math.max(next, source.limit + 1)
+  return next > last
+}

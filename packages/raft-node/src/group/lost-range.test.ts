@@ -22,3 +22,16 @@ test.each([
   expect(await findLostRange(log, log.holes[0]!, last + 1, 12)).toBe(isCovered ? frames.at(-1) : undefined)
   expect(await isGivenUp(log, log.holes[0]!, 12)).toBe(isCovered)
 })
+
+test('a hole counts as abandoned once several ranges cover it together', async () => {
+  const store = new MemoryLogStore()
+  const log = await store.create(7, { replicaId: 1, base: testBase() })
+  const source = new TestLog(7, log.base)
+  const abandon = (first: number, last: number) =>
+    source.next({ kind: FrameKind.lostRange, payload: encodeLostRange({ first, last, nextOffset: 0 }) })
+  await new Promise<void>(done =>
+    log.write({ frames: [...source.append(10), abandon(4, 5), abandon(6, 8)], commit: 13 }, done),
+  )
+  store.damage(7, 4, 8)
+  expect([await isGivenUp(log, log.holes[0]!, 12), await isGivenUp(log, log.holes[0]!, 13)]).toEqual([false, true])
+})

@@ -23,7 +23,7 @@ const REFUSALS: Readonly<Record<Exclude<FrameAnswer['status'], 'absent'>, string
   busy: 'is busy with repairs, and may have the entries: try again',
   differs:
     'has entries of that range, but cannot tell whether they were committed: try again, or save its data folder and declare it permanently lost',
-  damaged: 'cannot tell which of the entries it has: upgrade it, or declare it permanently lost',
+  damaged: 'cannot tell which of the entries it has: restart or upgrade it, or declare it permanently lost',
 }
 
 /** A replica that may still have the damaged entries. */

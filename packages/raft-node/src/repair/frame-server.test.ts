@@ -116,7 +116,7 @@ test('a request for committed entries skips trimmed and damaged ones, and stops 
 test('answers only replicas of the group on their own nodes, and only requests for its own replica', async () => {
   expect(await (await served()).ask({}, 3)).toEqual({ status: 'absent' })
   expect(await (await served()).ask({ to: 13 })).toEqual({ status: 'absent' })
-  expect(await (await served({ halted: 'a defect' })).ask()).toEqual({ status: 'absent' })
+  expect(await (await served({ halted: 'a defect' })).ask()).toEqual({ status: 'damaged' })
   const traffic = { framesServed: 0 }
   const { frames } = await served()
   const request = { group: 8, from: 11, to: 12, first: 5, last: lastAt(frames, 9), bytesMax: 1 }

@@ -34,10 +34,11 @@ export class FrameServer {
 
   /** @param replica the local replica of the requested Raft group, if any */
   async answer(fromNode: number, request: FrameRequest, replica: FrameHolder | undefined): Promise<FrameAnswer> {
-    if (replica === undefined || replica.halted !== undefined || request.to !== replica.replicaId) {
+    if (replica === undefined || request.to !== replica.replicaId) {
       return { status: 'absent' }
     }
     if (!replica.places.admits(request.from, fromNode)) return { status: 'absent' }
+    if (replica.halted !== undefined) return { status: 'damaged' }
     if (this.#reading >= FRAME_READS_MAX) return { status: 'busy' }
     this.#reading += 1
     try {

@@ -120,7 +120,7 @@ export class HoleRepair {
 
   /**
    * Whether a leader has lacked an entry for an election timeout while another voter may have it: a reachable one whose
-   * log extends past a hole, and that has not reported the same damage.
+   * log extends past the holes, and that has not reported the same damage.
    */
   isStuck(): boolean {
     if (this.#missed === undefined || !this.isNeeded) return false
@@ -128,7 +128,7 @@ export class HoleRepair {
     const { electionTimeoutMinMs } = services.timing
     if (this.#missed.lastMs - this.#missed.sinceMs < electionTimeoutMinMs) return false
     if (services.clock.monotonicMs() - this.#missed.lastMs > electionTimeoutMinMs) return false
-    const pastHole = stepper.status().peers.filter(({ match }) => match >= this.#holes[0]!.last)
+    const pastHole = stepper.status().peers.filter(({ match }) => match >= this.#holes.at(-1)!.last)
     const mayHelp = (replica: ReplicaId): boolean => {
       const refusal = this.#refusals.get(replica)
       return refusal !== 'damaged' && refusal !== 'differs' && pastHole.some(({ id }) => id === replica)

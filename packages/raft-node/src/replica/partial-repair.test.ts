@@ -130,8 +130,9 @@ test('a request for a known hole does not cut the backoff of its repair short', 
 test('a leader does not step down for a voter whose log ends inside the common hole', async () => {
   const { start } = await preparedCluster()
   const replicas = [await start(1, [4, 12, 19, 20]), await start(2, [4, 12, 19, 20])]
+  const behind = await start(3, [4, 10], { damaged: [] })
+  await until('the third has a leader', () => behind.leaderNode !== 0)
   const checks = replicas.map(({ repair }) => vi.spyOn(repair, 'isStuck'))
-  await start(3, [4, 10], { damaged: [] })
   const verdicts = () => checks.flatMap(({ mock }) => mock.results.map(({ value }) => value))
   await expect.poll(() => verdicts().length).toBeGreaterThan(100)
   expect(verdicts()).not.toContain(true)
