@@ -1,5 +1,5 @@
 /**
- * Follows "Sign in with the company's accounts" in docs/operate/production.md with a real Keycloak, and then tries what must be
+ * Follows docs/operate/sign-in.md with a real Keycloak, and then tries what must be
  * refused. The tests share that Keycloak and one cluster, and run in order: the last ones lock `ann` out and stop Keycloak.
  */
 import { readFileSync } from 'node:fs'

@@ -13,8 +13,9 @@ export interface BatchSource {
 
 /**
  * Merges batch generators in append-time order. Leaves them open when it completes, and closes them on early exit.
- * @param ends the offset at which the merge stops in each partition; compaction during the read can raise it.
- * Undefined means the initial high watermark, and needs a cursor that yields an empty batch when it skips offsets
+ * A source must yield an empty batch when it skips offsets, or the merge would keep waiting for it.
+ * @param ends maps each partition to the offset at which merging stops, or to undefined for its initial high watermark.
+ * If compaction replaces unread records with newer ones meanwhile, the merge extends over those
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],

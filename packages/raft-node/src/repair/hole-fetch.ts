@@ -88,7 +88,8 @@ export async function fetchCommittedParts(
   for (let at = hole.before; at.index < last.index; ) {
     const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_CHUNK_BYTES_MAX })
     if (answer.status !== 'frames' || answer.frames.length === 0) return
-    // An older peer omits the start position. Unless it leads, it may also send entries that it is about to replace.
+    // A repair response without `before` comes from an older version. Trust it only from the leader: such a follower may
+    // send uncommitted entries as committed ones.
     const before = answer.before ?? (isSourceLeader ? at : undefined)
     if (before === undefined || (before.index > at.index && featureLevel < INNER_PATCH_LEVEL)) return
     at = positionAfter(answer.frames.at(-1)!)

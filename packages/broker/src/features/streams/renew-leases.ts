@@ -1,5 +1,6 @@
 /**
- * Forwards a client's stream lease renewals to the partition leaders. A leaderless partition does not delay the others.
+ * Renews the leases that keep a writer's streams open, by forwarding them to the partition leaders. A leaderless
+ * partition does not delay the others.
  */
 
 import type { PartitionLeases, StreamService } from '@millrace/proto'

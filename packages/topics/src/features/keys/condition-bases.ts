@@ -55,8 +55,8 @@ export class ConditionBases {
   }
 
   /**
-   * The key conditions whose offsets need checking with {@link examine}. Most need no check, because they name a recent
-   * record that the in-memory index has.
+   * Selects the conditional appends whose expected offset may belong to another partition, or to data lost in a
+   * restore. {@link examine} must check those; most name a recent local record and need no check.
    */
   unexamined(conditions: readonly BasedCondition[], index: KeyIndex): readonly BasedCondition[] {
     const hasSiblings = this.#siblings?.exist() === true
