@@ -49,7 +49,7 @@ def read_round(path, data, at, salt, group, generation, last, number):
     record = opened(path, data, at, 192, b"MLR1", 188)
     length, gen, found, n, own, _, frames_length, count = struct.unpack_from("<II8sQQQQI", record, 8)
     chain_before, chain_after, zero, first, term, time, offset = struct.unpack_from("<IIIQQQQ", record, 60)
-    need(length == 192 and not any(record[144:188]) and zero == 0, path, at, "length or zeroes of the round record")
+    need(length == 192 and not any(record[160:188]) and zero == 0, path, at, "length or zeroes of the round record")
     need((gen, found, own) == (generation, salt, at), path, at, "round record of another position")
     need(number in (None, n - 1) and struct.unpack_from("<Q", record, 136)[0] == group, path, at, "number or group")
     need((first - 1, term, offset, time, chain_before) == last, path, at, "the round does not continue the log")

@@ -18,6 +18,12 @@ import {
 export const ROUND_RECORD_BYTES = 192
 export const SALT_BYTES = 8
 
+/** Log entries among which a hole may hide a Raft configuration. Recovery scans their segments again. */
+export interface UnreadRange {
+  readonly first: number
+  readonly last: number
+}
+
 export interface RoundRecord {
   readonly generation: number
   readonly salt: Uint8Array
@@ -34,8 +40,9 @@ export interface RoundRecord {
   readonly previousTimestamp: number
   /** The log's next record offset before this round. */
   readonly nextOffset: number
-  /** Index of the newest configuration entry, including those in this round. */
+  /** Index of the newest configuration entry, including those in this round, or an upper bound of it. */
   readonly configurationIndex: number
+  readonly unread?: UnreadRange | undefined
   readonly term: number
   readonly vote: number
   readonly commit: number
@@ -84,6 +91,8 @@ export function encodeRoundRecord(record: RoundRecord): Uint8Array {
   setU64(view, 120, record.vote)
   setU64(view, 128, record.commit)
   setU64(view, 136, record.group)
+  setU64(view, 144, record.unread?.first ?? 0)
+  setU64(view, 152, record.unread?.last ?? 0)
   sealStructure(bytes)
   return bytes
 }
@@ -93,6 +102,7 @@ export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault 
   const view = openStructure(bytes, ROUND_RECORD_BYTES, Magic.round)
   if (typeof view === 'string') return view
   if (view.getUint32(8, true) !== ROUND_RECORD_BYTES) return 'invalid field or padding'
+  const lastUnread = getU64(view, 152)
   return {
     generation: view.getUint32(12, true),
     salt: bytes.slice(16, 16 + SALT_BYTES),
@@ -112,5 +122,6 @@ export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault 
     vote: getU64(view, 120),
     commit: getU64(view, 128),
     group: getU64(view, 136),
+    unread: lastUnread === 0 ? undefined : { first: getU64(view, 144), last: lastUnread },
   }
 }

@@ -7,7 +7,7 @@ import { positionAfter } from '../contract/frame-sequence.ts'
 import type { Ballot, LogPosition } from '../contract/log-store.ts'
 import { SECTOR_BYTES } from '../disk/disk.ts'
 import { alignToSector } from './format.ts'
-import { encodeRoundRecord, ROUND_RECORD_BYTES } from './round-record.ts'
+import { encodeRoundRecord, ROUND_RECORD_BYTES, type UnreadRange } from './round-record.ts'
 
 const ZEROES: Uint8Array = new Uint8Array(SECTOR_BYTES)
 
@@ -25,6 +25,7 @@ export interface RoundContent {
   readonly frames: readonly Frame[]
   readonly before: LogPosition
   readonly configurationIndex: number
+  readonly unread?: UnreadRange | undefined
   readonly ballot: Ballot
   readonly commit: number
 }
@@ -58,6 +59,7 @@ export function buildRound(location: RoundLocation, content: RoundContent): Roun
     previousTimestamp: before.timestamp,
     nextOffset: before.nextOffset,
     configurationIndex: content.configurationIndex,
+    unread: content.unread,
     term: content.ballot.term,
     vote: content.ballot.vote,
     commit: content.commit,

@@ -13,7 +13,7 @@ import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
 import { zeroesAfter } from '../files/prepared-space.ts'
 import { buildRound, type Round, type RoundContent } from '../files/round.ts'
-import { SALT_BYTES } from '../files/round-record.ts'
+import { SALT_BYTES, type UnreadRange } from '../files/round-record.ts'
 import { decodeSegmentHeader, encodeSegmentHeader, type SegmentPredecessor } from '../files/segment-header.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import { NO_GAPS, nameOf, ownerOf, type Segment, segmentOf, segmentPath } from '../segments/segment.ts'
@@ -126,26 +126,28 @@ export class LogWriter {
     const before = truncates ? await this.repair.positionOf(first - 1) : this.#end
     const configurations = this.#configurationsWith(frames, before.index, commit)
     const unread = this.#stillUnread(configurations, before.index, commit)
-    // A round names a hidden configuration in preference to a newer, uncommitted one, or a restart would forget it.
-    const configurationIndex = unread || (configurations.at(-1)?.header.index ?? this.#base.configurationIndex)
-    const content: RoundContent = { frames, before, configurationIndex, ballot, commit }
+    const newest = configurations.at(-1)?.header.index ?? this.#base.configurationIndex
+    const configurationIndex = Math.max(newest, unread?.last ?? 0)
+    const content: RoundContent = { frames, before, configurationIndex, unread, ballot, commit }
     const written =
       purgeAt === 0 || this.#needsSegment(truncates)
         ? await this.#appendInNewSegment(content, truncates || this.#closed)
         : await this.#appendInPlace(content)
     if (!written) return false
     this.#configurations = configurations
-    this.#unreadConfiguration = unread
+    this.#unreadConfiguration = unread?.last ?? 0
     if (this.#end.index === this.#journaledEnd?.index) this.#journaledEnd = undefined
     this.#updateMark()
     return true
   }
 
-  /** The highest index up to `end` at which a hole may hide the Raft configuration in force, or 0 if none can. */
-  #stillUnread(configurations: readonly Frame[], end: number, commit: number): number {
-    if (this.#unreadConfiguration === 0) return 0
+  /** The entries up to `end` among which a hole may hide the Raft configuration in force, if any. */
+  #stillUnread(configurations: readonly Frame[], end: number, commit: number): UnreadRange | undefined {
+    if (this.#unreadConfiguration === 0) return undefined
     const inForce = configurations.findLast(({ header }) => header.index <= commit)?.header.index ?? 0
-    return lastUnreadable(this.repair.holes, inForce, Math.min(this.#unreadConfiguration, end))
+    const { holes } = this.repair
+    const last = lastUnreadable(holes, inForce, Math.min(this.#unreadConfiguration, end))
+    return last === 0 ? undefined : { first: holes.find(hole => hole.last.index > inForce)!.before.index + 1, last }
   }
 
   /**

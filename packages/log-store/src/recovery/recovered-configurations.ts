@@ -8,7 +8,7 @@ import { lastUnreadable } from '../contract/frame-sequence.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged } from '../segments/live-segments.ts'
 import { holesOf, isPatched, type LogParts } from '../segments/log-ranges.ts'
-import { segmentOf } from '../segments/segment.ts'
+import { type Segment, segmentOf } from '../segments/segment.ts'
 import { judgeUnreadConfiguration } from './recovery-table.ts'
 import { assertOneHistory, type ScannedSegment, scanWhole } from './segment-scans.ts'
 
@@ -40,32 +40,32 @@ export async function recoverConfigurations(
   // nothing about the rest of the hole.
   const isRepaired = isPatched(parts.patches, named, named)
   const mayHideOne = (): boolean => named > parts.base.index && (!known.has(named) || (isRepaired && named > commit))
-  if (mayHideOne()) for (const frame of await scanForConfigurations(context, parts, named, scan)) add(frame)
+  const { first, last } = scan?.newest?.unread ?? { first: 0, last: 0 }
+  const namedSegment = mayHideOne() ? segmentOf(parts.segments, named) : undefined
+  for (const segment of parts.segments) {
+    if (segment === namedSegment || (segment.header.base.index < last && first <= segment.limit))
+      for (const frame of await scanForConfigurations(context, parts, segment, scan)) add(frame)
+  }
   const configurations = [...known.values()].sort((a, b) => a.header.index - b.header.index)
   const inForce = configurations.findLastIndex(frame => frame.header.index <= commit)
   const newestInForce = configurations[inForce]?.header.index ?? parts.base.index
   const holes = holesOf(parts)
   if (mayHideOne() && !isRepaired && judgeUnreadConfiguration(named, holes, newestInForce) === 'refuse')
     throw damaged(parts.segments.at(-1)!.path, `the configuration at ${named} that its last round names is missing`)
-  const suspected = Math.max(scan?.unreadConfiguration ?? 0, mayHideOne() ? named : 0)
+  const suspected = Math.max(scan?.unreadConfiguration ?? 0, last, mayHideOne() ? named : 0)
   const unread = lastUnreadable(holes, newestInForce, suspected)
   return { configurations: inForce > 0 ? configurations.slice(inForce) : configurations, unread }
 }
 
-/**
- * Scans the segment that holds entry `index` for configuration frames, unless it was already fully scanned. Records
- * missing entries as gaps.
- */
+/** Scans a segment for configuration frames, unless it was already fully scanned. Records missing entries as gaps. */
 async function scanForConfigurations(
   { disk }: StoreContext,
   parts: LogParts,
-  index: number,
+  segment: Segment,
   newest: ScannedSegment | null,
 ): Promise<readonly Frame[]> {
-  const segment = segmentOf(parts.segments, index)
-  const next = segment && parts.segments[parts.segments.indexOf(segment) + 1]
-  if (segment === undefined || segment.header.length === 0 || (next === undefined && newest?.isWhole === true))
-    return []
+  const next = parts.segments[parts.segments.indexOf(segment) + 1]
+  if (segment.header.length === 0 || (next === undefined && newest?.isWhole === true)) return []
   const sealedBy = next?.header.base ?? parts.durable
   const scan = await scanWhole(disk, segment, { size: segment.end, limit: sealedBy.index, sealedBy })
   assertOneHistory(segment, scan, sealedBy)

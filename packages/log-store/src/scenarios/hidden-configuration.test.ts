@@ -15,20 +15,24 @@ const change = () => source.next({ kind: FrameKind.configuration })
 const frames = [...source.append(4), change(), ...source.append(4), change(), ...source.append(2)]
 const positionAt = (index: number) => positionAfter(frames[index - 2]!)
 
-async function diskWithHole(last: number): Promise<FaultDisk> {
+async function diskWithHole(roundEnds: readonly number[]): Promise<FaultDisk> {
   const disk = new FaultDisk(seededRandom(1))
   const store = await openOn(disk, { segmentBytesMax: 1 << 20 })
   const log = await store.create(GROUP, { replicaId: 1, base: testBase() })
-  for (const end of [4, last, 12, 13]) {
+  for (const end of roundEnds) {
     const { index } = log.end
     await written(log, { frames: frames.slice(index - 1, end - 1), commit: Math.min(index, COMMIT) })
   }
   await store.close()
+  damage(disk, 5)
+  return disk
+}
+
+function damage(disk: FaultDisk, index: number): void {
   const path = disk.files().find(file => file.endsWith('.log'))!
   const bytes = Buffer.from(disk.contentOf(path))
-  bytes[bytes.indexOf(frames[3]!.bytes)]! ^= 1
+  bytes[bytes.indexOf(frames[index - 2]!.bytes)]! ^= 1
   disk.replace(path, bytes)
-  return disk
 }
 
 async function patchFrom(log: GroupLog, first: number, last = log.holes[0]!.last.index): Promise<void> {
@@ -51,7 +55,7 @@ describe.each([10, 11])('with a hole from entry 5 to %i', last => {
     ['patchEnd', 'append'],
     ['patchMiddle', 'replace'],
   ])('the configuration stays hidden until it is repaired (steps %#)', async steps => {
-    const disk = await diskWithHole(last)
+    const disk = await diskWithHole([4, last, 12, 13])
     const afterRestart = async (use: (log: GroupLog) => unknown) => {
       // Every append starts a segment, so that recovery does not scan the damaged one anyway.
       const store = await openOn(disk, { segmentBytesMax: 1 })
@@ -69,4 +73,15 @@ describe.each([10, 11])('with a hole from entry 5 to %i', last => {
       expect(recovered.configurations[0]!.header.index).toBe(6)
     })
   })
+})
+
+test('a second hole hides a configuration that was appended while the first was hidden', async () => {
+  const disk = await diskWithHole([4, 8, 9, 10])
+  const store = await openOn(disk, { segmentBytesMax: 1 << 20 })
+  for (const frame of frames.slice(9)) await written(store.groups()[0]!, { frames: [frame], commit: COMMIT })
+  await store.close()
+  damage(disk, 11)
+  const again = await openOn(disk)
+  expect(again.groups()[0]!.recovered.unreadConfiguration).toBe(11)
+  await again.close()
 })
