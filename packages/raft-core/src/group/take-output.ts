@@ -56,8 +56,8 @@ function hardChanged<P>(s: GroupState<P>): boolean {
 }
 
 /**
- * Collects all unwritten state into one storage write. While part of the log is not durable, every task carries a
- * response that confirms the log end, because an earlier response may have a stale term and be ignored.
+ * Collects all unwritten state into one storage write. While part of the log is not durable, storage must confirm
+ * the log end to this replica after every write: the replica ignores confirmations from an earlier term.
  */
 function takeAppendTask<P>(s: GroupState<P>): AppendTask<P> | undefined {
   const { log } = s

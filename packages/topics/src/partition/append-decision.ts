@@ -50,8 +50,8 @@ export function decideAppend(state: DecisionState, batch: AppendBatch, key: stri
     const decision = decideProducer(state, batch, batch.producer, key)
     if (decision.type !== 'accept') return decision
   }
-  // Checked after the producer: once a batch is stored its expectation fails, but a retry must still find the first
-  // attempt.
+  // Check the expected offset only after deduplication. The retry of a stored batch would fail that condition, but must
+  // get the result of its first attempt.
   if (batch.expect !== undefined) {
     const decision = decideOffset(state, batch.expect.offset)
     if (decision.type !== 'accept') return decision
