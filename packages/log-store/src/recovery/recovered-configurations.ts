@@ -42,10 +42,11 @@ export async function recoverConfigurations(
   const mayHideOne = (): boolean => named > parts.base.index && (!known.has(named) || (isRepaired && named > commit))
   const { first, last } = scan?.newest?.unread ?? { first: 0, last: 0 }
   const namedSegment = mayHideOne() ? segmentOf(parts.segments, named) : undefined
-  for (const segment of parts.segments) {
-    if (segment === namedSegment || (segment.header.base.index < last && first <= segment.limit))
-      for (const frame of await scanForConfigurations(context, parts, segment, scan)) add(frame)
-  }
+  const suspects = parts.segments.filter(
+    segment => segment === namedSegment || (segment.header.base.index < last && first <= segment.limit),
+  )
+  for (const segment of suspects)
+    for (const frame of await scanForConfigurations(context, parts, segment, scan)) add(frame)
   const configurations = [...known.values()].sort((a, b) => a.header.index - b.header.index)
   const inForce = configurations.findLastIndex(frame => frame.header.index <= commit)
   const newestInForce = configurations[inForce]?.header.index ?? parts.base.index
