@@ -10,7 +10,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { encodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import { damageEntries } from '../testing/damaged-files.ts'
-import { configurationOf, TestCluster } from '../testing/test-cluster.ts'
+import { configurationOf, TestCluster, type TestClusterOptions } from '../testing/test-cluster.ts'
 import { until } from '../testing/until.ts'
 import type { RaftGroupHandle } from './raft-group-handle.ts'
 
@@ -29,7 +29,7 @@ function twoTerms(): Frame[] {
   return [...source.append(7, { term: 2 }), ...source.append(12, { term: 3 })]
 }
 
-async function preparedCluster(frames = twoTerms()) {
+async function preparedCluster(frames = twoTerms(), options: TestClusterOptions = {}) {
   const folder = await mkdtemp(join(tmpdir(), 'millrace-raft-node-'))
   const dirOf = (node: number) => join(folder, `node-${node}`)
   const onFatal = (error: Error) => {
@@ -37,7 +37,7 @@ async function preparedCluster(frames = twoTerms()) {
   }
   const openStore = (node: number) =>
     openSegmentedLogStore({ dir: dirOf(node), onFatal, onProblem: () => undefined, diskReserveBytes: 0 })
-  const c = new TestCluster({ openStore, crashStore: (_node, store) => store.close() })
+  const c = new TestCluster({ ...options, openStore, crashStore: (_node, store) => store.close() })
   onTestFinished(async () => {
     await c.stop()
     await rm(folder, { recursive: true })
@@ -136,4 +136,21 @@ test('a leader does not step down for a voter whose log ends inside the common h
   const verdicts = () => checks.flatMap(({ mock }) => mock.results.map(({ value }) => value))
   await expect.poll(() => verdicts().length).toBeGreaterThan(100)
   expect(verdicts()).not.toContain(true)
+})
+
+test('a repair that begins inside a hole waits for the feature level', async () => {
+  const level = vi.fn(() => 19)
+  const { start, holes } = await preparedCluster(twoTerms(), {
+    entryTimes: { nowMs: Date.now, mayGoBack: () => false, level },
+  })
+  const { repair, state } = await start(1, [4, 12, 19, 20])
+  const fruitless = vi.spyOn(state, 'holesUnrepairable')
+  await start(2, [4, 6, 8, 19, 20], { damaged: [7] })
+  await expect.poll(() => holes(1)).toBe('7-12')
+  fruitless.mockClear()
+  await expect.poll(() => fruitless).toHaveBeenCalled()
+  expect(holes(1)).toBe('7-12')
+  level.mockReturnValue(20)
+  repair.repairIfNeeded()
+  await expect.poll(() => holes(1)).toBe('7-8')
 })

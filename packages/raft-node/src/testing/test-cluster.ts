@@ -9,7 +9,7 @@ import type { InboundLimits } from '../consensus/inbound-credit.ts'
 import { joinGroup } from '../group/group-founding.ts'
 import type { GroupConfiguration, GroupHandle, ProposeResult } from '../group/group-handle.ts'
 import { birthBallot, birthRecord } from '../group/initial-record.ts'
-import type { RaftNode } from '../node/node.ts'
+import type { EntryTimes, RaftNode } from '../node/node.ts'
 import { createNode } from '../node/raft-host.ts'
 import { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from '../peers/memory-network.ts'
 import type { Transport } from '../peers/transport.ts'
@@ -86,6 +86,7 @@ export interface TestClusterOptions {
   readonly initialLeader?: number
   readonly urgentGroups?: readonly number[]
   readonly timing?: NodeTiming
+  readonly entryTimes?: EntryTimes
   readonly inbound?: InboundLimits
   readonly clock?: (node: number) => Clock
   readonly network?: MemoryNetworkOptions
@@ -134,6 +135,7 @@ export class TestCluster {
       urgentGroups: this.#options.urgentGroups ?? [],
       inbound: this.#options.inbound ?? {},
       ...(this.#options.clock && { clock: this.#options.clock(id) }),
+      ...(this.#options.entryTimes && { entryTimes: this.#options.entryTimes }),
       log: event => events.push(event),
     })
     const machines = new Map<number, ListMachine>()

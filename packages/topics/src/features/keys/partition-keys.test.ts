@@ -202,6 +202,21 @@ describe('trouble', () => {
     expect(await at.latest('k1')).toBe(4)
   })
 
+  test('the building waits for the repair of a hole that extends beyond the abandoned records', async () => {
+    const at = await withTenBatches()
+    at.replica.indexKeys(false)
+    at.logStore.damage(5, 4, 5)
+    at.group.append({ kind: FrameKind.lostRange, payload: encodeLostRange({ first: 5, last: 5, nextOffset: 9 }) })
+    at.group.commitFrames(1)
+    at.replica.indexKeys(true)
+    await at.pass(0)
+    await expect(at.latest('k1', 1_000)).rejects.toMatchObject({ code: 'RANGE_DAMAGED' })
+    const { log, committed } = at.group
+    await log.patch([committed[2]!], positionAfter(committed[2]!))
+    await at.pass(60_000)
+    expect(await at.latest('k1')).toBe(4)
+  })
+
   test('a partial repair of abandoned records adds them to the index', async () => {
     const at = await withTenBatches()
     at.replica.indexKeys(false)
