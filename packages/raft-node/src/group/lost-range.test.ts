@@ -1,8 +1,25 @@
+import { positionAfter } from '@millrace/log-store'
 import { MemoryLogStore } from '@millrace/log-store/memory'
 import { TestLog, testBase } from '@millrace/log-store/testing'
 import { FrameKind } from '@millrace/record'
-import { expect, test } from 'vitest'
-import { encodeLostRange, findLostRange, isGivenUp } from './lost-range.ts'
+import { expect, test, vi } from 'vitest'
+import { AbandonmentSearch, encodeLostRange, isGivenUp } from './lost-range.ts'
+
+/** A log whose entries from index 12 on abandon the given ranges. */
+async function logAbandoning(...ranges: (readonly [number, number])[]) {
+  const store = new MemoryLogStore()
+  const log = await store.create(7, { replicaId: 1, base: testBase() })
+  const source = new TestLog(7, log.base)
+  const frames = source.append(10)
+  for (const [first, last] of ranges) {
+    const payload = encodeLostRange({ first, last, nextOffset: frames[last - 1]!.header.baseOffset })
+    frames.push(source.next({ kind: FrameKind.lostRange, payload }))
+  }
+  frames.push(...source.append(1))
+  await new Promise<void>(done => log.write({ frames, commit: frames.length + 1 }, done))
+  const search = new AbandonmentSearch(log)
+  return { store, log, frames, search, find: (to: number) => search.find(log.holes[0]!, to) }
+}
 
 test.each([
   [4, 8, true],
@@ -11,27 +28,30 @@ test.each([
   [3, 8, false],
   [4, 9, false],
 ])('abandoning entries 4 to 8 covers a hole of %i to %i: %s', async (first, last, isCovered) => {
-  const store = new MemoryLogStore()
-  const log = await store.create(7, { replicaId: 1, base: testBase() })
-  const source = new TestLog(7, log.base)
-  const frames = source.append(10)
-  const payload = encodeLostRange({ first: 4, last: 8, nextOffset: frames[7]!.header.baseOffset })
-  frames.push(source.next({ kind: FrameKind.lostRange, payload }))
-  await new Promise<void>(done => log.write({ frames, commit: 12 }, done))
+  const { store, log } = await logAbandoning([4, 8])
   store.damage(7, first, last)
-  expect(await findLostRange(log, log.holes[0]!, last + 1, 12)).toBe(isCovered ? frames.at(-1) : undefined)
   expect(await isGivenUp(log, log.holes[0]!, 12)).toBe(isCovered)
 })
 
-test('a hole counts as abandoned once several ranges cover it together', async () => {
-  const store = new MemoryLogStore()
-  const log = await store.create(7, { replicaId: 1, base: testBase() })
-  const source = new TestLog(7, log.base)
-  const abandon = (first: number, last: number) =>
-    source.next({ kind: FrameKind.lostRange, payload: encodeLostRange({ first, last, nextOffset: 0 }) })
-  await new Promise<void>(done =>
-    log.write({ frames: [...source.append(10), abandon(4, 5), abandon(6, 8)], commit: 13 }, done),
-  )
+test('several ranges abandon a hole together, and a search resumes the previous one', async () => {
+  const { store, log, find } = await logAbandoning([7, 8], [4, 5], [6, 6])
   store.damage(7, 4, 8)
-  expect([await isGivenUp(log, log.holes[0]!, 12), await isGivenUp(log, log.holes[0]!, 13)]).toEqual([false, true])
+  const read = vi.spyOn(log, 'read')
+  expect([await find(12), await find(13), await find(14), await find(15)]).toEqual([undefined, undefined, 14, 14])
+  expect(read.mock.calls.map(([from]) => from)).toEqual([9, 13, 14, 14])
+})
+
+test('a search restarts for another range', async () => {
+  const { frames, search } = await logAbandoning([4, 5])
+  const upTo = (last: number) => ({ before: positionAfter(frames[1]!), last: positionAfter(frames[last - 2]!) })
+  expect([await search.find(upTo(8), 13), await search.find(upTo(5), 13)]).toEqual([undefined, 12])
+})
+
+test('a search finds an abandoning entry that was unreadable during the previous one', async () => {
+  const { store, log, frames, find } = await logAbandoning([4, 8])
+  store.damage(7, 4, 8)
+  store.damage(7, 12, 12)
+  expect(await find(13)).toBeUndefined()
+  await log.patch([frames[10]!])
+  expect(await find(13)).toBe(12)
 })

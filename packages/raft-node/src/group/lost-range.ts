@@ -44,57 +44,72 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
   return { first, last, nextOffset }
 }
 
-/**
- * Finds the first `lostRange` entry in [from, to] that abandons all entries that block apply. Unreadable entries are
- * skipped.
- *
- * @throws LogError other than `DAMAGED`
- */
-export function findLostRange(
-  log: GroupLog,
-  obstacle: Obstacle,
-  from: LogIndex,
-  to: LogIndex,
-): Promise<Frame | undefined> {
-  return findRange(log, from, to, range => abandons(range, obstacle))
+/** Searches the log for the `lostRange` entries that together abandon a range. Each search resumes the previous one. */
+export class AbandonmentSearch {
+  readonly #log: GroupLog
+  /** The range to abandon and the log's holes when the search began. A change of either restarts the search. */
+  #scope = ''
+  #next: LogIndex = 0
+  #ranges: LostRange[] = []
+
+  constructor(log: GroupLog) {
+    this.#log = log
+  }
+
+  /**
+   * Reads the log after a damaged or failing range up to index `to`, skipping holes. Calls must not overlap.
+   *
+   * @returns the index of the first entry by which the whole range is abandoned, if any
+   * @throws LogError other than `DAMAGED`
+   */
+  async find(obstacle: Obstacle, to: LogIndex): Promise<LogIndex | undefined> {
+    const scope = [obstacle, ...this.#log.holes].map(({ before, last }) => `${before.index}-${last.index}`).join()
+    if (scope !== this.#scope) {
+      this.#scope = scope
+      this.#next = obstacle.last.index + 1
+      this.#ranges = []
+    }
+    for await (const frames of readableFrames(this.#log, this.#next, to)) {
+      for (const frame of frames) {
+        if (frame.header.kind === FrameKind.lostRange) {
+          const ranges = [...this.#ranges, decodeLostRange(framePayload(frame))]
+          if (covers(ranges, obstacle)) return frame.header.index
+          this.#ranges = ranges
+        }
+        this.#next = frame.header.index + 1
+      }
+    }
+    return undefined
+  }
 }
 
 /**
  * Whether the `lostRange` entries up to index `to` abandon every entry of a hole. A hole that extends beyond them can
  * still be partly repaired.
  */
-export async function isGivenUp(log: GroupLog, { before, last }: Hole, to: LogIndex): Promise<boolean> {
-  for (let next = before.index + 1; next <= last.index; ) {
-    const found = await findRange(log, last.index + 1, to, range => range.first <= next && next <= range.last)
-    if (found === undefined) return false
-    next = decodeLostRange(framePayload(found)).last + 1
-  }
-  return true
+export async function isGivenUp(log: GroupLog, hole: Hole, to: LogIndex): Promise<boolean> {
+  return (await new AbandonmentSearch(log).find(hole, to)) !== undefined
 }
 
-async function findRange(
-  log: GroupLog,
-  from: LogIndex,
-  to: LogIndex,
-  isWanted: (range: LostRange) => boolean,
-): Promise<Frame | undefined> {
+async function* readableFrames(log: GroupLog, from: LogIndex, to: LogIndex): AsyncGenerator<readonly Frame[]> {
   for (let index = from; index <= to; ) {
     try {
       const frames = await log.read(index, to + 1, READ_BYTES)
-      const found = frames.find(
-        frame => frame.header.kind === FrameKind.lostRange && isWanted(decodeLostRange(framePayload(frame))),
-      )
-      if (found !== undefined || frames.length === 0) return found
+      if (frames.length === 0) return
+      yield frames
       index = frames.at(-1)!.header.index + 1
     } catch (error) {
       if (!(error instanceof LogDamaged)) throw error
       index = error.hole.last.index + 1
     }
   }
-  return undefined
 }
 
-function abandons({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
-  // A repair may have shortened the hole since the operator accepted the loss of its entries.
-  return first <= before.index + 1 && last >= end.index && nextOffset >= end.nextOffset
+/** Abandoned ranges need not match a hole exactly: damage differs between replicas, and a repair may shorten it. */
+function covers(ranges: readonly LostRange[], obstacle: Obstacle): boolean {
+  let next = obstacle.before.index + 1
+  for (const { first, last } of ranges.toSorted((a, b) => a.first - b.first)) {
+    if (first <= next) next = Math.max(next, last + 1)
+  }
+  return next > obstacle.last.index
 }

@@ -10,7 +10,7 @@ import type { LogIndex } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import type { GivenUp } from '../group/group-handle.ts'
-import { encodeLostRange, findLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
+import { AbandonmentSearch, encodeLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 
@@ -58,12 +58,12 @@ export interface DamageAbandonmentOptions {
 
 export class DamageAbandonment {
   readonly #options: DamageAbandonmentOptions
+  readonly #search: AbandonmentSearch
   #searching = false
-  /** The log up to index `to` is known to have no `lostRange` entry that abandons the entries [first, last]. */
-  #searched = { first: 0, last: 0, to: 0 }
 
   constructor(options: DamageAbandonmentOptions) {
     this.#options = options
+    this.#search = new AbandonmentSearch(options.log)
   }
 
   /** Skips the entries that block apply, if a committed entry has abandoned them. */
@@ -73,15 +73,10 @@ export class DamageAbandonment {
     if (obstacle === undefined || this.#searching || hidesConfiguration()) return
     this.#searching = true
     try {
-      const to = Math.min(commit(), log.durable.index)
-      const [first, last] = [obstacle.before.index + 1, obstacle.last.index]
-      const isContinued = this.#searched.first === first && this.#searched.last === last
-      const from = (isContinued ? this.#searched.to : last) + 1
-      const found = await findLostRange(log, obstacle, from, to)
-      this.#searched = { first, last, to: found === undefined ? Math.max(to, from - 1) : found.header.index - 1 }
+      const givenUpAt = await this.#search.find(obstacle, Math.min(commit(), log.durable.index))
       // During the search, the blocking entries may have been repaired or covered by a peer's state.
-      const isSame = obstacleNow()?.last.index === last && applied() === obstacle.before.index
-      if (found !== undefined && isSame) skip(obstacle, found.header.index)
+      const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
+      if (givenUpAt !== undefined && isSame) skip(obstacle, givenUpAt)
     } finally {
       this.#searching = false
     }
