@@ -174,23 +174,15 @@ export class HoleRepair {
 
   async #run(): Promise<void> {
     for (let delayMs = RETRY_MS_MIN; this.isNeeded && !this.#closed; ) {
-      const tried = this.#holes
       const isBetter = await this.#replica.services.repairs.run(() => this.#round())
       if (isBetter) delayMs = RETRY_MS_MIN
       else if (this.isNeeded && !this.#closed) {
-        this.#failHopelessReads(tried)
         this.#replica.state.holesUnrepairable(rangesOf(this.#replica.storedLog))
         await this.#sleep(delayMs)
         delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)
       }
       this.#updateHoles()
     }
-  }
-
-  /** Fails the reads of holes that every peer has just reported as damaged too, so that their callers do not time out. */
-  #failHopelessReads(holes: readonly HoleRange[]): void {
-    if (!this.#replica.peers.every(({ replica }) => this.#refusals.get(replica) === 'damaged')) return
-    for (const waiter of this.#waiters) if (covers(holes, waiter.index)) waiter.settle(false)
   }
 
   /**
@@ -200,13 +192,8 @@ export class HoleRepair {
   async #round(): Promise<boolean> {
     const repairedBefore = this.#framesRepaired
     const { storedLog, peers, stepper, services } = this.#replica
-    for (const hole of storedLog.holes) {
-      for (const peer of peers) {
-        const end = await this.#fetch(peer, hole, options => fetchHole(options, hole))
-        if (end === 'repaired' || end === 'gone') break
-        this.#refusals.set(peer.replica, end)
-      }
-    }
+    const commonHoles: Hole[] = []
+    for (const hole of storedLog.holes) if ((await this.#fetchWhole(hole)) === peers.length) commonHoles.push(hole)
     for (const peer of peers) {
       for (const hole of storedLog.holes) {
         const isSourceLeader = peer.node === this.#replica.leaderNode
@@ -214,7 +201,26 @@ export class HoleRepair {
         await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, repair))
       }
     }
-    return this.#framesRepaired > repairedBefore
+    if (this.#framesRepaired > repairedBefore) return true
+    // Fail the reads of holes that every peer has too, so that their callers do not time out.
+    const unrepairable = rangesOf({ holes: commonHoles })
+    for (const waiter of this.#waiters) if (covers(unrepairable, waiter.index)) waiter.settle(false)
+    return false
+  }
+
+  /**
+   * Asks the peers in turn for all entries of a hole.
+   * @returns the number of peers whose copy was damaged too
+   */
+  async #fetchWhole(hole: Hole): Promise<number> {
+    let damagedCopies = 0
+    for (const peer of this.#replica.peers) {
+      const end = await this.#fetch(peer, hole, options => fetchHole(options, hole))
+      if (end === 'repaired' || end === 'gone') break
+      if (end === 'damaged') damagedCopies += 1
+      this.#refusals.set(peer.replica, end)
+    }
+    return damagedCopies
   }
 
   async #fetch<T>(
@@ -301,7 +307,7 @@ export class HoleRepair {
   }
 }
 
-function rangesOf({ holes }: GroupLog): readonly HoleRange[] {
+function rangesOf({ holes }: Pick<GroupLog, 'holes'>): readonly HoleRange[] {
   return holes.map(({ before, last }) => ({ first: before.index + 1, last: last.index }))
 }
 

@@ -154,3 +154,41 @@ test('a repair that begins inside a hole waits for the feature level', async () 
   repair.repairIfNeeded()
   await expect.poll(() => holes(1)).toBe('7-8')
 })
+
+test('a replica takes a part without a start position, as older versions send it, only from its leader', async () => {
+  const { start, holes } = await preparedCluster()
+  const replica = await start(1, [4, 12, 19, 20])
+  const { services, state, repair } = replica
+  const { fetchFrames } = services
+  const leader = vi.spyOn(replica, 'leaderNode', 'get').mockReturnValue(3)
+  const parts = vi.fn((frames: readonly Frame[]) => ({ status: 'frames' as const, frames }))
+  vi.spyOn(services, 'fetchFrames').mockImplementation(async (node, request) => {
+    const answer = await fetchFrames(node, request)
+    return answer.status === 'frames' && answer.before !== undefined ? parts(answer.frames) : answer
+  })
+  await start(2, [4, 10, 12, 19, 20], { damaged: [11] })
+  await expect.poll(() => parts).toHaveBeenCalled()
+  const fruitless = vi.spyOn(state, 'holesUnrepairable')
+  await expect.poll(() => fruitless).toHaveBeenCalled()
+  expect(holes(1)).toBe('5-12')
+  leader.mockReturnValue(2)
+  repair.repairIfNeeded()
+  await expect.poll(() => holes(1)).toBe('11-12')
+})
+
+test.each([
+  { common: 5, other: 9 },
+  { common: 9, other: 5 },
+])('a read fails early only in the hole at $common, which all peers have too', async ({ common, other }) => {
+  const { start, holes } = await preparedCluster()
+  const { services, repair } = await start(1, [4, 6, 8, 12, 19, 20], { damaged: [5, 9] })
+  await expect.poll(() => holes(1)).toBe('5-6,9-12')
+  vi.spyOn(services, 'isConnected').mockReturnValue(true)
+  vi.spyOn(services, 'fetchFrames').mockImplementation(async (_node, { first }) => ({
+    status: first === common ? 'damaged' : 'absent',
+  }))
+  const timeouts = vi.spyOn(services.clock, 'setTimer').mockReturnValue({ cancel: () => undefined })
+  const reads = [other, common].map(index => repair.whenReadable(index).then(isReadable => ({ index, isReadable })))
+  timeouts.mockRestore()
+  expect(await Promise.race(reads)).toEqual({ index: common, isReadable: false })
+})
