@@ -69,17 +69,27 @@ export function judgeNewest(found: { readonly hasRound: boolean; readonly hasGap
   return found.hasRound || found.hasGap ? 'log' : 'refuse'
 }
 
+interface UnreadConfiguration {
+  /** Upper bound of the unread configuration entry's index, according to the last round record. */
+  readonly named: number
+  /** Whether a patch contains the log entry that the last round record names as its configuration. */
+  readonly isRepaired: boolean
+  /** Index of the newest committed configuration that recovery has read. */
+  readonly newestInForce: number
+  readonly holes: readonly Hole[]
+}
+
 /**
- * Classifies a configuration entry that recovery could not read: superseded, in a repairable hole, or inexplicably
- * missing (log-format.md, "A log with holes"). `index` is only an upper bound: a hole may hide several such entries.
+ * Refuses a log whose newest configuration entry is missing, unless a later one supersedes it, or a hole or patch
+ * explains its absence (log-format.md, "A log with holes").
  */
-export function judgeUnreadConfiguration(
-  index: number,
-  holes: readonly Hole[],
-  newestInForce: number,
-): 'unread' | 'passed' | 'refuse' {
-  if (index <= newestInForce) return 'passed'
-  return lastUnreadable(holes, newestInForce, index) > 0 ? 'unread' : 'refuse'
+export function judgeUnreadConfiguration({
+  named,
+  isRepaired,
+  newestInForce,
+  holes,
+}: UnreadConfiguration): 'log' | 'refuse' {
+  return named <= newestInForce || isRepaired || lastUnreadable(holes, newestInForce, named) > 0 ? 'log' : 'refuse'
 }
 
 export interface EndEvidence {
