@@ -28,6 +28,7 @@ export * from './gen/millrace/v1alpha1/stream_steps_pb.ts'
 export * from './gen/millrace/v1alpha1/streams_pb.ts'
 export * from './gen/millrace/v1alpha1/topics_pb.ts'
 export { type ListedRules, listedRules } from './listed-rules.ts'
+export { decodeLogPosition, encodeLogPosition } from './log-position.ts'
 export { countOffsets, decodeOffsets, decodeSpans, encodeOffsets, encodeSpans, type OffsetSpan } from './offset-runs.ts'
 export { OPEN_RECORD_STATES, type OutcomeName, outcomeName, RECORD_OUTCOMES } from './open-record-states.ts'
 export {

@@ -4,14 +4,12 @@
  * fails if the log is trimmed meanwhile.
  */
 import { create } from '@bufbuild/protobuf'
-import type { LogPosition } from '@millrace/log-store'
 import {
   type BackUpGroupRequest,
   type BackUpGroupResponse,
   BackUpGroupResponseSchema,
   BackupHeadSchema,
-  type BackupPosition,
-  BackupPositionSchema,
+  encodeLogPosition,
 } from '@millrace/proto'
 import { type Frame, MillraceError } from '@millrace/record'
 import type { GroupBackup } from '@millrace/topics'
@@ -75,22 +73,12 @@ function head({ clusterId, version }: BrokerContext, { group, base, point, state
     clusterId,
     version,
     group: BigInt(group),
-    base: position(base),
+    base: encodeLogPosition(base),
     baseConfiguration: base.configuration,
     baseConfigurationIndex: BigInt(base.configurationIndex),
-    point: position(point),
+    point: encodeLogPosition(point),
     stateHash,
     hasKept: kept !== undefined,
-  })
-}
-
-function position({ index, term, chain, timestamp, nextOffset }: LogPosition): BackupPosition {
-  return create(BackupPositionSchema, {
-    index: BigInt(index),
-    term: BigInt(term),
-    chain,
-    timestamp: BigInt(timestamp),
-    nextOffset: BigInt(nextOffset),
   })
 }
 

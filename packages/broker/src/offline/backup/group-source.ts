@@ -8,6 +8,7 @@ import {
   type BackUpGroupResponse,
   type BackupHead,
   type BackupPosition,
+  decodeLogPosition,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
@@ -206,12 +207,5 @@ function baseOf(head: BackupHead): BaseRecord {
 
 function positionOf(position: BackupPosition | undefined): LogPosition {
   if (position === undefined) throw new MillraceError('INTERNAL', 'a backup began without its point')
-  const { index, term, chain, timestamp, nextOffset } = position
-  return {
-    index: Number(index),
-    term: Number(term),
-    chain,
-    timestamp: Number(timestamp),
-    nextOffset: Number(nextOffset),
-  }
+  return decodeLogPosition(position)
 }

@@ -1,11 +1,11 @@
 /** The `FetchFrames` RPC. It is rare, so it uses the generated protobuf codec. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { Client } from '@grpc/grpc-js'
-import type { LogPosition } from '@millrace/log-store'
 import {
+  decodeLogPosition,
+  encodeLogPosition,
   FetchFramesRequestSchema,
   FetchFramesResponseSchema,
-  type PeerLogPosition,
   PeerLogPositionSchema,
   FetchFramesStatus as WireStatus,
 } from '@millrace/proto'
@@ -37,7 +37,7 @@ export function encodeFrameAnswer(answer: FrameAnswer): Buffer {
   const response = create(FetchFramesResponseSchema, { status: STATUSES[answer.status] })
   if (answer.status === 'frames') {
     response.frames = Buffer.concat(answer.frames.map(({ bytes }) => bytes))
-    if (answer.before !== undefined) response.before = encodePosition(answer.before)
+    if (answer.before !== undefined) response.before = create(PeerLogPositionSchema, encodeLogPosition(answer.before))
   }
   return Buffer.from(toBinary(FetchFramesResponseSchema, response))
 }
@@ -49,30 +49,10 @@ export function encodeFrameAnswer(answer: FrameAnswer): Buffer {
 function decodeFrameAnswer(bytes: Uint8Array): FrameAnswer {
   const { status, frames, before } = fromBinary(FetchFramesResponseSchema, bytes)
   if (status === WireStatus.FRAMES)
-    return { status: 'frames', frames: readFrames(frames), ...(before && { before: decodePosition(before) }) }
+    return { status: 'frames', frames: readFrames(frames), ...(before && { before: decodeLogPosition(before) }) }
   if (status === WireStatus.BUSY) return { status: 'busy' }
   if (status === WireStatus.DAMAGED) return { status: 'damaged' }
   return { status: status === WireStatus.DIFFERS ? 'differs' : 'absent' }
-}
-
-function encodePosition({ index, term, chain, timestamp, nextOffset }: LogPosition): PeerLogPosition {
-  return create(PeerLogPositionSchema, {
-    index: BigInt(index),
-    term: BigInt(term),
-    chain,
-    timestamp: BigInt(timestamp),
-    nextOffset: BigInt(nextOffset),
-  })
-}
-
-function decodePosition({ index, term, chain, timestamp, nextOffset }: PeerLogPosition): LogPosition {
-  return {
-    index: safeNumber(index),
-    term: safeNumber(term),
-    chain,
-    timestamp: safeNumber(timestamp),
-    nextOffset: safeNumber(nextOffset),
-  }
 }
 
 /** @param hello this node's handshake message for the peer */
