@@ -129,7 +129,10 @@ function checkJson(json: Uint8Array): void {
     JSON.parse(Buffer.from(json.buffer, json.byteOffset, json.length).toString())
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
-    throw new MillraceError('INVALID_ARGUMENT', `the body is not JSON: ${reason}`, { cause })
+    throw new MillraceError('INVALID_ARGUMENT', `the body is not JSON: ${reason}`, {
+      cause,
+      details: { syntax: 'json' },
+    })
   }
 }
 

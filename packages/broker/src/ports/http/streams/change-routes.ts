@@ -67,10 +67,13 @@ async function takeBody({ access, request, response }: RouteCall): Promise<Uint8
   return body
 }
 
-/** Rethrows the error of a partition leader. If it refused the body as invalid JSON, adds the line and column. */
+/**
+ * Rethrows the error of a partition leader. If it refused the body as invalid JSON, adds the line and column.
+ * The leader does not locate the syntax error itself, because it validates without yielding to the event loop.
+ */
 async function rethrowWithPosition(cause: unknown, body: Uint8Array, { response }: RouteCall): Promise<never> {
-  const prefix = 'the body is not JSON: '
-  if (!(cause instanceof MillraceError && cause.message.startsWith(prefix))) throw cause
+  if (!(cause instanceof MillraceError && cause.details.syntax === 'json')) throw cause
   const fault = await runSliced(findBodyFault(body, 'send the messages as one JSON array'), closedSignal(response))
-  throw fault === undefined ? cause : new MillraceError(cause.code, prefix + fault, { cause })
+  if (fault === undefined) throw cause
+  throw new MillraceError(cause.code, `the body is not JSON: ${fault}`, { cause })
 }
