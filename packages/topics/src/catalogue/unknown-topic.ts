@@ -1,5 +1,8 @@
 import { MillraceError } from '@millrace/record'
 
+/** The remedy for an unknown topic that the caller wants to alter or delete, and so should not create. */
+export const CHECK_TOPIC_NAME = 'check the name with: millrace topics list'
+
 /**
  * The UNKNOWN_TOPIC error for a name that the catalogue lacks. It always mentions `--keys`, because clients look up a
  * topic's partitions before the node learns what they will call.

@@ -8,7 +8,7 @@
 import { type OutboxTarget, ResultService, type TopicService } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
-import type { TopicInfo } from '@millrace/topics'
+import { CHECK_TOPIC_NAME, type TopicInfo } from '@millrace/topics'
 import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, RoutedCall, Run } from '../cluster/node-call.ts'
@@ -40,7 +40,7 @@ const CONCURRENT_PARTITIONS = 64
 export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.outboxWaitMs): Run<DeleteTopic> {
   return async (context, request, call) => {
     if (call.forwarded || !context.topics.results.isSupported) return remove(context, request, forDeletion(call))
-    const topic = await findTopicOrAdvise(context, request.name, 'check the name with: millrace topics list')
+    const topic = await findTopicOrAdvise(context, request.name, CHECK_TOPIC_NAME)
     const outboxes = new Outboxes(context, topic)
     await outboxes.wait(call, waitMs)
     const answer = await remove(context, request, forDeletion(call))
