@@ -48,8 +48,8 @@ export interface FlowProgress extends JobCounts {
   readonly topic: string | undefined
   readonly group: string
   /**
-   * How many jobs must end. For a condition given with `jobs`, it rises as jobs are added. 0 while the flow is
-   * `unscheduled`.
+   * How many jobs must end. If the flow waits for all its jobs, this rises as jobs are added. 0 until the flow's last
+   * record is scheduled.
    */
   readonly needed: number
   /** Whether the flow's condition waits for all jobs (`jobs`) or for a given number of them (`done`). */
@@ -65,8 +65,8 @@ export interface Flow {
   readonly id: string
   readonly state: FlowState
   /**
-   * The progress of each of the flow's conditions. An `unscheduled` flow instead lists each consumer group that has
-   * jobs of it.
+   * The progress of each flow condition. Until its last record is scheduled, the flow instead lists each consumer group
+   * that has jobs of it.
    */
   readonly after: readonly FlowProgress[]
   /** When the flow's last record was scheduled, in Unix milliseconds. */

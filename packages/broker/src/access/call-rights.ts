@@ -22,8 +22,8 @@ export interface CallRights {
   /** The caller's memory budget on this node. */
   readonly held: Allowance
   /**
-   * Permission required to read basic cluster state: KNOWN, or MONITOR while the node has lost contact with the
-   * catalogue leader.
+   * Permission required to read basic cluster state. Any authenticated caller may read it. While the node has lost
+   * contact with the catalogue leader, and so may miss a revocation, the caller needs MONITOR.
    */
   readonly needForState: Permission
   /**

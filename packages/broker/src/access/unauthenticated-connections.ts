@@ -27,7 +27,7 @@ const OLD_CONNECTIONS_PER_ADDRESS_MAX = 32
 export class EvictionPool {
   readonly #max: number
   readonly #perAddressMax: number
-  /** Eviction callbacks by network, oldest first. */
+  /** Callbacks that end an unauthenticated connection or call, by the client's IP network, oldest first. */
   readonly #networks = new Map<string, Set<() => void>>()
   #size = 0
 

@@ -55,7 +55,7 @@ export class BenchTopic {
   }
 
   /**
-   * @throws CliError if the topic has foreign records, or differs from the requested settings
+   * @throws CliError if the topic has records that no benchmark wrote, or differs from the requested settings
    * @throws MillraceError UNREACHABLE, INVALID_NAME, INVALID_ARGUMENT
    */
   static async open(cluster: ClusterTarget, client: Client, request: TopicRequest): Promise<BenchTopic> {

@@ -9,8 +9,8 @@ import { formatQuantity, parseQuantity } from '../terminal/quantities.ts'
 const VALUES = { number: '<N>', size: '<SIZE>', duration: '<DURATION>' } as const
 
 /**
- * Adds an option for each numeric or text field. If a numeric option's name equals another field's, it also accepts
- * that field's choices: `--retention` sets `retentionMs` or `retention`.
+ * Adds a command-line flag for each numeric or text setting. Two settings may share a flag: `--retention 7d` sets
+ * `retentionMs`, and `--retention consumed` sets `retention`.
  *
  * @param withDefaults whether the help shows defaults; false if omitted settings stay unchanged
  */

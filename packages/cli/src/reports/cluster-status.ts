@@ -85,8 +85,8 @@ function drainedHints(nodes: readonly MemberNode[]): readonly string[] {
 }
 
 /**
- * Suggests more replicas for first-release topics. These do not record whether low replication was intended, so it is
- * not raised automatically.
+ * Suggests more replicas for topics that Millrace's first version created. These do not record whether low replication
+ * was intended, so it is not raised automatically.
  */
 export function replicationHints(topics: readonly Topic[], nodes: number): readonly string[] {
   const usual = Math.min(TOPIC_FIELDS.replication.fallback, nodes)

@@ -104,7 +104,7 @@ function itemJson(item: DumpItem | KeptItem): object {
     case 'segment': {
       const { type, file, header } = item
       const { salt, base, configurations, ...rest } = header
-      // The last segment of a log has no limit, which is printed as null.
+      // The newest segment of a log has no last index yet, which is printed as null.
       const limit = Number.isFinite(item.limit) ? item.limit : null
       const from = { ...base, chain: hex(base.chain) }
       const indexes = configurations.map(frame => frame.header.index)

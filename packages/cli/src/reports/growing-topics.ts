@@ -1,6 +1,6 @@
 /**
- * Finds topics that grow without bound: their cleanup policy is `compact`, but they keep every record and no retention
- * limit applies.
+ * Finds topics that grow without bound: the cleanup policy `compact` disables their retention limits, and they lack
+ * `keep: 'latest'`, which enables compaction.
  */
 import type { Topic } from '@millrace/proto'
 import { retentionLimits } from '@millrace/record'

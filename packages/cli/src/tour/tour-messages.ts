@@ -1,4 +1,4 @@
-/** IPC messages between the tour and its child processes. */
+/** IPC messages between the `millrace tour` demo and its child processes. */
 import type { SentBatch } from './timeline.ts'
 
 /** Parameters of a tour child process, passed as JSON in its first argument. */

@@ -36,7 +36,7 @@ const PARTITIONS = 3
 const NODES = 3
 const STOP_GRACE_MS = 4000
 
-/** Runs the tour and says what it found; prints each step as it happens. */
+/** Runs the `millrace tour` failover demo and returns its report. Prints each step as it happens. */
 export async function runTour(terminal: Terminal, options: TourOptions): Promise<TourReport> {
   const corpus = loadCorpus(options.input, options.lines)
   const folder = options.dir === undefined ? mkdtempSync(join(tmpdir(), 'millrace-tour-')) : makeFolder(options.dir)

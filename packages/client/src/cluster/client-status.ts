@@ -29,7 +29,7 @@ export type Problem = Extract<ClientStatus, { state: 'reconnecting' | 'stalled' 
 export class StatusBoard {
   readonly #subject = new BehaviorSubject<ClientStatus>({ state: 'idle' })
   readonly #problems = new Map<object, Problem>()
-  /** The problem of a component that stopped while reconnecting. Cleared when the cluster responds. */
+  /** The last connection error of a call or stream that ended while reconnecting. Cleared when the cluster responds. */
   #lastProblem: Problem | undefined
   readonly status$: Observable<ClientStatus> = this.#subject.asObservable()
 

@@ -31,7 +31,10 @@ export class ClusterIdentity {
     return this.#ids !== undefined
   }
 
-  /** Pins the ids from the first response. Older nodes report no origin id, so it defaults to their cluster id. */
+  /**
+   * Pins the cluster id from the first response, and the id that the cluster had before any restore. Older nodes do not
+   * report the latter, so it defaults to the former.
+   */
   noteFirst({ clusterId, originClusterId }: Ids): void {
     if (clusterId !== '') this.#ids ??= { clusterId, originClusterId: originClusterId || clusterId }
   }

@@ -43,8 +43,8 @@ export interface TopicConfig {
    */
   readonly keys?: boolean | undefined
   /**
-   * With `compact`, `retentionMs` and `retentionBytes` are ignored. To enable compaction itself, set `keep`. Default
-   * `delete`.
+   * The cleanup policy `compact` only disables `retentionMs` and `retentionBytes`. Unlike in Kafka, compaction has its
+   * own setting, `keep: 'latest'`. Default `delete`.
    */
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
   /**

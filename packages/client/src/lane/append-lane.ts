@@ -61,7 +61,10 @@ export class AppendLane {
   #nextSequence = 0
   #lastAttempt = 0
   #inFlight = 0
-  /** When the oldest in-flight batch was last answered. The next batch's attempt timeout counts from then. */
+  /**
+   * When the lane last received a response for the head of its pipeline. The next batch's attempt timeout counts from
+   * then.
+   */
   #answeredAt = 0
   /** Set after a batch is rejected: the lane sends nothing until all in-flight batches are answered. */
   #draining = false
@@ -302,7 +305,8 @@ export class AppendLane {
     for (const slot of [...this.#slots]) {
       if (slot.batch.deadline > now || slot.abandoned || slot.refusal !== null) continue
       const failure = timeoutFailure(this.#lastFailure)
-      // If every attempt was rejected, the batch is not stored. The next drain removes it before anything is resent.
+      // If every attempt was rejected, the batch is not stored. The lane removes it once no batch is in flight, before
+      // it resends anything.
       const isRefused = slot.attempt === 0 && !slot.uncertain
       changed = true
       if (slot.sequence < 0) {

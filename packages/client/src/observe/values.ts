@@ -1,4 +1,4 @@
-/** Unwraps deliveries at the end of a pipe. */
+/** The RxJS operator that maps received records to their values. */
 import { checkOptions } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
 import type { Delivery } from './delivery.ts'

@@ -134,7 +134,7 @@ export class PartitionAppender {
   }
 
   /**
-   * Queues the records of one call in a single batch, with their route's key condition, if any.
+   * Queues the records of one call in a single batch, with the call's key condition, if any.
    *
    * @param check holds the records, in order, until it resolves; they fail if it rejects
    * @throws the errors of {@link add}

@@ -149,8 +149,8 @@ export function stateOf(
   }
   if (heldMs > LONG_MS)
     return { tone: 'warn', title: 'A worker may be stuck:', text: `it has had a record for ${duration(heldMs)}.` }
-  // If records are delayed, the oldest one probably is too. Judge by the time needed to drain the ready records
-  // instead.
+  // The oldest record's age does not show that a consumer group lags if records are delayed on purpose. In that case,
+  // also require that the ready records take long to drain.
   const readyMax = delayed > 0 ? ((rates.done ?? numbers.rate) * BEHIND_MS) / 1_000 : 0
   if (ready <= readyMax || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
     return { tone: 'ok', title: 'Keeps up.', text: delayText(numbers) }

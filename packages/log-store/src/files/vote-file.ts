@@ -121,7 +121,10 @@ export class VoteFile implements FlushTask {
     return this.#file.close()
   }
 
-  /** Writes one copy of the changed blocks and makes it durable. @returns false after a fatal error */
+  /**
+   * Writes the changed blocks to one of the vote file's two copies, durably.
+   * @returns false after a fatal error
+   */
   async #writeCopy(blocks: ReadonlySet<number>, copy: number): Promise<boolean> {
     // Write the blocks concurrently: a thousand Raft groups span many blocks, and each await costs an event loop
     // iteration.

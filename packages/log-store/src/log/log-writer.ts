@@ -111,8 +111,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes frames as one round, except that each purge frame starts a new segment. Frames at or below the log end
-   * replace everything from there on.
+   * Writes frames as one round, except that an entry that begins a purge starts a new segment. Frames at or below the
+   * log end replace everything from there on.
    */
   async append(frames: readonly Frame[], ballot: Ballot, commit: number): Promise<boolean> {
     const purgeAt = frames.findLastIndex(({ header }) => header.kind === FrameKind.purge)

@@ -45,7 +45,7 @@ export function holesWithin(holes: readonly Hole[], base: number, end: number): 
   return holes.filter(({ before, last }) => last.index > base && before.index < end)
 }
 
-/** The damaged ranges that remain of a hole after a repair, which lies wholly inside or outside it. */
+/** Subtracts a repaired range from a hole. The range must lie wholly inside or wholly outside the hole. */
 export function holesAround(hole: Hole, repaired: Hole): readonly Hole[] {
   if (repaired.last.index <= hole.before.index || hole.last.index <= repaired.before.index) return [hole]
   return [

@@ -129,8 +129,8 @@ function judgeEvidence(
 }
 
 /**
- * Checks that a base file belongs to this replica. If the vote file does not list the replica, its id is unknown, so
- * any is accepted.
+ * Checks the Raft group and replica id in the file that stores a log's base. Accepts any replica id if the vote file
+ * does not say which one to expect.
  */
 function kindOf(base: BaseFile, group: number, replicaId: number | undefined): 'valid' | 'foreign' {
   return base.group === group && (replicaId === undefined || base.replicaId === replicaId) ? 'valid' : 'foreign'

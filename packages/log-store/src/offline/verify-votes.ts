@@ -59,9 +59,9 @@ function copyOf(bytes: Uint8Array, slot: number, copy: 0 | 1): SlotCopy {
 }
 
 /**
- * Whether one copy of a slot in the vote file is unreadable and the other was never written. A vote takes effect only
- * once it is in both copies, so no replica uses such a slot. If the empty copy was in fact lost, its Raft group is
- * reported as having no slot.
+ * Whether a slot of the vote file has one unreadable and one empty copy, as after a torn first write. No replica uses
+ * such a slot, because a vote takes effect only once it is in both copies. If the empty copy was in fact lost, another
+ * check finds a Raft group without a slot.
  */
 function isUnused(a: SlotCopy, b: SlotCopy): boolean {
   const [one, other] = a.value === 'never' ? [a, b] : [b, a]

@@ -36,8 +36,8 @@ export async function recoverConfigurations(
   for (const frame of parts.segments.at(-1)?.header.configurations ?? []) add(frame)
   for (const frame of scan?.configurations ?? []) add(frame)
   const named = scan?.lastRound?.record.configurationIndex ?? 0
-  // While a hole hides a configuration, rounds name only an upper bound of its index. Patching that one entry proves
-  // nothing about the rest of the hole.
+  // While a hole hides a configuration entry, round records store only an upper bound of its index. So even if the
+  // entry at the stored index is repaired, the configuration may still be in the rest of the hole.
   const isRepaired = isPatched(parts.patches, named, named)
   const mayHideOne = (): boolean => named > parts.base.index && (!known.has(named) || (isRepaired && named > commit))
   const { first, last } = scan?.newest?.unread ?? { first: 0, last: 0 }

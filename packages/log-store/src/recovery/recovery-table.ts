@@ -144,9 +144,9 @@ export function judgeUncertainEnd(
 }
 
 /**
- * Raises the term after a journal loss that cannot be attributed to Raft groups. The lost log end is then only an upper
- * bound, which the current leader may never reach. A higher term makes that leader step down, and its successor's first
- * entry lets this replica vote again.
+ * Raises the term after journal damage that cannot be attributed to Raft groups. The replica may not vote until its log
+ * passes an upper bound of what it lost, which the current leader's log may never reach. The higher term forces an
+ * election, and an entry of the new term counts as past that bound.
  */
 export function judgeBallot({ term, vote }: VoteSlot, unattributedLoss: number): Ballot {
   return unattributedLoss > 0 ? { term: term + 1, vote: 0 } : { term, vote }

@@ -106,7 +106,8 @@ function decodeHeader(bytes: Uint8Array): PatchHeader | FormatFault {
 }
 
 /**
- * Reads and verifies a whole patch. Returns a description if it is damaged. The limit of the patch is its last entry.
+ * Reads and verifies a whole patch. Returns a description if it is damaged. Does not check whether later writes have
+ * replaced its entries.
  */
 export async function openPatch(disk: Disk, path: string, group: number, name: PatchName): Promise<Patch | string> {
   const file = await openIfExists(disk, path, 'read')

@@ -70,8 +70,8 @@ export interface SegmentScan {
   /** Unreadable ranges in order, including entries missing at the end of a sealed segment. */
   readonly gaps: readonly SegmentGap[]
   /**
-   * The log position after the segment's last live entry; null if that entry was not specified or the scan did not
-   * reach it.
+   * The log position after the entry at the scan option `limit`; null without that option, or if the scan ended
+   * earlier.
    */
   readonly atLimit: LogPosition | null
   /** Round record of the newest complete round, or of the round after the last unreadable range if that is newer. */

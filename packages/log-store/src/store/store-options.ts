@@ -48,7 +48,10 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly trashSegmentsMax?: number
   /** @deprecated Ignored: the store keeps no spare segments. */
   readonly spareSegmentsMax?: number
-  /** Limit for the background check, which reads all stored data to find damage early. Default 0: no check. */
+  /**
+   * Read rate, in bytes per second, of the background check that reads all stored data to find damage early. Default 0:
+   * no check.
+   */
   readonly checkBytesPerSecondMax?: number
   /** Minimum time between the starts of two passes of the background data check. Default 1 day. */
   readonly checkRoundMsMin?: number

@@ -88,7 +88,8 @@ export function sendFetched<P>(s: GroupState<P>, to: ReplicaId, from: LogIndex, 
   const progress = s.tracker.progress.get(to)!
   const wanted = progress.state === 'replicate' && !progress.paused && progress.next === from
   if (wanted && s.log.term(from - 1) !== undefined) {
-    // Entries that do not match the log are ignored. The next heartbeat response starts another attempt.
+    // Do not send entries fetched from storage that no longer match the log. Replication to the peer resumes with its
+    // next heartbeat response.
     if (fitsLog(s, from, entries)) emitAppend(s, to, progress, entries)
     else progress.flowPaused = true
   }

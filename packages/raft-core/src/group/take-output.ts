@@ -109,8 +109,8 @@ function takeApplyTask<P>(s: GroupState<P>): ApplyTask<P> | undefined {
   else entries = s.fetchedForApply!.entries
   s.fetchedForApply = undefined
   const last = entries[entries.length - 1]!.index
-  // Entries fetched from storage may stop short of the commit index without having hit the byte limit, so that alone
-  // must not pause further apply tasks.
+  // An apply task that ends before the commit index normally has hit the byte limit, and pauses apply. A read from
+  // storage may end early for other reasons, and must not pause it.
   s.apply.handedOut(last, bytesOf(entries), from >= s.log.window.first ? appliable : last)
   const response = { type: 'storageApplied', from: s.id, to: s.id, term: s.term, entries } as const
   return { entries, responses: [response] }

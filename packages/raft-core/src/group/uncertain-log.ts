@@ -14,8 +14,8 @@ export function resolveUncertainty<P>(s: GroupState<P>): void {
   if (until === undefined || s.log.snapshot !== undefined) return
   const index = Math.min(s.leaderMatch, s.log.durable)
   const term = s.log.term(index)
-  // An undefined term means that the leader has matched nothing at or above the log's base in its term, so the log end
-  // stays uncertain.
+  // An uncertain end is resolved once the durable log matches the leader's past the lost entries. The term lookup
+  // yields nothing if the match index is still below the log's base.
   if (term === undefined || term < until.term || (term === until.term && index < until.index)) return
   s.uncertainUntil = undefined
   s.trace({ type: 'certain', id: s.id, index, term })

@@ -97,8 +97,9 @@ export interface InitialState<P = unknown> {
   readonly configuration: Configuration
   readonly configurationIndex: LogIndex
   /**
-   * The configuration in force at `base.index`, if `configurationIndex` is above that. It becomes part of snapshots of
-   * the base. Without it the core asks for a snapshot (see `Output.snapshotWanted`) until its log is compacted further.
+   * The configuration in force at the log's base, if a newer one has taken effect. The core needs it to describe a
+   * snapshot of the base. Otherwise it asks the caller for a snapshot (`Output.snapshotWanted`), until the base reaches
+   * an index whose configuration it knows.
    */
   readonly baseConfiguration?: Configuration
   /** The index at which `baseConfiguration` took effect. Default: `base.index`. */

@@ -63,8 +63,8 @@ export type Input<P = unknown> =
   /** The leader steps down, because it lacks entries that it cannot get. Another replica may have them. */
   | { readonly type: 'stepDown' }
   /**
-   * The newest snapshot that can be sent to peers, used until there is a newer one. Without one the core creates the
-   * metadata of a snapshot of the log's base, and the caller finds the state by its index.
+   * Offers the Raft core the newest snapshot for sending to peers. Until one is offered, the core sends snapshot
+   * metadata for the log's base, and the caller supplies the state at that index.
    */
   | { readonly type: 'snapshotAvailable'; readonly snapshot: SnapshotMeta<P> }
   /**

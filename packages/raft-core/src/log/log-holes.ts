@@ -56,7 +56,7 @@ export class LogHoles {
     return this.#unread.some(({ first }) => first <= index)
   }
 
-  /** Records that the newest configuration at or below `index` is known from elsewhere. */
+  /** Records that holes up to `index` no longer hide a configuration, because a restored state has supplied it. */
   configurationKnownAt(index: LogIndex): void {
     if (this.#unread.length > 0) this.#unread = this.#unread.flatMap(range => without(range, 0, index))
   }

@@ -25,8 +25,8 @@ export class ConfigurationHistory {
   constructor(initial: InitialState<unknown>) {
     const { base, baseConfiguration, baseConfigurationIndex, configuration, configurationIndex, applied } = initial
     if (baseConfiguration !== undefined && configurationIndex > base.index) {
-      // If nothing above the base is applied yet, every later configuration change will be recorded when it is applied.
-      // Otherwise the base's configuration is known to hold only at the base.
+      // The configuration history learns of changes as they are applied. If entries above the base were applied before
+      // this start, it may have missed some, so the base's configuration is certain only at the base.
       const until = applied <= base.index ? Number.POSITIVE_INFINITY : base.index
       this.record({ index: baseConfigurationIndex ?? base.index, configuration: baseConfiguration }, until)
     }

@@ -9,7 +9,7 @@ export interface PayloadCopies {
   sealed: number
   /** Bytes that grpc-js copies on a follower to reassemble socket chunks. */
   received: number
-  /** Bytes that a follower copies out of a message, so that frames do not keep its buffer alive. */
+  /** Counts the bytes that a follower copies out of messages, so that frames do not keep their buffers alive. */
   owned: number
 }
 

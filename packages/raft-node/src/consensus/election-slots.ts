@@ -19,7 +19,7 @@ const SLOTS_MIN = 32
 export interface ElectionSlot {
   /**
    * The node whose granted pre-vote triggered this election. Elections triggered by one node may use at most half of
-   * the slots.
+   * the limit on concurrent elections.
    */
   readonly voterNode: number
   /** Called once when the limit on concurrent elections lets a queued election start; never from within `acquire`. */

@@ -193,7 +193,8 @@ export class LogTail {
       const joins = chainOf(first.bytes, this.#chains[at]!) === first.header.chain
       return joins ? undefined : `chain does not join this log at ${previousIndex}`
     }
-    // The append starts in the committed prefix, so compare it with the oldest entry tracked here.
+    // The AppendEntries request starts in the committed prefix, whose checksums are not in memory. Check for divergence
+    // at the oldest entry whose checksum is.
     const atFloor = entries[this.#floor - previousIndex - 1]?.payload
     if (atFloor === undefined || !isSealed(atFloor)) return undefined
     const { term, chain } = atFloor.header

@@ -37,8 +37,8 @@ export interface MachineSnapshots {
   /**
    * Replaces the state with a snapshot's content. On resolution the state must be durable, or recoverable from the
    * store's newest snapshot at the next start. Only `leadership` may be called meanwhile; afterwards `apply` continues
-   * after the returned position. For kind `base`, a new Raft group's snapshot (at `BIRTH_INDEX`) has empty content,
-   * which stands for an empty log. A throw halts the replica.
+   * after the returned position. A state machine that takes its snapshots at the log's base must accept empty content,
+   * which is the initial state of a new Raft group. A throw halts the replica.
    *
    * @param snapshot the log's future base; owned by the node
    */

@@ -153,7 +153,7 @@ export class GroupBootstrap {
       for (const { node, presence } of asked) {
         if (presence !== undefined) checkOther(group, node, presence, checksum, states)
       }
-      // A node has opened the Raft group, so all its replicas were created.
+      // A node opens a Raft group only after all its replicas were created, so the bootstrap is complete.
       if (asked.some(({ presence }) => presence?.state === 'live')) return
       const missing = asked.filter(({ presence }) => !states.includes(presence?.state ?? 'absent'))
       if (missing.length === 0) return
@@ -220,7 +220,7 @@ function checkOther(
     const advice = 'a node that lost its disk, or comes later, joins it under a new replica id'
     throw exists(group, node, `node ${node} has it already: ${advice}. Nothing was changed`)
   }
-  // A Raft group that has trimmed its log no longer has its initial record.
+  // A replica that has trimmed its log can no longer report the checksum of its bootstrap parameters.
   const unknown = state === 'absent' || (state === 'live' && other === 0)
   if (!unknown && other !== checksum) {
     throw differs(

@@ -42,8 +42,8 @@ export class LoopHealth {
 
   #handleStall(stallMs: number): void {
     const { report } = this.#services
-    // Checkpoints on a slow disk block the process, and other nodes may be just as slow, so leave the decision to
-    // disk-health.ts.
+    // A slow disk stalls the event loop during checkpoints, and other nodes may be just as slow. Let disk-health.ts
+    // decide whether to transfer leaderships.
     if (this.#services.disks.isSlowHere) {
       report({ level: 'warn', message: `the event loop stalled for ${Math.round(stallMs)} ms, with a slow disk` })
       return

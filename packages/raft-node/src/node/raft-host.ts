@@ -43,8 +43,8 @@ const QUIET_ELECTION_TICKS_MIN = 8
 /** When a node is silent for this fraction of an election timeout, the quiescent Raft groups shared with it wake. */
 const QUIET_SILENCE_SHARE = 0.4
 /**
- * Maximum ticks per batch when many Raft groups are active. A batch is also limited to a third of an election timeout,
- * so that two heartbeats may be lost.
+ * Maximum Raft ticks that are coalesced when many Raft groups are active. They span at most a third of an election
+ * timeout, so that two heartbeats may be lost.
  */
 const TICKS_PER_BATCH_MAX = 3
 

@@ -18,8 +18,8 @@ export interface FrameRequest {
 }
 
 /**
- * The end of a frame request that asks for the first committed entries which the peer can read, up to `index`. Term 0
- * matches no entry, so every version of the peer sends only entries that it has committed.
+ * Builds the upper bound of a repair request for any committed entries up to `index`. A peer sends uncommitted entries
+ * only if the bound's term matches its log, which term 0 never does.
  */
 export function committedUpTo(index: LogIndex): FrameRequest['last'] {
   return { index, term: 0, chain: 0 }

@@ -101,8 +101,8 @@ export class GroupInbox {
   }
 
   /**
-   * Reserves inbound credit for an append. Returns false without enough credit or disk space; control entries need no
-   * disk space check, since they may free space.
+   * Reserves inbound credit for an AppendEntries request. Returns false without enough credit or disk space. Entries
+   * without user data need no disk space check, since they may free space.
    */
   #reserveCapacity(append: AppendRequest<Frame>): boolean {
     const { credit, services } = this.#replica

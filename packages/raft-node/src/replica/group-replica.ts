@@ -308,8 +308,8 @@ export class GroupReplica {
       if (batch.frames.length > 0) this.#applied(batch.frames, batch.results)
       const { entries, responses } = batch.task
       for (const entry of entries) bytes += entry.size
-      // Check the term of skipped entries too: a state restored from a peer may cover this leader's first entry, which
-      // it must pass to accept proposals.
+      // A leader accepts proposals once an entry of its term is applied. Count entries that a state restored from a
+      // peer already covers too, or it might never start.
       if (this.leadership.appliedTerm(entries.at(-1)?.term ?? 0, this.stepper.nextOffset)) this.#announceLeader()
       this.stepper.deliver(responses)
       if (this.stepper.hasOutput || this.applier.hasWork) this.requestTurn()

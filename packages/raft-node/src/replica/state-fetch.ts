@@ -14,12 +14,12 @@ import { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts'
 import type { GroupReplica } from './group-replica.ts'
 import type { StateRecovery } from './state-recovery.ts'
 
-/** Backoff range between attempts to fetch a state, each of which tries all peers. */
+/** Backoff range between attempts to copy a peer's state machine state. Each attempt tries all peers. */
 const RETRY_MS_MIN = 200
 const RETRY_MS_MAX = 30_000
 /**
- * A shorter maximum backoff during an apply failure, because the error that clients get depends on the peers'
- * responses.
+ * Maximum backoff between requests for a peer's state while an entry fails to apply. It is short because the responses
+ * show whether all replicas have halted, which decides the error for clients.
  */
 const HALTED_RETRY_MS_MAX = 1_000
 /** A state transfer without progress for this long is abandoned for the next peer. */
@@ -94,7 +94,9 @@ export class StateFetch {
     if (this.#running && this.#replica.peers.some(peer => peer.node === node)) this.#retryNow?.()
   }
 
-  /** Handles a peer's state-only snapshot offer. */
+  /**
+   * Handles a peer's offer of a snapshot that replaces only the state machine's state, and leaves the log unchanged.
+   */
   offered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot {
     const refused = this.#refusal(offer.info)
     const answered = (given: SnapshotAnswer): void => {

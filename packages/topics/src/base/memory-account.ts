@@ -129,7 +129,10 @@ export class MemoryAccount {
     return this.level !== 'free' && this.exceedsShare(kind)
   }
 
-  /** Whether this kind of state exceeds its share, even if the account is not full. Used for evictable data. */
+  /**
+   * Whether this kind of replica state exceeds its share of the node's memory limit, even if the node is below that
+   * limit. Used for evictable data.
+   */
   exceedsShare(kind: string): boolean {
     return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
@@ -139,7 +142,10 @@ export class MemoryAccount {
     return this.level !== 'free' && !this.isOverShare(kind)
   }
 
-  /** The error for something that this node has no memory for. It names the limit, the largest kind, and the remedy. */
+  /**
+   * The error for something that this node has no memory for. It names the limit, the kind of state that uses the most
+   * memory, and the remedy.
+   */
   refusal(what: string, code: MemoryRequest['code'] = 'THROTTLED'): MillraceError {
     const [largest] = [...this.#byKind].sort(([, a], [, b]) => b - a)
     const kind = largest?.[0] ?? ''
@@ -164,9 +170,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Whether the request may use memory beyond the limit and its reserve. Followers store the same state but report no
-   * byte counts, so local usage serves as an estimate of theirs. If only a follower is full, that estimate is too low,
-   * and the request is refused.
+   * Whether a request that is entitled to exceed the node's state memory limit may do so now. The excess is bounded by
+   * local usage, because followers report no byte counts. So the request is refused if only a follower is full.
    */
   #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
     const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)

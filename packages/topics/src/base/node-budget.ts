@@ -18,7 +18,7 @@ export class NodeBudget {
   }
 
   /**
-   * Reserves `rows` units of the node-wide budget.
+   * Counts `rows` more items against a node-wide limit, such as that on scheduled records.
    * @returns false if that would exceed the limit
    */
   take(rows: number): boolean {

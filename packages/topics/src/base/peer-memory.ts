@@ -31,7 +31,7 @@ export class PeerMemory {
     this.#ask = ask
   }
 
-  /** The memory level that the node last reported; `free` before its first response. */
+  /** The memory pressure that the peer last reported; `free` before its first response. */
   levelOf(node: number): MemoryLevel {
     let peer = this.#peers.get(node)
     if (peer === undefined) {

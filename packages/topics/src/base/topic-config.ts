@@ -38,7 +38,7 @@ export interface TopicConfig {
   readonly keys?: boolean
   /** With `compact`, `retentionMs` and `retentionBytes` are ignored (see `retentionLimits`). Defaults to `delete`. */
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
-  /** Compaction removes a record when its key has a newer one. Defaults to `all`. */
+  /** Enables compaction, which removes a record when its key has a newer one. By default, all records are kept. */
   readonly keep?: 'latest'
   /** How long compaction keeps a tombstone. Defaults to one day. */
   readonly tombstoneRetentionMs?: number

@@ -32,7 +32,7 @@ export const TOPIC_LIMITS = {
   /** Identities per cluster. Replicated. */
   identitiesMax: 10_000,
   grantsPerIdentityMax: 1_000,
-  /** Accounts of OpenID providers that are revoked at the same time. Replicated. */
+  /** Maximum number of revoked OpenID accounts. Replicated. */
   revokedAccountsMax: 10_000,
   /** Nodes the catalogue knows. Replicated. */
   nodesMax: 1_024,

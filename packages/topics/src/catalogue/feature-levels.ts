@@ -71,7 +71,10 @@ export class FeatureLevels {
     return !this.#isHeld(nodes) && nodes.every(node => isKnown(node) || (this.#isNew && node.known === 0))
   }
 
-  /** A cluster starts at feature level 1. A new cluster ignores configurations that pin the level. */
+  /**
+   * Whether the cluster is still at feature level 1 and never had a topic. It then has no data to keep readable for a
+   * downgrade, and ignores settings that pin the level.
+   */
   get #isNew(): boolean {
     return this.#options.currentLevel() === 1 && this.#options.isEmpty()
   }

@@ -28,8 +28,8 @@ export class WantedReplicas {
   /** The replicas that belong on this node, by Raft group. */
   readonly plans: ReadonlyMap<number, ReplicaPlan>
   /**
-   * The next Raft group id that the catalogue will assign. 0 until this data folder has joined the cluster, since the
-   * node's replicas belong to its previous folder until then.
+   * The next Raft group id that the catalogue will assign. 0 while a replacement data folder has not joined the
+   * cluster, because no Raft group is placed in that folder yet.
    */
   readonly nextGroup: number
   readonly #state: CatalogueState

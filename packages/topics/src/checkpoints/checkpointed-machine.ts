@@ -58,8 +58,8 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#name = name
     this.#stateStore = stateStore
     this.#applied = stored?.applied ?? { index: 0, term: 0 }
-    // A joining replica's log is empty, with base 0. Still start applying after `BIRTH_INDEX`, where every new Raft
-    // group's log begins: the group's initial snapshot has no state to restore that would set this index.
+    // Every Raft group's log begins after `BIRTH_INDEX`, so never expect an earlier entry. A joining replica has base 0
+    // until it receives the group's initial snapshot, which has no state that would set the applied index.
     this.#nextIndex = (stored?.applied.index ?? Math.max(base.index, BIRTH_INDEX)) + 1
     this.#checkpoints = new CheckpointWriter(stateStore, group, stored?.applied, full => this.#collect(full))
     if (snapshotStore !== undefined) {

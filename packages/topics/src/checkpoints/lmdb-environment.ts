@@ -79,7 +79,8 @@ export class LmdbEnvironment {
       this.#removeCopy()
       const copy = openValues(join(folder, COPY_FOLDER))
       await copyEntries(this.values, copy).finally(() => copy.close())
-      // Without asynchronous reads and writes, the library closes before it returns.
+      // The data file can be replaced right after this call: LMDB closes it synchronously if no asynchronous read or
+      // write is pending.
       const closed = this.values.close()
       this.#values = undefined
       renameSync(join(folder, COPY_FOLDER, DATA_FILE), join(folder, DATA_FILE))

@@ -21,8 +21,9 @@ const SHARED_MEMORY = '/dev/shm'
 const LOCK_FILE_BYTES = 16_384
 
 /**
- * @param open opens the LMDB environment at the given path. It gets `folder` itself on systems without usable shared
- * memory
+ * Opens LMDB through a temporary folder in shared memory, which holds its lock file. Without usable shared memory,
+ * opens `folder` directly.
+ * @param open opens the LMDB environment at the given path
  * @returns what `open` returns
  */
 export function openWithLockInMemory<T>(folder: string, open: (path: string) => T): T {

@@ -145,8 +145,8 @@ class LmdbStateStore implements StateStore {
   }
 
   /**
-   * Commits all checkpoint writes or none.
-   * @returns false if several failed together; their callers have no response yet
+   * Commits checkpoint writes in one LMDB transaction.
+   * @returns false if a transaction of several writes failed; they stay pending, so that each can be retried alone
    */
   #commit(changes: readonly Change[]): boolean {
     try {

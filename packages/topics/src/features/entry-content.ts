@@ -6,7 +6,10 @@ import { type FrameBody, FrameKind } from '@millrace/record'
 import { hasErasureMark } from '../partition/frame-marks.ts'
 import { onlyEndsStreams } from './streams/control-records.ts'
 
-/** The class of each frame kind except commands. The type forces an entry for every new kind. */
+/**
+ * Classifies each frame kind, except commands, for admission on a full disk. The type forces an entry for every new
+ * kind.
+ */
 const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, EntryContent>> = {
   [FrameKind.noop]: 'control',
   [FrameKind.configuration]: 'control',
@@ -53,8 +56,8 @@ export function contentOf(entry: FrameBody): EntryContent {
   const { kind, payload } = entry
   // Accept an erasure even on a full disk: it has a deadline, and frees space.
   if (hasErasureMark(entry)) return 'control'
-  // Even on a full disk, readers must learn that a stream's writer died, and a stop request must reach a live writer. A
-  // stream has at most two such records.
+  // Accept records that close or delete a stream even on a full disk, so that its readers and writer learn of the end.
+  // A stream has at most two of them.
   if (kind === FrameKind.records && onlyEndsStreams(payload)) return 'control'
   if (kind !== FrameKind.command) return KINDS[kind]
   const command = commandIn(payload)

@@ -17,8 +17,8 @@ export function logCopiesOf(
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
-  // Outbox item numbers reveal when the newest item was logged. No such time is known for the last records of flows, so
-  // while there are flows, assume that any entry may hold one.
+  // Find the time up to which log entries may hold copies of records. An outbox item's number encodes when it was
+  // logged. The last records of flows have no such time, so any entry may hold one while there are flows.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
   let endedBefore = doneBefore

@@ -1,4 +1,7 @@
-/** The memory that the features of one replica keep, by kind. The node's account sums each kind over all replicas. */
+/**
+ * The memory that the features of one replica keep, by kind. The node sums each kind over all replicas, to enforce its
+ * memory limit.
+ */
 import { MEMORY_SIZES } from '../base/memory-sizes.ts'
 import type { HostedReplica } from './hosted-replica.ts'
 

@@ -19,7 +19,10 @@ export class PageOwners {
     this.#owners = new Uint8Array(filePages)
   }
 
-  /** @returns why these LMDB pages cannot belong to the owner `name`; undefined if they can */
+  /**
+   * Marks LMDB pages as used by the structure `name`.
+   * @returns a description of the fault if they are out of range or already used
+   */
   claim(first: bigint, count: bigint, name: string): string | undefined {
     const end = first + count
     if (count < 1n || first < META_PAGES || end > this.#lastPage + 1n)

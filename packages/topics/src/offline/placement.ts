@@ -1,4 +1,7 @@
-/** Places the replicas of groups that start again on other nodes, in the same way as for new topics. */
+/**
+ * Places the replicas of restored or recovered partitions on the new cluster's nodes, in the same way as for new
+ * topics.
+ */
 import type { ReplicaPlace } from '@millrace/raft-node'
 import type { TopicInfo } from '../base/topic-config.ts'
 import { placeReplicas, replicaIds } from '../catalogue/replica-placement.ts'

@@ -1,9 +1,9 @@
 /**
- * The next step from a group's configuration to the members that the catalogue desires. Pure.
+ * The next step from a Raft group's configuration to the members that the catalogue desires. Pure.
  *
  * Every step follows from the configuration alone, so a new leader continues where the last one stopped. A voter is not
- * removed while its replacement catches up. Desired members that are older than the configuration are ignored; they are
- * recognised by a replica id that was assigned later.
+ * removed while its replacement catches up. A stale list of desired members is ignored: the configuration then has a
+ * replica id that the local catalogue has not assigned yet.
  */
 import type { GroupConfiguration, MemberChange } from '@millrace/raft-node'
 import type { DesiredMembers } from '../catalogue/desired-members.ts'
@@ -18,7 +18,7 @@ export type NextChange =
   | { readonly type: 'wait' }
   /** The group has its desired members. */
   | { readonly type: 'settled' }
-  /** The desired members cannot be reached. */
+  /** No membership change leads to the desired members. */
   | { readonly type: 'stuck'; readonly reason: string }
 
 export interface GroupSituation {

@@ -11,8 +11,8 @@ import type { SegmentExtent } from '@millrace/log-store'
 import type { TopicConfig } from '../base/topic-config.ts'
 
 /**
- * Inputs for size-based retention of a log whose commands hold copies of records: results, records of `appendAll`, or
- * last records of flows.
+ * Inputs for size-based retention of a log that also holds copies of records bound for other partitions: results,
+ * records of `appendAll`, or last records of flows.
  */
 export interface LogCopies {
   /** Upper bound on the timestamps of the log entries that hold outbox items or last records of flows. */

@@ -107,7 +107,7 @@ export class RecordAges {
     if (isDue) await this.#save()
   }
 
-  /** Saves the observed time at shutdown, so that the time until now counts towards the age of records. */
+  /** Saves the time at shutdown, so that retention counts the period since the last save towards the age of records. */
   async close(): Promise<void> {
     if (this.#time !== undefined) await this.#save()
   }
@@ -148,7 +148,7 @@ export class RecordAges {
     }
   }
 
-  /** One write at a time: the node may stop while a pass of retention is saving. */
+  /** Serialises writes of the file with record ages, since shutdown and a pass of retention may both save it. */
   #save(): Promise<void> {
     this.#saving = this.#saving.then(() => this.#write())
     return this.#saving

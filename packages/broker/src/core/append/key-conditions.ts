@@ -12,9 +12,9 @@ import type { KeyCondition } from '@millrace/topics'
 export const NO_RECORD = -1
 
 /**
- * Extracts a request's key conditions, if any. A key expectation becomes a condition on the first record.
+ * Extracts a request's key conditions, if any. A key condition in the `expect` field applies to the first record.
  *
- * @throws MillraceError INVALID_ARGUMENT if the request has both
+ * @throws MillraceError INVALID_ARGUMENT if both `expect` and `key_conditions` have one
  */
 export function conditionsOf(
   wire: readonly WireCondition[] | undefined,

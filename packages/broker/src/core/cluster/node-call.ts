@@ -121,7 +121,7 @@ interface ReadPartitions<M extends DescMethodUnary> {
 export interface ScatterGatherMethod<M extends DescMethodUnary> {
   /** Builds this node's part of the response. */
   readonly handle: (context: BrokerContext, request: RequestOf<M>, call: HandledCall) => Promise<AnswerOf<M>>
-  /** Selects the nodes to query for the parts that the local response lacks. */
+  /** Selects the other nodes to query in a scatter-gather RPC, given this node's own partial response. */
   readonly others: (context: BrokerContext, own: AnswerOf<M>, request: RequestOf<M>) => readonly number[]
   /** Merges the responses. Nodes that failed or timed out are omitted. */
   readonly join: (

@@ -1,7 +1,7 @@
 /**
  * Tracks which replicas have not yet caught up with their leaders since the node started. A rolling restart must wait
- * for them. A replica without progress is eventually abandoned, because its partition may have lost its quorum while
- * the node can serve all others. A replica of a halted partition is abandoned immediately.
+ * for them. Readiness eventually ignores a replica without progress, because its partition may have lost its quorum
+ * while the node can serve all others. It ignores a replica of a halted partition immediately.
  */
 import type { Topics } from '@millrace/topics'
 

@@ -40,8 +40,8 @@ export function checkTimeline(topic: TopicInfo, partition: number, from: StartPo
   const starts = timelinesOf(topic, partition)
   const end = timelineEnd(starts, timeline)
   if (offset <= end) return
-  // Find the offset at which the reader should resume. If its timeline is unknown here, assume that it came from
-  // another restore of the same backup.
+  // The reader should resume where its timeline diverges from this log. An unknown timeline is assumed to come from
+  // another restore of the same backup, and so to diverge where the first timeline ends.
   const restoredEnd = Math.max(end, Math.min(timelineEnd(starts, FIRST_TIMELINE), offset))
   const where = `${topic.name}/${partition}`
   throw new MillraceError(

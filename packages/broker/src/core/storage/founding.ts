@@ -52,9 +52,10 @@ const MAY_JOIN_TEXT = 'If its cluster exists already, this folder waits until it
 const DATA = ['log', 'state']
 
 /**
- * Determines the state of a data folder without changing it.
+ * Determines the bootstrap state of a data folder without changing it.
  *
- * @throws StartError for data without an identity, a damaged identity or intent, a folder that cannot be read
+ * @throws StartError if the folder is unreadable, has data but no identity file, or has a damaged identity file or list
+ * of founding nodes
  */
 export async function foundingOf(dataDir: string): Promise<Founding> {
   try {

@@ -7,8 +7,8 @@ export const NOTES = {
   /** The file in which retention tracks the age of records. Deleting it only makes records stay longer. */
   recordAges: 'record-ages.json',
   /**
-   * The file with the Raft group id up to which this node has created its initial replicas. If it is deleted, a new
-   * partition that was moved away before this node created its replica may stay leaderless.
+   * The file with the Raft group id up to which this node has created its initial replicas. Without it, the node may
+   * skip a new partition that was moved away meanwhile, which may then lack the quorum to elect its first leader.
    */
   noticedGroups: 'noticed-groups',
   /**

@@ -31,7 +31,7 @@ export class NodeConsole {
     this.newest = new RecordTimes(context.topics)
   }
 
-  /** Starts collecting history until the node stops. Idempotent. */
+  /** Starts sampling metrics and activity for the console, until the node stops. Idempotent. */
   watch(): void {
     const { settings, stopping } = this.#context
     if (this.#sampler !== undefined || !settings.console.enabled || stopping.aborted) return

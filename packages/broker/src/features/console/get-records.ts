@@ -1,4 +1,4 @@
-/** Fetches individual records from their partitions' leaders. The client port requests them one at a time. */
+/** Fetches individual records from their partitions' leaders, for the console. */
 import type { ConsoleService } from '@millrace/proto'
 import { FrameRecords } from '@millrace/record'
 import type { Partition } from '@millrace/topics'

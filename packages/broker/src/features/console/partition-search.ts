@@ -36,8 +36,8 @@ export const FOUND_BYTES_MAX = 2_097_152
 /** Estimated overhead of each found record and each of its headers. */
 const OVERHEAD_BYTES = 256
 /**
- * Concurrency and time budget for looking up the append time that a search has reached in each offset range. Ranges not
- * looked up in time count as not started.
+ * A record search first looks up the timestamp at which it resumes in each offset range. These constants limit the
+ * concurrency and duration of those lookups. A range whose lookup is late counts as the newest.
  */
 const CONCURRENT_RANGES = 8
 const RANGES_MS = 1_500

@@ -86,8 +86,8 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
 }
 
 /**
- * Minimum age of an erasure whose tombstone has expired, used to estimate the erasure's time. The tombstone retention
- * may have been raised since and would overstate the age, hence the cap at `eraseWithinMs`.
+ * Estimates the minimum age of an erasure whose tombstone has expired. The tombstone retention may have been raised
+ * since, so the estimate is capped at the topic's purge deadline.
  */
 function forgottenAfterMs({
   tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback,

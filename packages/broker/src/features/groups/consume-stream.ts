@@ -153,8 +153,8 @@ const UNSENT_MAX = 131_072
 /** Maximum events per response, which is encoded synchronously. */
 const EVENTS_MAX = 4_096
 /**
- * How long a member's stream, with all its partitions, waits for the commit that settles handed-out records which no
- * longer exist. After that, the member must rejoin the affected partition.
+ * A record may be compacted away after its hand-out, and must then be settled before the rest is sent. A member's whole
+ * RPC stream waits at most this long for that commit; after that, the member must rejoin the partition.
  */
 const WITHHELD_WAIT_MS = 1_000
 /** A response is flushed once its handed-out records reach this size. */

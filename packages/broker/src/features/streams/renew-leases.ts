@@ -13,8 +13,8 @@ import { leadership } from './stream-service.ts'
 const ANSWER_MS = 500
 
 /**
- * @throws MillraceError the errors of `Streams.find`; if no partition confirms, a partition's error or NO_LEADER, so
- * that the client tries another node
+ * @throws MillraceError the errors of `Streams.find`; if no partition has answered the lease renewal, a partition's
+ * error or NO_LEADER, so that the client tries another node
  */
 export const renewLeases: Handler<typeof StreamService.method.renewLeases> = async (context, request, { access }) => {
   const { partitions } = request

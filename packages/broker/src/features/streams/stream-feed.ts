@@ -41,8 +41,8 @@ const BATCH_BYTES_MAX = 262_144
 /** Interval of the read barriers that check whether the local replica keeps up. */
 const CHECK_MS = 1_000
 /**
- * Consecutive health checks after which the shared partition read switches between the local replica and the leader.
- * The replica may be cut off, lagging or out of disk space.
+ * Live stream readers share one read of their partition. It switches between the local replica and the leader after
+ * this many consecutive health checks favour the other source.
  */
 const CONTRARY_CHECKS_MAX = 3
 

@@ -8,8 +8,8 @@ import type { CatalogueContents } from '@millrace/topics/offline'
 export type Receivers = ReadonlyMap<number, readonly number[]>
 
 /**
- * Sorts topics by dependency. Without known dependencies, and in cycles, topics with consumer groups come first, since
- * only they have jobs.
+ * Orders topics for a backup, each before the topics that it sends records to. Where that is unknown or cyclic, topics
+ * with consumer groups come first, since only their jobs can produce results.
  *
  * @returns the ids of all topics
  */

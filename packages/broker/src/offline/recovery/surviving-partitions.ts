@@ -33,7 +33,10 @@ export interface SurvivingPartitions {
   readonly mismatches: readonly ResultMismatch[]
   /** Stream forks that inherit records which the surviving node lacks. */
   readonly lostForks: readonly LostFork[]
-  /** Raft groups that are not reconciled, because damaged or inapplicable entries make their state unknown. */
+  /**
+   * Raft groups that disaster recovery cannot make consistent with the other partitions, because damaged or
+   * inapplicable entries make their state unknown.
+   */
   readonly unreconciled: readonly number[]
   /** Adds the entries that make one recovered Raft group consistent with the other partitions. */
   reconcile(group: number, entries: LogContinuation): void

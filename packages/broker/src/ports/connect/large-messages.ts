@@ -78,7 +78,10 @@ export class LargeMessages {
     return { ...call, body: replaceWhole(body, bytesMax, replace) }
   }
 
-  /** Decodes the real request if connect-es delivered a placeholder; otherwise returns the message. */
+  /**
+   * Returns an RPC's request. A large one bypasses connect-es, which delivers a placeholder instead, and is decoded
+   * here.
+   */
   request(message: Message): Message | Promise<Message> {
     const bytes = this.#requests.shift()
     if (bytes === undefined) return message
@@ -150,12 +153,15 @@ export class LargeMessages {
   }
 }
 
-/** Context key of the call's `LargeMessages`, which is set for every call. */
+/** Context key of the codec for large RPC messages, which every call has. */
 export const LARGE_MESSAGES: ContextKey<LargeMessages | undefined> = createContextKey<LargeMessages | undefined>(
   undefined,
 )
 
-/** Swaps placeholders for real messages, so that later interceptors and handlers never see placeholders. */
+/**
+ * Large RPC messages bypass the codec of connect-es, which sees placeholders instead. This interceptor swaps the two,
+ * so that later interceptors and handlers see only real messages.
+ */
 export const realMessages: Interceptor = next => async request => {
   const large = request.contextValues.get(LARGE_MESSAGES)!
   const response = await next(

@@ -72,8 +72,8 @@ export class KafkaConnection {
   #unauthenticatedRequests = 0
   #hasAppended = false
   /**
-   * Whether a non-pipelined request has arrived since the last Produce. If such a request finds the token expired, the
-   * connection closes and later responses are lost.
+   * Whether the response to the next Kafka Produce may be lost: a non-pipelined request precedes it, and closes the
+   * connection if it finds the token expired.
    */
   #mayLoseAnswers = false
   /** When the node finished sending and began waiting for the client to close its side. */

@@ -1,6 +1,6 @@
 /**
- * Metrics of the replicas on this node. Each scrape samples every replica only once, which is slow with thousands of
- * them.
+ * Metrics of the replicas on this node. Sampling thousands of replicas is slow, so all gauges of a scrape share one
+ * sample.
  */
 import type { GroupStatus } from '@millrace/raft-node'
 import type { Registry } from '@prometheus-io/client'

@@ -65,7 +65,8 @@ export class PortEntrance {
     const { isKnown } = access
     if (isKnown) this.#markKnown(request)
     if (isKnown && isKept) return true
-    // The body is lost, so reject the call even if its token becomes valid before the handler checks it.
+    // The request body is discarded, so the call must fail even if the node recognises its token by the time that the
+    // handler runs.
     access.refuse(new MillraceError('THROTTLED', 'this node has only just learned who the caller is: try again'))
     this.dismiss(request, response)
     return false

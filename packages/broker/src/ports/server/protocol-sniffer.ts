@@ -14,7 +14,8 @@ const HANDSHAKE = 0x16
 export type Protocol = 'tls' | 'http1' | 'http2'
 
 /**
- * Reads enough bytes to decide, and puts them back. The socket is paused when `done` is called.
+ * Detects TLS, HTTP/1 or HTTP/2 from a connection's first bytes, and puts them back. The socket is paused when `done`
+ * is called.
  *
  * @param done not called if the connection ends, fails or sends nothing for `timeoutMs`; the socket is destroyed then
  */

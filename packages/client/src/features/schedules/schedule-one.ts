@@ -27,7 +27,8 @@ export async function scheduleOne<T, K>(
     }
   }
   if (turn === undefined) return await send()
-  // Chain directly on the earlier calls, not via the signal, so that calls keep their order and `flush` sees them.
+  // Send as soon as the earlier schedule calls allow it. Awaiting the abortable wrapper first would add a delay, in
+  // which later calls or `flush` could overtake this one.
   const stored = turn.then(send)
   // If the signal fires first, the caller already has its error, and `send` rejects the record.
   stored.catch(() => {})

@@ -6,9 +6,10 @@
  * recognised as a duplicate, and an abandoned call that arrives late is fenced by any later call. No call depends on
  * the outcome of the previous one, so no state is kept between calls and a rejection leaves no sequence gap.
  *
- * No holes: when an append or creation fails, the appends queued behind it fail too. There are three exceptions. A
- * handle whose stream is deleted, or about to be, does not fail the writers of a new stream. A failed creation does not
- * fail other handles that are already bound. A leased writer does not fail another handle that closes its stream.
+ * No missing data: when an append or creation fails, the changes queued behind it fail too, except:
+ * - writes to a new stream of the same name, if the failed handle's stream is deleted or about to be;
+ * - writes of other handles that already know their stream's id, if a creation failed;
+ * - another handle's close, if a writer with a stream lease failed.
  */
 
 import { MillraceError } from '@millrace/record'

@@ -1,10 +1,13 @@
 /** Sizes and intervals of compaction. Only simulations and tests change them. */
 export const COMPACTION_LIMITS = {
-  /** A sparse frame ends at this size before compression. A look-up reads one frame. */
+  /** Maximum uncompressed size of a sparse frame. A key lookup reads one frame. */
   frameBytes: 32_768,
   /** A kept file ends at this size. A fold holds one file in memory. */
   fileBytes: 16_777_216,
-  /** The offsets that one sparse frame covers. Kafka's batches and key tables store differences in 32 bits. */
+  /**
+   * Maximum number of offsets that one sparse frame covers. Kafka batches and the key index store offset deltas in 32
+   * bits.
+   */
   frameOffsets: 1_073_741_824,
   /** The memory for the keys of one pass of a fold. */
   keyMapBytes: 67_108_864,

@@ -67,7 +67,8 @@ export class ConditionBases {
   }
 
   /**
-   * Checks whether each key condition's offset is meaningful in this partition, and stores the result in the condition.
+   * Checks whether each key condition's offset refers to this log, rather than to another partition or to a record lost
+   * in a restore. Stores the result in the condition.
    * @throws MillraceError, never with an unknown outcome
    */
   async examine(conditions: readonly BasedCondition[]): Promise<void> {

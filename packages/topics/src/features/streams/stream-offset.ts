@@ -1,11 +1,11 @@
 /**
- * Offsets as the Durable Streams protocol has them: `GGGGIIIIIIIIIIII_OOOOOOOOOOOOOOOO` is the generation, the id of the stream,
- * and the offset of a record in its partition. A fork has a higher generation than all that it inherits, so the offsets of one
- * stream sort as texts. The id tells them from those of every other stream. The offset of a record that was appended after a
- * restore also ends with `_` and its timeline.
+ * Offsets of the Durable Streams protocol. `GGGGIIIIIIIIIIII_OOOOOOOOOOOOOOOO` consists of a fork counter (the
+ * generation), the stream id, and the offset of a record in its partition. A fork has a higher generation than all that
+ * it inherits, so the offsets of one stream sort as texts. The id distinguishes them from those of other streams. The
+ * offset of a record that was appended after a restore also ends with `_` and its timeline.
  *
- * Offsets with an id of 13 digits always have that third part. The protocol's Yjs server adds 1 to an offset that has two parts,
- * which would skip a record.
+ * Newer streams have ids of 13 digits instead of 12, and their offsets always have that third part. The protocol's Yjs
+ * server adds 1 to an offset that has two parts, which would skip a record.
  */
 import { FIRST_TIMELINE, MillraceError } from '@millrace/record'
 

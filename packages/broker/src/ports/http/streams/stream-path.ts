@@ -39,8 +39,8 @@ export function parseStreamPath(path: string): StreamPath {
 export function sourceName(topic: string, source: string): string {
   // Strip the query, which may contain a token.
   const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
-  // Any path outside `/v1/streams/`, even the alias `/v1/stream/…`, is relative to the topic: clients whose base URL is
-  // a topic send that form.
+  // A fork's source path that does not begin with `/v1/streams/` is a stream name in the fork's topic, even if it
+  // begins with `/v1/stream/`. Clients whose base URL is a topic send that form.
   if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
   const found = parseStreamPath(path)
   if (found.topic === topic) return found.name

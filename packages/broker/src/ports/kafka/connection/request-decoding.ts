@@ -77,8 +77,8 @@ export async function decodeLong(api: Api, { message, budget }: Received, signal
 }
 
 /**
- * Raw request bytes to charge as decoded memory instead of receive memory. A long-waiting Fetch or JoinGroup that held
- * receive memory would block Produce requests.
+ * The raw bytes of a Kafka request to move from the memory budget for incoming requests to that for decoded ones.
+ * Otherwise a long-waiting Fetch or JoinGroup would keep Produce requests from being read.
  */
 function movedBytes(api: Api, { length }: Uint8Array): number {
   return api === APIS.produce || length > MOVED_BYTES_MAX ? 0 : length

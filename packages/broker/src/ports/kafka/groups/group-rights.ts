@@ -3,8 +3,8 @@
  * Access therefore requires permission for the topics that its members name and for those with committed offsets.
  *
  * Any consumer of a topic can create a group of any name there with the SDK. That must neither lock out a team using
- * the name for other topics, nor expose that team's group. So a topic with committed offsets is included in the
- * permission check only if a member may consume it or, without members, if the group was first created there.
+ * the name for other topics, nor expose that team's group. So the check ignores topics with committed offsets that no
+ * member may consume. For a group without members, it uses the topic in which the name was used first.
  */
 import { KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'

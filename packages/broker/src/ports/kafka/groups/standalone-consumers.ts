@@ -36,7 +36,8 @@ export class StandaloneConsumers {
   readonly #consumers = new Map<string, Map<AbortSignal, StandaloneConsumer>>()
 
   /**
-   * Tracks the committing connection, unless its memory budget is exhausted.
+   * Lists a Kafka connection that commits offsets without joining the group as one of its consumers, unless the
+   * caller's memory budget is exhausted.
    * @param kept the partitions whose offsets were stored
    */
   noteCommit(

@@ -84,9 +84,9 @@ async function sampledLeadMs(log: Log, timeMs: number, work: WorkMeter): Promise
       const records = new FrameRecords(frame)
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
       const aheadMs = largestLeadIn(records)
-      // The search must start early enough to cover producer clocks that ran ahead. A sample from D ms before the
-      // target time says little about distant parts of the log: ignore a skew below D/2, which is far from reaching the
-      // target, and cap it at 2D.
+      // A search by time must start early enough to cover producer clocks that ran ahead, so it samples earlier frames
+      // for clock skew. For a frame D ms before the target time, a skew below D/2 is too small to matter. A larger one
+      // is capped at 2D, since one frame says little about distant parts of the log.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
       await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }

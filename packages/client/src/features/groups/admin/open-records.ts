@@ -48,7 +48,10 @@ export interface FailedRecord {
 export interface RecordReport {
   /** Progress from 0 to 100, or undefined if the handler reported none. */
   readonly percent: number | undefined
-  /** The handler's note. Empty for callers that may neither read the topic nor consume it as this group. */
+  /**
+   * The text of the handler's progress report. Empty for callers that may neither read the topic nor consume it as this
+   * group.
+   */
   readonly note: string
   /** When the handler's progress report arrived, in milliseconds since 1970. */
   readonly time: number

@@ -62,7 +62,10 @@ export class NodeLink {
   granted = 0
   /** Whether the node has reported a backlog and no credit. */
   isWaiting = false
-  /** Whether the member has reacted to the node's last backlog report by withdrawing unused credit. */
+  /**
+   * Whether the member has withdrawn unused credit for redistribution since this node last reported that it has records
+   * but no credit.
+   */
   isWaitingChecked = false
   /**
    * When the node last exhausted its credit or got credit for a backlog, which suggests that more records are coming.

@@ -41,7 +41,10 @@ export class DiskKeptStore implements KeptStore {
     this.#dataFolder = dataFolder
   }
 
-  /** Finishes interrupted installs. The files of a group without a valid manifest stay untouched. */
+  /**
+   * Opens the store of kept files, and completes any interrupted switch to a new manifest. The files of a Raft group
+   * without a valid manifest stay untouched.
+   */
   static async open(disk: Disk, dataFolder: string, onProblem: (error: Error) => void): Promise<DiskKeptStore> {
     const store = new DiskKeptStore(disk, dataFolder)
     for (const group of await store.groups()) await store.#load(group, onProblem)
@@ -54,7 +57,7 @@ export class DiskKeptStore implements KeptStore {
   }
 
   /**
-   * Reads one manifest copy from disk.
+   * Reads one of the two copies of the kept files' manifest.
    * @returns undefined if it does not exist
    */
   async readManifest(group: number, name: string): Promise<Manifest | KeptDamage | undefined> {

@@ -133,8 +133,9 @@ export class LocalFoldEngine implements FoldEngine {
     const hasErased = isRemoved.includes(1)
     const isPlain = !index.hasStreams && !isErasure(frame.header)
     const isCompacted = isPlain && records.first < this.#latestBelow
-    // Leave a frame unchanged if an earlier fold could not decode it: this fold has not scanned the range that shows
-    // which of its records are obsolete. Later tombstones for its keys must stay too, or deleted values would reappear.
+    // Leave a frame unchanged if an earlier fold could not decode it. This fold has scanned only the log since then, so
+    // it cannot tell which of the frame's records are obsolete. Later tombstones for its keys must stay too, or deleted
+    // values would reappear.
     const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
     if (isCompacted) this.#markObsolete(records, index, isRemoved)
     const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)
@@ -212,8 +213,8 @@ export class LocalFoldEngine implements FoldEngine {
   #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
     if (key === null || this.#pinned.isFull) return false
-    // A tombstone must stay while an older record of its key survives uncompacted. Compare offsets, because `#pinned`
-    // may also hold newer records if the fold rewrites a range twice.
+    // A tombstone must stay while an older record of its key survives uncompacted. Compare offsets, because a fold that
+    // repeats a range has already noted newer survivors too.
     const pinnedAt = this.#pinned.get(key, 0, key.length)
     return pinnedAt < 0 || pinnedAt > offset
   }

@@ -21,7 +21,10 @@ export interface FoldIo {
   readonly mayHave: (file: KeptFile, key: Uint8Array) => Promise<boolean>
   /** False while the fold must not replace the old kept files. */
   readonly mayInstall: () => boolean
-  /** Installs an intermediate manifest, which frees old kept files. Later reads use its files. */
+  /**
+   * Switches to a new manifest in the middle of a fold, which frees the old kept files that are already rewritten.
+   * Later reads use its files.
+   */
   readonly install: (manifest: Manifest) => Promise<void>
   readonly onProgress: (phase: 'scanning' | 'rewriting', offset: number) => void
   /** Called after each slice of compaction work on this thread. Throws to abort the fold. */

@@ -45,8 +45,8 @@ export interface CompactorOptions {
 }
 
 /**
- * A fold may install intermediate manifests once the feature level allows this protobuf field. Older nodes do not know
- * `Manifest.successorsBelow`.
+ * A fold may switch manifests before it ends once the feature level allows this protobuf field. Older nodes would not
+ * know that such a manifest still depends on the log.
  */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500

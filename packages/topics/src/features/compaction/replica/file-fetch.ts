@@ -19,7 +19,7 @@ export interface FetchIo {
   /** The nodes to ask for kept files, in this order. */
   readonly nodes: readonly number[]
   readonly ask: (node: number, request: KeptRequest) => Promise<Uint8Array>
-  /** Deletes the leftovers of earlier transfers, except the `wanted` files. */
+  /** Deletes the leftovers of earlier downloads of kept files, except the `wanted` files. */
   readonly prune: (wanted: readonly KeptFile[]) => Promise<void>
   readonly hasIntact: (file: KeptFile) => Promise<boolean>
   readonly write: (file: KeptFile, chunks: AsyncIterable<Uint8Array>) => Promise<void>

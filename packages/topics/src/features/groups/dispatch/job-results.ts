@@ -148,7 +148,7 @@ export class QueuedResults {
   outcomeOf({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): 'settled' | 'taken' | 'inDoubt' {
     const hasCounted = this.#outbox.hasCounted(fence, offset)
     if (hasCounted === true) return 'settled'
-    // An acknowledged job stays settled, unless a seek or lost entries have started a new epoch.
+    // An acknowledged job stays settled, unless a seek or lost entries have reset the consumer group's state.
     const mayHaveCounted = this.#state.isSettled(offset) || this.#state.epoch > FIRST_EPOCH
     return hasCounted === undefined && mayHaveCounted ? 'inDoubt' : 'taken'
   }

@@ -72,7 +72,10 @@ export class KeyQueues {
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
 
-  /** Drains the dispatcher's ready queue; its records are requeued by key once their keys are known. */
+  /**
+   * Takes over the records that the dispatcher has ready for hand-out. They are requeued by key once their keys have
+   * been read from the log.
+   */
   constructor({ state, rates, share, ready, held, postponing, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
@@ -121,7 +124,7 @@ export class KeyQueues {
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
   }
 
-  /** The key hash of a held record, if it is known yet. */
+  /** The key hash of a record that a member holds, if it is known yet. */
   keyOf(offset: number): number | undefined {
     return this.#heldKeys.get(offset)
   }
@@ -274,7 +277,10 @@ export class KeyQueues {
     }
   }
 
-  /** Moves all records to the dispatcher's queue once the limits are removed. This object is unusable afterwards. */
+  /**
+   * Returns all records to the dispatcher's queue once the consumer group has no per-key limits. This object is
+   * unusable afterwards.
+   */
   dissolve(): void {
     const offsets = drain(this.#ready).filter(ready => ready >= 0)
     const lists = [...this.#queues.values()].flatMap(({ fresh, again }) => (again ? [again, fresh] : [fresh]))

@@ -6,8 +6,8 @@ import { WORK_SIZES } from '../../../base/work-sizes.ts'
 
 export class SkippedOffsets {
   /**
-   * Ascending offsets of stream control records. Also lists each offset that compaction has removed, if the feature
-   * level does not allow ranges.
+   * Ascending offsets that a consumer group skips one by one: control records and, at older feature levels, records
+   * that compaction has removed.
    */
   readonly cancels: number[] = []
   /** Offsets that compaction has removed, rising. */

@@ -33,7 +33,10 @@ export interface Answer {
 interface Withheld {
   readonly offset: number
   readonly lock: number
-  /** The withheld response to a streaming member. Undefined if only a polling call is waiting. */
+  /**
+   * The response to a streaming member's acknowledgement, withheld while the job is in transit. Undefined if only a
+   * polling call is waiting.
+   */
   answer: Answer | undefined
   dueMs: number
   /**

@@ -8,7 +8,10 @@ import { targetKey } from '../state/outbox.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { partitionsToNotify } from './cancel-scope.ts'
 
-/** Lower than the log index of any real job count report, so a placeholder report never replaces one. */
+/**
+ * The log index of an empty job report made on behalf of another partition. It is lower than that of any real report,
+ * and so never replaces one.
+ */
 const FIRST_INDEX = 1n
 
 /**

@@ -18,8 +18,8 @@ export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, 
 }
 
 /**
- * Whether the flow waits for a consumer group that does not exist yet, without specifying its topic. It might be
- * created in any topic, so cancelling the flow must not fall back to cancelling jobs for a topic's existing groups.
+ * Whether the flow waits for a consumer group that does not exist yet, without specifying its topic. That group might
+ * be created in any topic, so a cancellation must not assume that a topic's jobs belong to its existing groups.
  */
 function lacksGroup(conditions: readonly FlowCondition[], catalogue: CatalogueState): boolean {
   const existing = new Set(Array.from(catalogue.consumers.list(), ({ name }) => name))

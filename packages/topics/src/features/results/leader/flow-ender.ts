@@ -118,7 +118,7 @@ export class FlowEnder {
     for (const id of takeFrom(this.#toCancel)) {
       const flow = waiting.get(id)
       const cancel = flow && this.#outerCancelOf(flow)
-      // The flow may have been replaced or detached meanwhile.
+      // The inner flow may have been replaced meanwhile, or may no longer belong to the cancelled outer flow.
       if (flow === undefined || cancel === undefined) this.#due.add(id)
       else
         yield { ...this.#endOf(id, flow, false), ...this.#cancelOf(id, flow, cancel.rights), cancelledBy: cancel.key }

@@ -91,7 +91,8 @@ export class FlowLeader {
     const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
     if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
       throw new MillraceError('SCHEDULE_FULL', `${term.name} has reached its memory limit for waiting flows`)
-    // A flow that has jobs may use the memory reserve, because they hold their memory until it ends.
+    // A flow that already has jobs may use the memory reserve. Refusing it would keep it from ending, and from freeing
+    // the memory of its jobs.
     const mayUseReserve = this.reports.has(id)
     const endRequest = term.replica.takeMemory({
       bytes: growth,

@@ -1,4 +1,4 @@
-/** Applies the entries of flows that change several tables of a partition. */
+/** Applies the log entries about flows that affect more than one part of a partition's state. */
 import { create } from '@bufbuild/protobuf'
 import {
   type AddedJobs,

@@ -61,7 +61,7 @@ export class FlowJobs {
     return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
   }
 
-  /** The number of pairs of a flow and a consumer group that have counts, including deleted groups. */
+  /** The number of job counters, one per flow and consumer group, including deleted groups. */
   get groupCounts(): number {
     return this.#groupCounts
   }
@@ -173,7 +173,7 @@ export class FlowJobs {
     for (const { outcome, offsets } of effect.ended)
       if (outcome !== 'done') count(offsets, isCommit ? 'done' : 'removed')
     this.#cursors.set(group.id, cursor)
-    // A seek unparks all jobs, so the report of every flow may change.
+    // A seek unparks all jobs, so the job report of every flow may change.
     if (isSeek) for (const flow of this.table.all.values()) this.onChange?.(flow)
   }
 

@@ -36,7 +36,7 @@ export const RESULT_LIMITS = {
    * behind them.
    */
   transferredJobBytes: 536_870_912,
-  /** The jobs of a flow that was never scheduled are forgotten after this long without activity. */
+  /** The jobs of a flow whose last record was never scheduled are forgotten after this long without activity. */
   unscheduledFlowMs: 604_800_000,
   /**
    * Interval at which every flow is reported again. That repairs lost entries in its home, and finds abandoned flows.

@@ -321,7 +321,10 @@ function blockOf(number: number): number {
   return Math.floor(number / WORK_SIZES.blockRows)
 }
 
-/** Changed checkpoint entries are tracked by number: even for pages of contents, odd for blocks of state bits. */
+/**
+ * Changed checkpoint entries are tracked in one set of numbers: even for those with row contents, odd for those with
+ * row states.
+ */
 function pageKey(id: number): number {
   return id * 2
 }

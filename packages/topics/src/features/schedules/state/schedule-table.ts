@@ -157,7 +157,7 @@ export class ScheduleTable {
     const state = hasSameRecurrence ? before.state : isPast ? RowState.past : RowState.waiting
     const dueMs = Math.min((hasSameRecurrence ? before : record).dueMs, ruleState?.latestMs ?? Number.POSITIVE_INFINITY)
     if (state === RowState.past) this.#add({ ...record, dueMs, ruleState }, state)
-    // `times` may have changed, so the leader must recompute the next occurrence.
+    // The schedule's maximum number of releases may have changed, so the leader must recompute the next occurrence.
     else if (hasSameRecurrence && (isExhausted(before.ruleState) || isExhausted(ruleState)))
       this.#add({ ...record, dueMs: scheduling.timeMs, ruleState }, RowState.past)
     else if (dueMs <= (scheduling.rules?.untilMs ?? dueMs)) this.#add({ ...record, dueMs, ruleState }, state)
