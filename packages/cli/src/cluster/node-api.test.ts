@@ -67,3 +67,14 @@ test('a change whose answer is lost is not made again on another node', async ()
   })
   expect(calls).toEqual(['DescribeCluster', 'CreateTopic'])
 })
+
+test('a field that an older node does not know is reported with the remedy', async () => {
+  const message =
+    'the request cannot be decoded: cannot decode message millrace.v1alpha1.TopicConfig from JSON: key "keep" is unknown'
+  const old = await answering(400, { error: { code: 'INVALID_ARGUMENT', message, outcome: 'not_stored' } })
+  await expect(nodeStatus(old)).rejects.toMatchObject({
+    code: 'UNSUPPORTED',
+    outcome: 'not_stored',
+    message: `${old} does not know keep yet; upgrade all nodes`,
+  })
+})

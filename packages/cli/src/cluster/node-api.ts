@@ -33,6 +33,8 @@ const QUERY_TIMEOUT_MS = 5_000
 export const CHANGE_TIMEOUT_MS = 12_000
 /** How long retryable errors are retried: enough for two elections. */
 const RETRY_WINDOW_MS = 6_000
+/** How an older node refuses a request with a field that a later version added. It has no error code for that. */
+const UNKNOWN_FIELD = /^the request cannot be decoded: .* from JSON: key "(\w+)" is unknown$/
 
 /**
  * Fetches one node's status, by default without credentials.
@@ -221,6 +223,9 @@ function errorIn(url: string, status: number, answer: JsonValue | undefined): Mi
   if (refusal === undefined)
     return new MillraceError('INTERNAL', `${url} is not a Millrace node: it answered with status ${status}`)
   const { code, message, outcome, details } = refusal
+  const field = UNKNOWN_FIELD.exec(message)?.[1]
+  if (field !== undefined)
+    return new MillraceError('UNSUPPORTED', `${url} does not know ${field} yet; upgrade all nodes`)
   return new MillraceError(isErrorCode(code) ? code : 'INTERNAL', message, { outcome, details })
 }
 
