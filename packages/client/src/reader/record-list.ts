@@ -36,16 +36,9 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
     return undefined
   }
 
-  /** Returns the records from `start` up to but excluding `end`, as an array. */
+  /** Returns the records from `start` up to but excluding `end`, as an array. Negative indexes count from the end. */
   slice(start = 0, end: number = this.length): ReceivedRecord<T, K>[] {
-    const records: ReceivedRecord<T, K>[] = []
-    let i = 0
-    for (const record of this) {
-      if (i >= end) break
-      if (i >= start) records.push(record)
-      i++
-    }
-    return records
+    return Array.from(this).slice(start, end)
   }
 
   map<R>(change: (record: ReceivedRecord<T, K>) => R): R[] {
