@@ -37,7 +37,10 @@ export interface ClientOptions {
   readonly topicAgeMaxMs?: number | undefined
   /** How long `close` waits for workers to stop, and then for appends to be acknowledged. Default 10 s. */
   readonly closeTimeoutMs?: number | undefined
-  /** The status becomes `stalled` when a delivery window is full and nothing is settled for this long. Default 10 s. */
+  /**
+   * The client's status becomes `stalled` when a delivery window is full and nothing is settled for this long. Default
+   * 10 s.
+   */
   readonly stallMs?: number | undefined
 }
 

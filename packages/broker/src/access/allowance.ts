@@ -6,9 +6,9 @@ export const SMALL_BYTES_MAX = 16_384
 
 /**
  * The stages in which a call holds memory, in the order it must acquire them: received request, decoded request,
- * decompressed records, unsent response. A call may hold `decoded` memory during long waits, because appended batches
- * do not need that stage. `kept` memory outlives its call (for example the state of a Kafka consumer group member), and
- * should never be waited for.
+ * decompressed records, unsent response. A call may hold `decoded` memory during long waits without blocking appends,
+ * whose batches skip that stage. `kept` memory outlives its call (for example the state of a Kafka consumer group
+ * member), and should never be waited for.
  */
 export type Stage = 'request' | 'decoded' | 'unpacked' | 'answer' | 'kept'
 

@@ -10,7 +10,9 @@ import { askKeys } from '../features/keys/find-keys.ts'
 import { sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
 import { askUnfinished } from '../features/schedules/find-unfinished.ts'
 
-/** @param context lazy, because the context is created after the topics (but before any partition can lead) */
+/**
+ * @param context returns the broker's shared state, which is created after the topics but before any partition can lead
+ */
 export function partitionPeers(context: () => BrokerContext): PartitionPeers {
   return {
     append: (topic, partition, batch) => appendAsNode(context(), topic, partition, batch),

@@ -106,7 +106,7 @@ export function readJson({ topic, passes, clientCores, foreign }: ReadResult): o
   return { ...topicJson(topic), ...ratesJson(records, bytes, ms), clientCores, passes, foreign }
 }
 
-/** Whether the run reached its size limit before its time limit. */
+/** Whether the benchmark reached its size limit before its time limit. */
 function endedBySize({ recordsMax, callRecords, durationMs }: AppendPlan, { calls, ms }: Tally): boolean {
   return (calls + 1) * callRecords > recordsMax && ms < durationMs
 }

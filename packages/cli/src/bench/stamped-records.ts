@@ -85,7 +85,7 @@ export class SequenceCheck {
   #foreign = 0
 
   /**
-   * @param count exclusive upper bound of the run's sequence numbers
+   * @param count exclusive upper bound of the benchmark's record sequence numbers
    * @param acknowledged whether a record must be present; by default all must
    */
   constructor(records: StampedRecords, count: number, acknowledged: (sequence: number) => boolean = () => true) {
@@ -129,7 +129,7 @@ export class SequenceCheck {
 
 export const NO_FAULTS: Faults = { lost: 0, duplicated: 0, reordered: 0, foreign: 0 }
 
-/** Returns `ok`, or a fault summary such as `2 lost, 1 foreign`. */
+/** Summarises the verification of a benchmark's records: `ok`, or faults such as `2 lost, 1 duplicated`. */
 export function describeFaults(faults: Faults): string {
   const found = Object.entries(faults).filter(([, count]) => count > 0)
   return found.length === 0 ? 'ok' : found.map(([what, count]) => `${count} ${what}`).join(', ')

@@ -32,7 +32,10 @@ export class StopRequest {
   readonly #node: number
   /** The Raft groups' commit indexes at the last check whether the node may stop. Undefined before the first. */
   #commits: Commits | undefined
-  /** URL for stop announcements. Undefined if the node does not support them, or no other node is running. */
+  /**
+   * URL at which this command announces that the node is about to stop. Undefined if the node does not support that, or
+   * no other node is running.
+   */
   #noticeUrl: string | undefined
   #hasAnnounced = false
 
@@ -78,8 +81,8 @@ export class StopRequest {
   }
 
   /**
-   * Retries failed requests, because the node is stopped as soon as the wait ends. Fails immediately if the cluster has
-   * never responded.
+   * Checks whether the node may stop, and retries transient errors: a shutdown hook stops the node even if this command
+   * fails. Fails immediately if the cluster has never responded.
    */
   async #attemptWithRetries(signal: AbortSignal): Promise<StopVerdict> {
     const deadline = performance.now() + SILENCE_MS_MAX

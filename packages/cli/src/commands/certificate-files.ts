@@ -51,7 +51,7 @@ export function writeCertificate(dir: string, name: string, issued: Issued, forc
   if (existing !== undefined) {
     if (!force) throw new CliError(`${existing} exists: --force replaces it, --out names another folder`, EXIT.usage)
     const { owner } = certificateFacts(new X509Certificate(issued.cert))
-    // A client may have any name, even `ca`, so check the owner before overwriting.
+    // A client certificate may have any file name, even the CA's, so overwrite only a certificate of the same subject.
     if (!existsSync(cert) || ownerIn(cert) !== owner) {
       const advice = 'move it away, or choose another folder with --out'
       throw new CliError(`${existing} does not belong to ${owner}, and is not replaced: ${advice}`, EXIT.usage)

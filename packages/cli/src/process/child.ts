@@ -94,7 +94,8 @@ export async function startChild(options: ChildOptions): Promise<Child> {
     const stdio: StdioOptions = ['ignore', output, output, 'pipe']
     if (onMessage !== undefined) stdio.push('ipc')
     const child = spawn(entry.file, [...entry.args], { cwd, stdio, detached: true, windowsHide: true, env })
-    // Nothing is written to the lifeline pipe, so an error means that the child exited, which `exited` reports.
+    // This pipe only lets the child detect its parent's death. An error on it means that the child exited, which
+    // `exited` reports.
     child.stdio[3]?.on('error', () => undefined)
     if (onMessage !== undefined) child.on('message', onMessage)
     const started = new Child(child, logFile, log === undefined ? 0 : fstatSync(log).size)

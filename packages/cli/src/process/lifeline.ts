@@ -8,7 +8,7 @@
 import { Worker } from 'node:worker_threads'
 import { moduleUrl } from './entry-point.ts'
 
-/** File descriptor of the lifeline pipe in the child process. */
+/** File descriptor of the pipe through which a child process detects its parent's death. */
 export const LIFELINE_FD = 3
 
 /** Time from the parent's end to SIGKILL, for a child that does not stop on SIGTERM. */

@@ -21,7 +21,7 @@ let pausedMs = 0
 /** When the event loop was last seen running. */
 let seenAt = 0
 let heartbeat: ReturnType<typeof setInterval> | undefined
-/** Number of pending timeouts that need pause detection. */
+/** Number of pending timeouts, for which event-loop pauses must be detected. */
 let waiting = 0
 
 /** Milliseconds since an arbitrary origin, excluding long event-loop pauses. */

@@ -75,7 +75,10 @@ export class AppendLane {
    * answered.
    */
   #forgotten: Failure | null = null
-  /** Whether to look up the leader again after draining, either immediately (on a first failure) or after a backoff. */
+  /**
+   * Whether to look up the leader again once all in-flight batches are answered, either immediately (on a first
+   * failure) or after a backoff.
+   */
   #searchAfterDrain: 'at-once' | 'later' | null = null
   /** Consecutive failures, for the backoff. */
   #failures = 0

@@ -1,9 +1,9 @@
 /**
  * A batch in its lane, with the state of its attempts.
  *
- * A slot gets a sequence number on its first attempt. It becomes `uncertain` when an attempt ends without a response:
- * the batch may be stored, or may still reach a broker arbitrarily late. The only rejection that removes this
- * uncertainty is a failed key condition (`append-lane.ts`).
+ * A batch gets a sequence number on its first attempt. It becomes `uncertain` when an attempt ends without a response:
+ * the batch may be stored, or may still reach a broker arbitrarily late. Of all rejections, only a failed key condition
+ * proves that no attempt is or will be stored (`append-lane.ts`).
  */
 import type { Failure } from './answer.ts'
 

@@ -14,8 +14,8 @@ export interface Processable<T, K> {
 }
 
 /**
- * Callbacks, keyed by delivery signal, that notify a subscription when an operator stops with unprocessed deliveries.
- * RxJS does not notify a source that has already completed.
+ * Callbacks that notify a subscription when an operator stops with unprocessed deliveries, keyed by the subscription's
+ * AbortSignal. RxJS does not notify a source that has already completed.
  */
 export const workLeft: WeakMap<AbortSignal, () => void> = new WeakMap()
 

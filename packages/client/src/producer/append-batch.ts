@@ -105,7 +105,7 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds all records of one call or none, with their route's condition, if any. Their indexes start at 0.
+   * Adds all records of one append call to the batch, or none, with the call's key condition, if any.
    *
    * @returns the same as {@link add}; also −1 if the batch already has a condition on their key
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
@@ -180,10 +180,10 @@ export class BatchBuilder {
   }
 
   /**
-   * Cancels the waiter's records, unless that could leave a gap between timestamps too large for the batch's delta
-   * encoding.
+   * Cancels the records of one append call, unless that could leave a gap between timestamps too large for the batch's
+   * delta encoding.
    *
-   * @returns the indexes of the cancelled records
+   * @returns the indexes of the cancelled records within their call
    */
   drop(waiter: AppendWaiter): readonly number[] {
     if (!this.#fitsTimeDelta(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []

@@ -28,7 +28,7 @@ export function checkTopicOf({ topicId }: KeyCondition, { name: topic, id }: Top
   throw new MillraceError('TOPIC_REPLACED', message, { details: { topic, topicId } })
 }
 
-/** Records in a failed response whether the leader rejected all key conditions of the batch or only some. */
+/** Annotates a failed response with whether the leader rejected all key conditions of the batch or only some. */
 export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
   if (answer.ok || answer.code !== 'EXPECTATION_FAILED') return answer
   const named = new Set(numbers(answer, 'records'))

@@ -65,8 +65,8 @@ export class UnroutedRecords {
   }
 
   /**
-   * Resolves the `flush` calls that waited for dequeued records. Call it once those records have a partition or have
-   * failed.
+   * Wakes the callers that wait for records to leave the queue of unpartitioned records. Call it once the dequeued
+   * records have a partition or have failed.
    */
   settled(): void {
     const oldest = this.#entries[0]?.number ?? Number.POSITIVE_INFINITY

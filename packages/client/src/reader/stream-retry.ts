@@ -79,7 +79,10 @@ export class StreamRetry {
     if (cursors.some(isLate)) throw error
   }
 
-  /** The node at `url` cannot read one partition of a stream. It may be cut off, so the next stream goes to another one. */
+  /**
+   * Notes that the node at `url` cannot serve one partition of a read RPC. The node may be cut off, so the next attempt
+   * goes to another.
+   */
   partitionFailed(error: MillraceError, url: string, { partition }: PartitionCursor): void {
     this.#lastError = error
     this.#context.directory.forgetLeader(this.#options.topic, partition, url)

@@ -7,7 +7,7 @@ import type { PartitionBatch, PartitionCursor } from './partition-cursor.ts'
 
 export interface BatchSource {
   readonly batches: AsyncGenerator<PartitionBatch>
-  /** The cursors of the partitions that this batch generator reads. */
+  /** The read positions of the partitions that this source of batches reads. */
   readonly cursors: readonly PartitionCursor[]
 }
 

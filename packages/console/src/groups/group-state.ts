@@ -69,8 +69,8 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
   const [waiting, parked] = [sum(partition => partition.waiting), sum(partition => partition.parked)]
   const appended = sum(({ highWatermark }) => Number(highWatermark))
   const open = Math.max(0, unsettled - handedOut - waiting - parked)
-  // The consumer group's list entry was fetched at a different time. Records appended since must not count as ready for
-  // hand-out.
+  // Take the number of records ready for hand-out from one response only. The consumer group's list entry and its
+  // details were fetched at different times.
   const ready = row === undefined || waiting === 0 ? open : Number(row.open) + row.waiting - row.delayed
   return {
     isPaused: group!.settings!.paused === true,

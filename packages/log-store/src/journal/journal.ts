@@ -183,8 +183,8 @@ export class Journal {
   }
 
   /**
-   * Reserves disk space for journal checkpoints until there is enough. It must loop, because a journal without capacity
-   * gets no submission that would trigger more growth.
+   * Grows the ballast for journal checkpoints until it suffices. It must loop: a journal short of ballast gets no
+   * writes, so none would call this again.
    */
   async #growBallast(): Promise<void> {
     const { ballast, faults } = this.#parts

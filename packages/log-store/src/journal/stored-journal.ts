@@ -122,8 +122,8 @@ export class StoredJournal {
       if (record.claims === null) continue
       if (position > validEnd) this.damage.push({ path, position: validEnd })
       validEnd = record.end
-      // Journal record N repeats the log ends of record N-1. So only for missing records up to N-2 is it unknown which
-      // Raft groups lost writes.
+      // Each journal record repeats which logs its predecessor extended. So the Raft groups that lost writes are
+      // unknown only for missing records before that predecessor.
       this.#countUnattributed(record.number - 2)
       this.lastRecord = Math.max(this.lastRecord, record.number)
       for (const claim of record.claims) {

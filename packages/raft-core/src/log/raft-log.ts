@@ -164,7 +164,7 @@ export class RaftLog<P> {
     this.holes.truncateFrom(index)
     this.configIndexes = this.configIndexes.filter(at => at < index)
     this.#last = index - 1
-    // New entries at these positions must be written again.
+    // The entries that replace the truncated ones are neither submitted to storage nor durable.
     this.durable = Math.min(this.durable, index - 1)
     this.submitted = Math.min(this.submitted, index - 1)
   }

@@ -81,10 +81,10 @@ export class ReadQueue {
   }
 
   /**
-   * Starts a round with all gathered reads.
+   * Starts a round of heartbeats that confirms leadership for all gathered reads.
    *
    * @param sentMs send time of its heartbeats on the monotonic clock, if leases are in use
-   * @returns the round's context
+   * @returns the id that the heartbeats carry
    */
   openRound(sentMs: number | undefined): number {
     this.#lastContext++

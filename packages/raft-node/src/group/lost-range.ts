@@ -47,7 +47,10 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
 /** Searches the log for the `lostRange` entries that together abandon a range. Each search resumes the previous one. */
 export class AbandonmentSearch {
   readonly #log: GroupLog
-  /** The range to abandon and the log's holes when the search began. A change of either restarts the search. */
+  /**
+   * The blocking range and the log's holes when the search for abandoning entries began. A change of either restarts
+   * the search.
+   */
   #scope = ''
   #next: LogIndex = 0
   #ranges: LostRange[] = []

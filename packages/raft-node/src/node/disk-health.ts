@@ -18,7 +18,10 @@ export class DiskHealth {
   readonly #handOver: HandOver
   /** Replicas that have started a leadership transfer since the disk got stuck. */
   readonly #leaving = new Set<GroupReplica>()
-  /** Per node, how long the local disk had been stuck when that node's disk was last probed with an entry. */
+  /**
+   * A leader with a stuck disk tests its peers' disks by replicating an entry. This maps each peer to the time of its
+   * last test, measured from the start of the stall.
+   */
   readonly #probedAfterMs = new Map<number, number>()
   #reportAtMs = Number.NEGATIVE_INFINITY
 

@@ -67,7 +67,7 @@ export interface GroupBootstrapOptions {
 
 export class GroupBootstrap {
   readonly #options: GroupBootstrapOptions
-  /** Raft groups being bootstrapped, with the checksum of their initial record. */
+  /** Raft groups being bootstrapped, with the checksum of their bootstrap parameters. */
   readonly #founding = new Map<number, number>()
   readonly #stopped = new AbortController()
   /** Functions that cut short the backoff of waiting bootstraps. */
@@ -237,12 +237,15 @@ const exists = (group: number, node: number, reason: string): FoundingError =>
 const differs = (group: number, node: number, reason: string): FoundingError =>
   new FoundingError(group, 'differs', node, reason)
 
-/** The checksum of a log's initial record, or 0 if the log has been trimmed. */
+/** The checksum of a Raft group's bootstrap parameters, or 0 if its log has been trimmed. */
 function initialChecksumOf({ recovered: { base } }: GroupLog): number {
   return base.index === BIRTH_INDEX ? checksumOf(base) : 0
 }
 
-/** Checksum of a Raft group's initial record: the same on every founding node, and different for every other group. */
+/**
+ * Checksum of a new Raft group's base and configuration: the same on every founding node, and different for every other
+ * group.
+ */
 function checksumOf({ chain, configuration }: GroupLog['base']): number {
   const bytes = new Uint8Array(configuration.length + 4)
   new DataView(bytes.buffer).setUint32(0, chain)

@@ -94,7 +94,8 @@ export class QuietPeers {
   }
 
   /**
-   * Records that the local follower of `group` accepts a quiescence offer from the given session of `node`.
+   * Records that the local follower of `group` accepts a quiescence offer from `node`. The offer names a session, which
+   * identifies a series of that node's heartbeats.
    *
    * @returns false if that node is known under a different session
    */

@@ -55,7 +55,9 @@ export interface GroupPresence {
    * the replica is or was in use.
    */
   readonly state: 'absent' | 'founding' | 'born' | 'live'
-  /** Checksum of the Raft group's initial record; 0 if the node does not know the group or has trimmed that record. */
+  /**
+   * Checksum of the Raft group's bootstrap parameters; 0 if the node does not know the group or has trimmed its log.
+   */
   readonly birth: number
 }
 

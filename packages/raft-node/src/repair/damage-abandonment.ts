@@ -48,7 +48,7 @@ export interface DamageAbandonmentOptions {
   readonly requestFrames: (peer: PeerReplica, obstacle: Obstacle) => Promise<FrameAnswer['status']>
   readonly requestState: (peer: PeerReplica, least: LogIndex) => Promise<StateAnswer>
   /**
-   * Proposes a `lostRange` entry.
+   * Proposes the entry that abandons a range of the log.
    * @returns its index, or the reason for the refusal
    */
   readonly propose: (payload: Uint8Array) => LogIndex | string

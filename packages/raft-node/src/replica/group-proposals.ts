@@ -46,7 +46,8 @@ export class GroupProposals {
     const expected = expectedIndex === undefined ? {} : { expectedIndex }
     const change = { steps, transition: 'auto', ...expected } as const
     const result = stepper.step({ type: 'proposeConfigChange', change })
-    // Register the new replicas' nodes before the configuration entry is encoded in the next turn.
+    // The configuration entry names each replica's node, and is encoded in the next turn. Record the nodes of new
+    // replicas before that.
     if (result.type === 'accepted') {
       for (const place of joining) places.add(place)
       if (steps.some(step => step.id === replicaId && step.kind !== 'addVoter')) this.#leavingTerm = result.term

@@ -48,7 +48,8 @@ export class StateFetch {
       clock: services.clock,
       replica: replicaId,
       store: state.receivingStore,
-      // A state-only transfer leaves the log unchanged, so the term and commit checks are disabled.
+      // Copying a peer's state leaves the log unchanged, so disable the checks that refuse a snapshot for a stale term
+      // or index.
       term: () => 0,
       commit: () => 0,
       admits: (from, node) => places.admits(from, node),

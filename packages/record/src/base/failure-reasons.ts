@@ -11,7 +11,10 @@ const NAMED_CODE = /(?<=(?:\bhttp(?:\/[\d#.]{1,3})?|smtp|status|code|\berr(?:or|
  * …`.
  */
 const REPLY_CODE = /(?<=^|: )[45]\d\d(?=[ -]\S)/
-/** Matches a status code (captured), any other number, or the placeholder `#`. */
+/**
+ * Matches the numbers in an error message: a status code (captured), any other number, or the wildcard `#` that stands
+ * for one.
+ */
 const NUMBERS = new RegExp(`(${NAMED_CODE.source}|${REPLY_CODE.source})|\\d+|#`, 'gi')
 const ANY_NUMBER = /\d+|#/g
 

@@ -64,7 +64,7 @@ export class MemoryAccount {
   readonly #measures = new Map<string, () => number>()
   readonly #byKind = new Map<string, number>()
   #measuredMs = Number.NEGATIVE_INFINITY
-  /** The last measured memory use, plus the reservations that have ended since. */
+  /** The last measured memory use, plus the bytes that were reserved for entries which may have been applied since. */
   #keptBytes = 0
   /** Bytes reserved for entries that are not applied yet, and so are not measured. */
   #pendingBytes = 0
@@ -137,7 +137,7 @@ export class MemoryAccount {
     return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
 
-  /** Whether the node is at its memory limit because of other kinds of state. */
+  /** Whether the node is at its memory limit although the given kind of replica state is within its share. */
   isCrowdedOut(kind: string): boolean {
     return this.level !== 'free' && !this.isOverShare(kind)
   }

@@ -1,6 +1,6 @@
 /**
- * Group 0 as a state machine: applies the catalogue's commands and notifies its owner of changes. It does not open or
- * close replicas on this node; the host does that, outside of apply.
+ * The catalogue as a state machine: applies its commands and notifies a listener of changes. The listener opens and
+ * closes this node's replicas, outside of apply.
  */
 import type { SnapshotStore } from '@millrace/log-store'
 import type { LeadershipEvent } from '@millrace/raft-node'

@@ -69,7 +69,7 @@ export function writeCheckpoint(values: GroupValues, group: number, checkpoint: 
 }
 
 /**
- * Reads back and verifies a group's state. The result shares nothing with the store.
+ * Reads back and verifies a replica's checkpoint. The result shares nothing with the store.
  *
  * @throws StateStoreError CORRUPT, FORMAT_VERSION
  */

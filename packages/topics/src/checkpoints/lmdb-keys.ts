@@ -1,4 +1,4 @@
-/** Keys in the LMDB file: the group, followed by the key of the checkpoint entry. */
+/** Keys in the LMDB file: the Raft group id, followed by the key of the checkpoint entry. */
 
 /** Size of the Raft group prefix of a key. */
 export const GROUP_BYTES = 8

@@ -1,4 +1,6 @@
-/** Describes to retention the copies of results, `appendAll` records and flows' last records in a partition's log. */
+/**
+ * Tells retention about log entries that hold records bound for other partitions, which count towards the size limit.
+ */
 import type { LogCopies } from '../retention/retention-decision.ts'
 import type { PartitionReplica } from './partition-replica.ts'
 import { itemTimeMs } from './results/state/outbox.ts'
@@ -17,8 +19,8 @@ export function logCopiesOf(
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
-  // Find the time up to which log entries may hold copies of records. An outbox item's number encodes when it was
-  // logged. The last records of flows have no such time, so any entry may hold one while there are flows.
+  // Find the time up to which log entries may hold records bound for other partitions. An outbox item's number encodes
+  // when it was logged. The last records of flows have no such time, so any entry may hold one while there are flows.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
   let endedBefore = doneBefore

@@ -32,9 +32,8 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
 }
 
 /**
- * Memory used on a node by the jobs of flows, and by the job count reports that flows' homes store. Reports arrive
- * later and are rarely refused, so their part is the larger of those stored and those that the local jobs will
- * generate.
+ * Memory used on a node by the jobs of flows and by job reports. Reports arrive later and are rarely refused, so this
+ * counts at least as many as the local jobs will generate.
  */
 export function flowJobBytes(replicas: readonly HostedReplica[]): number {
   const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES

@@ -20,7 +20,10 @@ export interface FinalMembers {
 /** Fetches the members of the Raft groups whose leaders respond and report their membership as final. */
 export type FinalMembersLookup = () => Promise<ReadonlyMap<number, FinalMembers>>
 
-/** @returns undefined unless the replica leads and its group's members are final */
+/**
+ * @returns undefined unless the replica leads and its Raft group's membership is final, so that removed replicas may be
+ * deleted
+ */
 export function finalMembers({
   membersFinal,
   replica,

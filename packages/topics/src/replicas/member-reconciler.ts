@@ -74,7 +74,7 @@ export class MemberReconciler {
     this.#timer?.cancel()
   }
 
-  /** Checks all groups that this node leads. */
+  /** Starts any due membership change in the Raft groups that this node leads. */
   reconcile(): void {
     const led = new Set<number>()
     for (const handle of this.#handles()) {

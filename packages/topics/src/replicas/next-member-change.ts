@@ -69,7 +69,7 @@ const catchUp = (replica: number): NextChange => ({ type: 'catchUp', replica })
 
 /**
  * Adjusts the desired replicas, since a node can host only one per Raft group. A node keeps its existing voter instead
- * of the desired replica if that voter leads, or if the desired id can no longer be added.
+ * of the desired replica if that voter leads, or if the desired id is too low: new replica ids must rise.
  */
 function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): DesiredMembers['replicas'] {
   const { voters, learners, places } = view.configuration

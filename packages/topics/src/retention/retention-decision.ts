@@ -19,7 +19,10 @@ export interface LogCopies {
   readonly untilMs: number
   /** All consumer groups have settled the records below this offset. */
   readonly endedBefore: number
-  /** Bytes that a trim would copy forward instead of freeing. They do not count towards `retentionBytes`. */
+  /**
+   * Bytes of scheduled records, which a trim would copy to the end of the log instead of freeing. They do not count
+   * towards `retentionBytes`.
+   */
   readonly pinnedBytes: number
 }
 

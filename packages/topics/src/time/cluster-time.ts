@@ -100,7 +100,7 @@ export class ClusterTime {
     this.#wallMs()
     const clocks = [0, ...peerSkewsMs]
     const offMs = medianFurthestFromZero(clocks)
-    // If no peer responded, the result of the last comparison stands.
+    // If no peer reported its time, the result of the last clock comparison stands.
     if (peerSkewsMs.length > 0) {
       this.#isCompared = true
       this.#isKnown = clocks.filter(skewMs => isNear(skewMs, offMs)).length * 2 > clocks.length

@@ -24,7 +24,9 @@ interface Notes {
   readonly arrivals: Readonly<Record<string, readonly ArrivalMark[]>>
 }
 
-/** Unchanged clock jumps and arrival times are saved only this often, to record that the node still runs. */
+/**
+ * The file that determines record ages is saved this often even without changes, to record that the node still runs.
+ */
 const SAVE_EVERY_MS = 600_000
 
 export class RecordAges {
@@ -98,8 +100,9 @@ export class RecordAges {
   }
 
   /**
-   * Saves the clock jumps and arrival times if they have changed, and forgets Raft groups that are not in `groups`.
-   * Never rejects: when saving fails, records may be kept for longer after a restart.
+   * Saves the clock jumps and record arrival times from which retention computes ages, if they have changed. Forgets
+   * Raft groups that are not in `groups`. Never rejects: when saving fails, records may be kept for longer after a
+   * restart.
    */
   async save(groups: ReadonlySet<number>): Promise<void> {
     for (const group of this.#arrivals.keys()) if (!groups.has(group)) this.#arrivals.delete(group)

@@ -42,8 +42,8 @@ type Log = Pick<Logger, 'info' | 'warn'>
  */
 const WAITING_MAX = 512
 /**
- * Total time that a call waits for keys; the fetch continues afterwards. Longer than the minimum fetch interval, and
- * well below the SDK's 3 s timeout, which would make this node look down.
+ * Total time that a call waits for an OpenID provider's signing keys; the fetch continues afterwards. Longer than the
+ * minimum fetch interval, and well below the SDK's 3 s timeout, which would make this node look down.
  */
 const WAIT_MS = 2_000
 

@@ -1,4 +1,4 @@
-/** The limits of lists and texts in the core's requests. Features declare theirs in the same form. */
+/** Size limits for lists and strings in the broker's basic RPCs. Features declare theirs in the same form. */
 import { LIMITS } from '@millrace/record'
 
 /** Size limits for the lists and strings in requests, keyed by `Message.field`. */

@@ -46,7 +46,7 @@ export function formatPositions(
   return featureLevel < JOBS_LEVEL || left === Number.POSITIVE_INFINITY ? position : `${position},left:${left}`
 }
 
-/** Parses a position vector. Returns undefined if it is malformed. */
+/** Parses a reader's position, a list of `partition:offset` pairs. Returns undefined if it is malformed. */
 export function parsePositions(text: string): ParsedPositions | undefined {
   const { position, topicId } = splitTopicId(text)
   const offsets = new Map<number, number>()

@@ -15,7 +15,8 @@ export function newClusterId(nodes: readonly number[]): string {
 }
 
 /**
- * Checks an id from the operator: 1 to 64 printable characters and, if it was generated, the checksum of the nodes.
+ * Validates a cluster id from the operator: 1 to 64 printable characters. A generated id ends in a checksum of the
+ * founding node ids, which must match.
  *
  * @throws StartError CONFIG_INVALID
  */

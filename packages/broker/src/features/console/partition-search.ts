@@ -36,8 +36,8 @@ export const FOUND_BYTES_MAX = 2_097_152
 /** Estimated overhead of each found record and each of its headers. */
 const OVERHEAD_BYTES = 256
 /**
- * A record search first looks up the timestamp at which it resumes in each offset range. These constants limit the
- * concurrency and duration of those lookups. A range whose lookup is late counts as the newest.
+ * A record search continues in the partition with the newest unsearched record, and so first looks up a timestamp for
+ * each. These constants limit the concurrency and duration of the lookups. A partition whose lookup is late goes first.
  */
 const CONCURRENT_RANGES = 8
 const RANGES_MS = 1_500

@@ -16,8 +16,8 @@ declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {
     readonly results: {
       /**
-       * The caller id and call numbers with which this node deduplicates `appendAll` for clients that send no caller
-       * id. Keyed by the call's first partition.
+       * The idempotency ids and sequence numbers that this node assigns to `appendAll` calls whose clients send none,
+       * by coordinating partition.
        */
       readonly ownCalls: Map<string, OpenCalls>
     }

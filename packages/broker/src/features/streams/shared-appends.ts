@@ -1,6 +1,6 @@
 /**
- * Serves StreamService/AppendToStreams. Each multiplexed append goes through the call table, with the permissions and
- * limits of a unary call.
+ * Serves StreamService/AppendToStreams. Each multiplexed append is dispatched like a unary call, with the same
+ * permissions and limits.
  */
 import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf'
 import {

@@ -73,7 +73,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     this.#count()
   }
 
-  /** The request's tracked body if it has one, otherwise the raw request stream. */
+  /** The request's body: through the wrapper that charges it to a memory budget if there is one, otherwise raw. */
   static of(request: NodeRequest): AsyncIterable<Uint8Array> {
     return bodies.get(request) ?? request
   }

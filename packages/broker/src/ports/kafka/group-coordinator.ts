@@ -54,7 +54,7 @@ export class GroupCoordinator {
     this.#timer.unref()
   }
 
-  /** The catalogue term in which this node is the coordinator, or 0 if it is not. */
+  /** The catalogue term in which this node is the Kafka group coordinator, or 0 if it is not. */
   get term(): number {
     const { leading, term } = this.#topics.catalogue
     const now = leading ? term : 0

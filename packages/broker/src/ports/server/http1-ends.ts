@@ -1,4 +1,7 @@
-/** Corrects two things that Node's HTTP/1.1 server does at the end of a request. */
+/**
+ * Works around Node's HTTP/1.1 server: closes pipelined responses with their socket, and drains a rejected request's
+ * body before disconnecting.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'

@@ -133,7 +133,7 @@ export class Flows {
   }
 }
 
-/** Implements `topic.schedule()` with `after`. */
+/** Schedules the last record of a flow, for `topic.schedule()` with the option `after`. */
 export async function startFlow<T, K>(
   context: ResultsContext,
   target: AppendTarget<T, K>,

@@ -190,8 +190,8 @@ export class Compaction {
       first !== undefined && kept.damaged.has(first) && level.allows(FoldSchema.field.purgedBelow)
     const hasErasures = erasures.size > 0 || erasures.purge.waiting !== undefined
     if (config.keep !== 'latest' && !hasErasures && !isFirstFileDamaged) return undefined
-    // Use the replicated log start, so that the state of this replica's kept files never makes other replicas remove
-    // records.
+    // All replicas remove the records below a fold's start. Propose the replicated log start, because the local one
+    // depends on this replica's kept files.
     const logStartOffset = kept.isActive ? Math.max(machine.logStartOffset, machine.fold.start) : replica.logStartOffset
     const rule = machine.fold.end === 0 ? { ...machine.fold, seed } : machine.fold
     const partition = {

@@ -80,7 +80,8 @@ export class TimestampTies {
 
   async #outlast(timestamp: number): Promise<void> {
     await new Promise<void>(resolve => this.#options.node.clock.setTimer(WAIT_MS, resolve))
-    // Forget the appends that caused the delay, or the batch would be delayed indefinitely under a test's frozen clock.
+    // A batch waits until its timestamp differs from that of earlier appends of its keys. Forget those appends after
+    // one wait, because a test's frozen clock would never advance.
     if (this.#instant.timestamp === timestamp) this.#instant.appends = []
   }
 }

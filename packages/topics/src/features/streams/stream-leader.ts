@@ -85,7 +85,7 @@ export class StreamLeader {
   }
 
   /**
-   * Decides a stream operation.
+   * Validates a stream operation against the stream's state, and appends its records, if any.
    * @throws MillraceError THROTTLED, or an error of an append or a read by key
    */
   decide({ name, step, data }: Question): Promise<Decision> {

@@ -46,7 +46,7 @@ export function decodeShort(api: Api, { message, head, reader, budget }: Receive
   if (step.done !== true) return undefined
   const bytes = decodedBytes(reader.items, reader.textBytes)
   if (api === APIS.produce) {
-    // Charge without waiting: a Produce must not block on the decoded lists of other requests.
+    // Charge a Kafka Produce without waiting, so that the memory of other decoded requests never blocks appends.
     if (reader.items > FREE_ITEMS) budget.countRequest(message.length + bytes)
     return step.value
   }

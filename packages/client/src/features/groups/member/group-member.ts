@@ -50,7 +50,7 @@ export interface GroupMemberOptions {
 /** The methods that end a membership in a consumer group. */
 export type Membership = Pick<GroupMember, 'stop' | 'leave' | 'close'>
 
-/** Maximum number of records announced to the leader in advance when handlers are fast. */
+/** Maximum number of records that a member with fast handlers announces in advance as starting. */
 const BEGIN_RECORDS = 512
 /** Heartbeat interval. Must be well below `TRUST_MS`, for which a response proves that the membership is alive. */
 const HEARTBEAT_MS = 2_000

@@ -131,8 +131,8 @@ export class MemberCredit {
   }
 
   /**
-   * Schedules a check for excess records. The delay lets fast handlers catch up, and avoids judging handlers right
-   * after an event-loop pause, when all of them appear slow.
+   * Schedules a check for prefetched records that the member should return. The delay lets fast handlers catch up, and
+   * avoids judging handlers right after an event-loop pause, when all of them appear slow.
    */
   #reviewSoon(): void {
     this.#review ??= setTimeout(() => {

@@ -47,7 +47,7 @@ export class MemberPartition {
     return this.#held.size - this.#held.running
   }
 
-  /** Number of records announced to the leader and not yet started. */
+  /** Number of records that were announced to the leader as starting, and whose handlers have not started yet. */
   get announced(): number {
     return this.#held.announced
   }

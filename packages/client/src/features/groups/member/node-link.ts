@@ -325,7 +325,8 @@ export class NodeLink {
    * request reports started records and has nothing urgent.
    */
   #mayGather({ settlements, joins, urgent, leave }: ConsumeRequest): boolean {
-    // Never delay acknowledgements past a failure: the leader would revoke later records that are in fact done.
+    // Never report a record's failure before pending acknowledgements: to keep key order, the leader would revoke later
+    // records that are in fact done.
     const isNeeded = settlements.length + joins.length > 0 || urgent || leave
     return !isNeeded && !this.#begun.isEmpty && runningMs() - this.#doneMs < GATHER_MS
   }

@@ -47,7 +47,10 @@ export class PriorityWait {
     this.end()
   }
 
-  /** Stops reserving handler slots for expected records, without sampling their latency. */
+  /**
+   * Stops reserving handler slots for higher-priority records, without updating the estimate of how long those take to
+   * arrive.
+   */
   end(): void {
     this.#sinceMs = undefined
   }

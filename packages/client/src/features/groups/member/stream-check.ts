@@ -10,9 +10,9 @@ import { isFromBroker, rpcError } from '../../../transport/rpc-error.ts'
 export interface StreamCheckOptions {
   /** Makes a unary call that does the same work on the node as opening a consume stream. */
   readonly ask: (connection: Connection, signal: AbortSignal) => Promise<unknown>
-  /** Whether a stream has not been sent yet, for example because it is waiting for a token. */
+  /** Whether a consume RPC has not been sent yet, for example because it is waiting for a token. */
   readonly isHeldBack: () => boolean
-  /** Called when streams to this URL are found to be blocked. */
+  /** Called when unary RPCs to this URL succeed but streaming RPCs do not, as behind some proxies. */
   readonly refused: (url: string) => void
 }
 

@@ -26,7 +26,7 @@ export class WeightedSlots extends HandlerSlots {
   readonly #shares: Share[] = []
   #starts = 0
 
-  /** @param weights the members' weights, in the order in which the members are added */
+  /** @param weights the members' relative shares of the handler slots, in the order in which the members are added */
   constructor(count: number, weights: readonly number[]) {
     super(count)
     this.#weights = weights
@@ -41,8 +41,8 @@ export class WeightedSlots extends HandlerSlots {
   }
 
   /**
-   * Whether the member can outrank another in the competition for handler slots. With weights the order rotates, so
-   * every member can, unless it is alone.
+   * Whether the member can take precedence over another that shares its handler slots. Weighted scheduling rotates the
+   * precedence, so every member can, unless it is alone.
    */
   override isPreferred(): boolean {
     return this.#shares.length > 1

@@ -54,7 +54,7 @@ export class ExclusiveRequests {
 
   /**
    * Builds the consumer group's next change from the queued requests: a seek first, then all cancellations and offset
-   * commits, and the close last. The queue must not be empty.
+   * commits, and the removal of the group's state last. The queue must not be empty.
    */
   take(state: ConsumerGroupState): ExclusiveChange {
     const commit = newest(this.#commits)

@@ -71,7 +71,7 @@ export class QueuedResults {
     return this.#queue.length === 0
   }
 
-  /** The error for new results while the queue is full. */
+  /** The error for new results while too many are already waiting for outbox capacity. */
   get refusal(): MillraceError | undefined {
     if (this.#bytes < this.#outbox.limits.queuedBytes) return undefined
     return new MillraceError('THROTTLED', `${this.#bytes} bytes of results are queued for the partition's full outbox`)

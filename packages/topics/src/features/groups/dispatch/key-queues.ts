@@ -1,14 +1,14 @@
 /**
- * Per-key queues of an unordered consumer group. A `Dispatcher` has them only while per-key limits are set, or after a
+ * Per-key queues of an unordered consumer group. A dispatcher has them only while per-key limits are set, or after a
  * handler has postponed a key.
  *
- * A record that postpones its key counts as held until it is due, and so does a job whose results are in transit.
+ * A record that postpones its key counts against the key's concurrency until it is due, and so does a job in transit.
  *
  * A key has one *ticket* in a ready queue for each record that it could start now. Tickets only decide the order: the
  * limits are rechecked when one is used, so a stale ticket is harmless.
  *
- * These records have no lock, so neither members nor the replicated state know their keys. The keys of earlier records
- * are read from the log, and no keyed record is handed out until the held ones are counted.
+ * An unordered group has no key locks, so neither members nor the replicated state know its keys. New queues therefore
+ * read the keys of handed-out records from the log, and hand out no keyed record until those are counted.
  */
 import { Fifo } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'

@@ -247,8 +247,8 @@ export class MemberTable {
 
   deadlinesStored(proposed: ProposedDeadlines): void {
     for (const [known, { member }] of proposed) {
-      // Skip a member that has rejoined since the proposal: its messages stay withheld until its new deadline is
-      // stored.
+      // Messages to a polling member are withheld until its lease deadline is committed. If the member has rejoined
+      // meanwhile, they keep waiting for its new deadline.
       if (this.#members.get(member) !== known) continue
       for (const message of known.withheld ?? []) this.#messages.push({ member, message })
       known.withheld = undefined
@@ -294,8 +294,7 @@ export class MemberTable {
 
   /**
    * Tells members without credit on this node that records are waiting, so that they can move unused credit here. A
-   * member assumes that granting credit resolves this, so it is told again if a grant leaves this partition without
-   * any.
+   * member is told again if it has granted more credit and all of that is used up.
    */
   notifyOfBacklog(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {

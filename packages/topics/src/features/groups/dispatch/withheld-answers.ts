@@ -52,7 +52,10 @@ export class WithheldAnswers {
   readonly #leaseMsOf: (lock: number) => number | undefined
   #nextDueMs = Number.POSITIVE_INFINITY
 
-  /** @param leaseMsOf the lease of the member that holds records of a lock: 0 for a stream, undefined if there is no holder */
+  /**
+   * @param leaseMsOf the lease of the member that holds a key lock: 0 for a streaming member, undefined if there is no
+   * holder
+   */
   constructor(inTransit: () => GroupTransit, leaseMsOf: (lock: number) => number | undefined) {
     this.#inTransit = inTransit
     this.#leaseMsOf = leaseMsOf

@@ -78,7 +78,10 @@ export interface GroupChange {
   readonly group: number
   /** The consumer group's name. Present only while the partition has flow jobs. */
   readonly name?: string | undefined
-  /** The change applies only if the consumer group is in this epoch, except for `open` and `close`. */
+  /**
+   * The consumer group's epoch, which a seek or reset raises. A change from another epoch is ignored, unless it creates
+   * or removes the group's state.
+   */
   readonly epoch: number
   /** Opens the consumer group in this partition at this offset. */
   readonly open?: number | undefined

@@ -6,7 +6,7 @@ export interface KeyMarks {
   readonly holdsKey?: boolean | undefined
 }
 
-/** Copies a record's key hash and its flag for blocking the key, omitting protobuf default values. */
+/** Copies a record's key hash and whether it postpones its key, omitting protobuf default values. */
 export function keyMarksOf({ key = 0, holdsKey = false }: KeyMarks): {
   readonly key?: number
   readonly holdsKey?: true

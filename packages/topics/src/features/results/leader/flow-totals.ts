@@ -67,8 +67,8 @@ export class FlowTotals {
   }
 
   /**
-   * Whether any consumer group may complete the flow's jobs in this partition. That is so if the flow waits for all its
-   * jobs in all topics, and none of its named groups consumes this partition's topic.
+   * Whether the flow's jobs in this partition count as ended regardless of which consumer group ends them. That is so
+   * if a flow condition waits for all jobs in all topics, but no condition's group consumes this topic.
    */
   awaitsAnyGroup(source: JobSource): boolean {
     const isAwaited = this.#after.some(({ awaitsAll, topic }) => awaitsAll && topic === '')
@@ -98,8 +98,9 @@ export class FlowTotals {
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
     const { topic, group, awaitsAll, done } = condition
-    // In topics without the named consumer group, any group may end a flow's jobs. If the flow expects a minimum number
-    // of jobs, count those only once the named group exists in some topic with jobs of the flow.
+    // In topics without the flow condition's consumer group, other groups may end the flow's jobs. If the condition
+    // expects a minimum number of jobs, their work counts only once its own group exists in some topic with jobs of the
+    // flow.
     const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)

@@ -199,8 +199,9 @@ export class FlowJobs {
   }
 
   /**
-   * Handles the deletion of a consumer group. Each flow keeps the group's job counts, with two exceptions: the flow
-   * tracks too many groups (its home has the counts too), or the group's name, which reports need, was never recorded.
+   * Handles the deletion of a consumer group. The partition keeps the group's job counts for each flow. It drops them
+   * if the flow has too many groups, since its home has a copy, or if they cannot be reported because the group's name
+   * is unknown.
    */
   groupClosed(id: number): void {
     this.#cursors.delete(id)

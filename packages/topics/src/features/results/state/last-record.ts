@@ -1,4 +1,7 @@
-/** Reads and completes the last record of a flow. `apply` calls these functions, so they do not throw for bad bytes. */
+/**
+ * Reads and edits the last record of a flow, for example to add the final job counts. `apply` calls these functions, so
+ * they do not throw for bad bytes.
+ */
 
 import { FLOW_HEADER } from '@millrace/proto/plain-flow'
 import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, recordSetIndex } from '@millrace/record'

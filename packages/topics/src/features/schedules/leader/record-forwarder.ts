@@ -37,7 +37,7 @@ export class RecordForwarder {
     this.#propose = propose
   }
 
-  /** Forwards the pending records of each target partition that has no batch in flight. */
+  /** Forwards due scheduled records to each target partition that has no batch in flight. */
   send({ leaving }: PartitionSchedules): void {
     const idle = [...leaving].filter(([, to]) => !this.#sending.has(to))
     for (const [partition, records] of Map.groupBy(idle, ([, to]) => to))

@@ -15,8 +15,8 @@ export async function resyncSchedules(
   { waiting }: PartitionSchedules,
   propose: (command: NewPartitionCommand) => Promise<unknown>,
 ): Promise<void> {
-  // Send half as many pages of the schedule table per entry if records have options such as `times`, which nearly
-  // double a page.
+  // Halve the rows per resync entry if scheduled records have options such as a release limit, which nearly double a
+  // row's size.
   const pagesMax = Math.ceil(WORK_SIZES.pagesPerEntry / (waiting.ruleRows.size === 0 ? 1 : 2))
   for (let first = 0, isLast = false; !isLast; ) {
     const pages = waiting.pagesFrom(first, pagesMax)

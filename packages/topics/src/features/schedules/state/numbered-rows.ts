@@ -322,8 +322,8 @@ function blockOf(number: number): number {
 }
 
 /**
- * Changed checkpoint entries are tracked in one set of numbers: even for those with row contents, odd for those with
- * row states.
+ * A table of scheduled records or record ids has two kinds of checkpoint entries: row data and row status. One set
+ * tracks the changes of both, under even and odd numbers.
  */
 function pageKey(id: number): number {
   return id * 2

@@ -79,7 +79,7 @@ export class ScheduleTable {
     this.#rows.each((number, content, state) => {
       this.bytes += content.readUInt32LE(HASH_BYTES + 16)
       const hash = content.subarray(0, HASH_BYTES)
-      // If a record that is being forwarded shares its id with a newer scheduled record, the index must point to the
+      // If a record that is being forwarded shares its id with a newer scheduled record, a lookup by id must find the
       // newer one.
       if (state !== RowState.leaving || this.#byHash.get(hash) === undefined) this.#byHash.set(hash, number)
     })
@@ -277,7 +277,7 @@ export class ScheduleTable {
     const content = this.#rows.content(number)
     const hash = content.subarray(0, HASH_BYTES)
     const bytes = content.readUInt32LE(HASH_BYTES + 16)
-    // Keep the index entry if it points to a newer record, scheduled under the same id while this one was being
+    // Keep the id's lookup entry if it points to a newer record, scheduled under the same id while this one was being
     // forwarded.
     if (this.#byHash.get(hash) === number) this.#byHash.delete(hash)
     this.#rows.setState(number, RowState.gone)
