@@ -12,7 +12,7 @@ import { type Leader, leadersOf } from './member-progress.ts'
 
 export interface StopVerdict {
   readonly mayStop: boolean
-  /** Explanation of the verdict, without the node's name. */
+  /** Why the node may or may not stop, without the node's name. */
   readonly reason: string
   /** Raft groups that accept no writes while the node is down, because they have fewer than three replicas. */
   readonly pausing: readonly string[]

@@ -104,7 +104,10 @@ export class StopRequest {
     return verdict
   }
 
-  /** @returns false if the stop cannot be announced */
+  /**
+   * Publishes that the node is about to stop, or waits to.
+   * @returns false if the cluster cannot receive that notice
+   */
   async #announce(stage: StopStage, reason = ''): Promise<boolean> {
     if (this.#noticeUrl === undefined) return false
     const request = { node: this.#node, stage, reason, renews: this.#hasAnnounced }

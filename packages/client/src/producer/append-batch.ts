@@ -29,7 +29,7 @@ export interface AppendBatch extends LaneBatch {
   bytes: Uint8Array
   crc: number
   codec: number
-  /** The callbacks that receive each record's outcome. `indexes` and `routes` are parallel arrays. */
+  /** The callbacks that receive each record's outcome, in record order, like the next two arrays. */
   waiters: AppendWaiter[]
   indexes: number[]
   routes: Route[]

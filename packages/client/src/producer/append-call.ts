@@ -104,7 +104,7 @@ export class AppendManyError extends MillraceError {
 export class AppendMany implements AppendWaiter {
   readonly promise: Promise<Appended[]>
   readonly #count: number
-  /** Stored positions by record index. */
+  /** The partition and offset of each stored record, by its index in the call. */
   readonly #stored: Appended[]
   readonly #errors = new Map<number, MillraceError>()
   #open: number

@@ -20,7 +20,10 @@ export function withSharedAppends(transport: Transport): Transport {
   let link: SharedAppendCall | undefined
   let nextOpenMs = 0
 
-  /** Opens the shared stream after a unary call has shown that the node is up and accepts the token. */
+  /**
+   * Opens the RPC stream that multiplexes appends, after a unary call has shown that the node is up and accepts the
+   * token.
+   */
   const open = (authorization: string | null): void => {
     if (link?.isFor(authorization) === true || runningMs() < nextOpenMs) return
     nextOpenMs = runningMs() + OPEN_INTERVAL_MS

@@ -55,7 +55,7 @@ export class ClassicGroup {
   #protocol = ''
   /** Deadline of a rebalance's join phase. The new generation then starts with the members that have joined. */
   #joinByMs = NEVER
-  /** Earliest time at which the next generation may start. */
+  /** Earliest time at which the Kafka rebalance may complete its join phase. */
   #gatherUntilMs = 0
   /** Members that have not sent SyncGroup by this time are removed. */
   #syncByMs = NEVER

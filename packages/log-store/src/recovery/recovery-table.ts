@@ -63,7 +63,8 @@ export function judgeSealed({ header, isCut, next }: SealedEvidence): 'scan' | '
 }
 
 /**
- * The newest segment is usable only if it has a complete round, or a gap followed by a round (log-format.md, "At P").
+ * The newest segment is usable only if it has a complete round, or an unreadable range that a later round proves to be
+ * a hole (log-format.md, "At P").
  */
 export function judgeNewest(found: { readonly hasRound: boolean; readonly hasGap: boolean }): 'log' | 'refuse' {
   return found.hasRound || found.hasGap ? 'log' : 'refuse'

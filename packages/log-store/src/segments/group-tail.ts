@@ -33,7 +33,10 @@ export class GroupTail implements RingUser {
   #origin = 0
   #first = 0
   #pinnedFrom = Number.POSITIVE_INFINITY
-  /** Frames below this index have already been considered for the move to the shared ring buffer. */
+  /**
+   * Cached frames below this index have already been considered for copying into the ring buffer that the caches of all
+   * logs share.
+   */
   #movedBelow = 0
   /** Cached frames below this index have expired, and are dropped as soon as they are in the segments. */
   #expiredBelow = 0

@@ -10,7 +10,7 @@ import { abortTransfer } from './roles.ts'
 
 const OK: StepResult = { type: 'ok' }
 
-/** Starts a transfer on the leader; a follower forwards the request. */
+/** Starts a leadership transfer on the leader; a follower forwards the request. */
 export function requestTransfer<P>(s: GroupState<P>, target: ReplicaId): StepResult {
   if (s.leader === NONE) {
     return { type: 'dropped', reason: 'noLeader', leader: NONE, message: 'no leader is known that could hand over' }

@@ -69,7 +69,10 @@ export class Quiescence {
     this.#marks.set(message, session)
   }
 
-  /** The session id that flags an outgoing message as offering or accepting quiescence, if it does. */
+  /**
+   * If an outgoing Raft message offers or accepts quiescence, returns the tag that says so: the id of this node's
+   * series of heartbeats.
+   */
   markFor(message: Message): number | undefined {
     if (this.#state === 'awake' || this.#state === 'leading') return undefined
     const type = this.#state === 'offering' ? 'heartbeat' : 'heartbeatResponse'

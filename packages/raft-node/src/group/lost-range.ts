@@ -48,8 +48,8 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
 export class AbandonmentSearch {
   readonly #log: GroupLog
   /**
-   * The blocking range and the log's holes when the search for abandoning entries began. A change of either restarts
-   * the search.
+   * Cache key of the log scan's progress: the range in question and the log's holes. A repair restarts the scan, since
+   * it may uncover entries.
    */
   #scope = ''
   #next: LogIndex = 0

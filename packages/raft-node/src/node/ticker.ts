@@ -41,7 +41,7 @@ export class Ticker {
   #timer: { cancel(): void } | undefined
   /** The timer's current phase (subdivision of a tick) within a cycle of `ticksPerBatch` ticks. */
   #phase = 0
-  /** The current tick batch size. Changes only after all Raft groups have had their batch. */
+  /** Number of ticks that each Raft group currently gets at once. Changes only after all groups have had theirs. */
   #batchSize = 1
   /** Number of phases (subdivisions of a tick) by which the timer advances when it next fires. */
   #steps = 1

@@ -1,7 +1,8 @@
 /**
- * The interface between nodes. A transport delivers the Raft messages of all groups at most once, in order per node
- * pair and message class while a connection lasts. It does not report individual losses, which Raft tolerates. Send
- * queues are bounded by bytes; messages that do not fit are dropped and reported through `unreachable`.
+ * The interface between nodes. A transport delivers the Raft messages of all groups at most once. While a connection
+ * lasts, they stay in order per node pair and kind of traffic (appends, heartbeats, votes). It does not report
+ * individual losses, which Raft tolerates. Send queues are bounded by bytes; messages that do not fit are dropped and
+ * reported through `unreachable`.
  */
 
 import type { Message } from '@millrace/raft-core'
@@ -95,7 +96,10 @@ export interface TransportHandler {
 
 export interface Transport {
   start(handler: TransportHandler): Promise<void>
-  /** Queues messages without waiting. Messages of the same class in one call are batched. */
+  /**
+   * Queues Raft messages without waiting. Messages of one call and one kind of traffic, such as heartbeats, are
+   * batched.
+   */
   send(toNode: number, messages: readonly GroupMessage[]): void
   /** Queues a node-level heartbeat or response, in order with the Raft heartbeats or responses passed to `send`. */
   sendBeat(toNode: number, beat: QuietBeat): void

@@ -74,7 +74,8 @@ export class DamageAbandonment {
     this.#searching = true
     try {
       const givenUpAt = await this.#search.find(obstacle, Math.min(commit(), log.durable.index))
-      // During the search, the blocking entries may have been repaired or covered by a peer's state.
+      // While the log was being read, the entries that blocked apply may have been repaired or covered by a peer's
+      // state.
       const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
       if (givenUpAt !== undefined && isSame) skip(obstacle, givenUpAt)
     } finally {

@@ -212,7 +212,7 @@ export class StateFetch {
         this.#transferEnded = end
       })
       if (isWoken) return
-      // Installing a state may take longer than the silence timeout.
+      // Keep waiting while a peer's state is being installed, although no more bytes arrive.
     } while (this.#isNeeded() && (this.#installing || (this.progress?.bytes ?? -1) > received))
   }
 

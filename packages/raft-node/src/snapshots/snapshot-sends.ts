@@ -47,7 +47,7 @@ export interface RunningTransfer extends TransferProgress {
 
 /** A queued or running snapshot transfer. */
 export interface SendHandle {
-  /** The transfer's progress. Undefined while it is queued. */
+  /** The snapshot transfer's progress. Undefined while it is queued. */
   readonly progress: TransferProgress | undefined
   abort(reason: string): void
 }

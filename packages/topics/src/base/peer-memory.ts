@@ -7,7 +7,10 @@
  */
 import type { Clock } from '@millrace/raft-node'
 
-/** `full`: the limit is reached. `exhausted`: the reserve above it is used up too. */
+/**
+ * A node's memory pressure. `full`: its limit for replica state is reached. `exhausted`: the memory reserve is used up
+ * too.
+ */
 export type MemoryLevel = 'free' | 'full' | 'exhausted'
 
 const ASK_MS = 500

@@ -34,7 +34,7 @@ export const TOPIC_LIMITS = {
   grantsPerIdentityMax: 1_000,
   /** Maximum number of revoked OpenID accounts. Replicated. */
   revokedAccountsMax: 10_000,
-  /** Nodes the catalogue knows. Replicated. */
+  /** Maximum number of nodes in the catalogue. Replicated. */
   nodesMax: 1_024,
   /**
    * Deleted topics that are remembered so that nodes can remove their groups; the oldest are forgotten first.

@@ -13,7 +13,9 @@ export const WORK_SIZES = {
    * stored format.
    */
   blockRows: 8_192,
-  /** Minimum bytes between two samples of a partition's log usage. Part of the stored format. */
+  /**
+   * Minimum growth between two samples of a partition's bytes in entries without records. Part of the stored format.
+   */
   usageMarkBytesMin: 1_048_576,
   /** Records that one change of a consumer group hands out at most. */
   plannedRecords: 4_096,

@@ -58,8 +58,8 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#name = name
     this.#stateStore = stateStore
     this.#applied = stored?.applied ?? { index: 0, term: 0 }
-    // Every Raft group's log begins after `BIRTH_INDEX`, so never expect an earlier entry. A joining replica has base 0
-    // until it receives the group's initial snapshot, which has no state that would set the applied index.
+    // Expect no entry at or below the initial base of all Raft groups, even if a joining replica's log still has base
+    // 0. The snapshot that raises its base has no state, and so does not set the applied index.
     this.#nextIndex = (stored?.applied.index ?? Math.max(base.index, BIRTH_INDEX)) + 1
     this.#checkpoints = new CheckpointWriter(stateStore, group, stored?.applied, full => this.#collect(full))
     if (snapshotStore !== undefined) {

@@ -31,7 +31,7 @@ export class ExpectedKept {
       ])
   }
 
-  /** The groups that need kept files. */
+  /** The Raft groups whose checkpoints show that they must have kept files. */
   among(logs: readonly { readonly group: number; readonly baseOffset: number }[]): readonly number[] {
     return logs.flatMap(({ group, baseOffset }) => {
       const entries = this.#entries.get(group) ?? []

@@ -64,8 +64,8 @@ export class KeyWatch {
     this.#wait?.cancel()
     this.hasChanged = false
     this.#wait = partition.waitForKey(this.#key, () => {
-      // A record of the watched key was just applied. A leader trims only records that it applied earlier, so the
-      // reader can skip to the log start without missing this one.
+      // This is the watched key's first record since the wait began. A leader trims only records that it applied
+      // earlier, so nothing trimmed during the wait had the key, and the reader may skip to the log start.
       if (leading && partition.leading && partition.term === term)
         this.clearBelow = Math.max(this.clearBelow, partition.logStartOffset)
       this.hasChanged = true

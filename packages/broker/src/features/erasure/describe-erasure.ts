@@ -86,8 +86,8 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
 }
 
 /**
- * Estimates the minimum age of an erasure whose tombstone has expired. The tombstone retention may have been raised
- * since, so the estimate is capped at the topic's purge deadline.
+ * Estimates the minimum age of an erasure whose tombstone has expired. The current tombstone retention may be longer
+ * than the one that applied then, so this takes at most the time allowed for a purge.
  */
 function forgottenAfterMs({
   tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback,

@@ -53,8 +53,8 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
 const PAGE_SIZE = 1_000
 
 /**
- * Lists the matching parked records, then releases them by offset. This works with older leaders, and leaves records
- * parked in the meantime alone.
+ * Lists the matching parked records, then retries or drops them by offset. This works with older leaders, and leaves
+ * records parked in the meantime alone.
  */
 export const releaseMatching: Run<Calls['releaseMatching']> = async (context, request, { access, signal }) => {
   const { topic, group, drop, recordsMax } = request
@@ -104,8 +104,8 @@ async function* matching(
   options: CallOptions,
 ): AsyncGenerator<OpenRecord> {
   const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
-  // Match each record's error text again, more strictly: the listing ignores numbers other than status codes, and older
-  // leaders ignore all numbers.
+  // Filter the parked records by error text again, more strictly: leaders treat numbers in it as wildcards, and only
+  // newer ones compare status codes.
   const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
   let after = {}
   for (;;) {

@@ -85,7 +85,7 @@ export function whileAllowed<T>(
   size: (answer: T) => number,
   empty: T,
 ): AsyncIterable<T> {
-  // Skip the wrapper if authentication is off or the method authorises each write itself.
+  // Do not recheck permissions for each response if authentication is off, or the method authorises each write itself.
   if (access.caller.type === 'anyone' || checksEachWrite(method)) return answers
   const needsHeartbeats = NEED_HEARTBEATS.has(method) && access.isLimited
   return checkedAnswers(access, answers, size, needsHeartbeats ? empty : undefined)

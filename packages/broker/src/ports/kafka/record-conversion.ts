@@ -137,7 +137,8 @@ export interface SentBatch {
 
 /**
  * Lazily converts a frame's records from an offset into Kafka batches, so that the caller can yield between them. A run
- * of stream control records becomes one marker batch, as does a gap at the end of the frame.
+ * of stream control records becomes one Kafka transaction marker, which consumers skip. So does a gap at the end of the
+ * frame.
  *
  * @throws MillraceError CORRUPT_BATCH
  */

@@ -22,7 +22,7 @@ const MESSAGE_BYTES = 32
 /** An item on the control stream: a Raft message or a node-level heartbeat. */
 export type ControlItem = GroupMessage | QuietBeat
 
-/** The content of one message of the control stream. */
+/** The content of one message of the peer stream for heartbeats. */
 export interface ControlBatch {
   readonly messages: readonly GroupMessage[]
   readonly beat: QuietBeat | undefined

@@ -10,7 +10,10 @@ import { crc32, MillraceError, RecordSetReader } from '@millrace/record'
 import { isStepEnd } from '../../../base/slicing/run-sliced.ts'
 import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 
-/** The node remembers the job result checksums of at least this many leases, and at most twice as many. */
+/**
+ * To detect a repeated acknowledgement with different results, the node remembers the result checksums of at least this
+ * many receipts, and at most twice as many.
+ */
 const GENERATION_RECEIPTS = 8_192
 
 export class FirstResults {

@@ -88,7 +88,10 @@ export function visibleGroup(call: KafkaCall, need: Permission, name: string): C
   return group.classic.isEmpty || forbiddenTopic(call, need, group) === undefined ? group : coordinator.empty(name)
 }
 
-/** Returns the visible consumer group for a member's request, and updates the member's token if it is new. */
+/**
+ * Returns the Kafka consumer group for a member's request, or an empty one if the caller may not see it. Notes the
+ * credentials with which the member now calls.
+ */
 export function groupOfMember(call: KafkaCall, name: string, memberId: string): CoordinatedGroup {
   const group = visibleGroup(call, Permission.CONSUME, name)
   group.renew(memberId, call.access)

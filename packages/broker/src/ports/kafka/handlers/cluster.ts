@@ -31,8 +31,9 @@ export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = async (
 }
 
 /**
- * Rejects other coordinator types. librdkafka retries indefinitely unless it gets an authorisation error, while the
- * Java client shows the message only for other codes.
+ * Rejects a FindCoordinator request that is not for a consumer group. For transactions, the error code depends on the
+ * request version: librdkafka retries indefinitely unless it gets an authorisation error, while the Java client shows
+ * the message only for other codes.
  */
 function noCoordinator({ version }: KafkaCall, keyType: number) {
   const refusal = { errorCode: KafkaError.INVALID_REQUEST, nodeId: -1, host: '', port: -1 }

@@ -85,8 +85,8 @@ async function sampledLeadMs(log: Log, timeMs: number, work: WorkMeter): Promise
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
       const aheadMs = largestLeadIn(records)
       // A search by time must start early enough to cover producer clocks that ran ahead, so it samples earlier frames
-      // for clock skew. Records D ms before the target time reach it only with a skew of D. With a safety factor of
-      // two, ignore a sample's skew below D/2, and cap it at 2D.
+      // for clock skew. A sample counts only if its skew covers half its distance to the target time, and for at most
+      // twice that distance, since it says little about older frames.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
       await work.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }

@@ -29,7 +29,7 @@ export class HandlerSlots {
     this.count = Math.min(count, SLOTS_MAX)
   }
 
-  /** Adds a member with lower priority than all earlier ones. */
+  /** Adds a member that shares the worker's handler slots, with lower priority than all earlier ones. */
   add(user: SlotUser): void {
     this.#users.push(user)
   }

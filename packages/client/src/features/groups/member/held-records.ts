@@ -109,7 +109,10 @@ export class HeldRecords<R extends HeldRecord> {
     return [...this.#unconfirmed.keys()]
   }
 
-  /** Returns the records of a hand-out that the leader has not confirmed since the last join. */
+  /**
+   * Lists the records of a hand-out that the member held before it rejoined, and that the leader has not yet confirmed
+   * as still its own.
+   */
   unconfirmed(fence: number): readonly R[] {
     return this.#unconfirmed.get(fence) ?? []
   }

@@ -55,7 +55,7 @@ export class VoteCaller {
 
 interface PendingCall {
   readonly fromNode: number
-  /** The vote requests without a response, by key, with their terms. */
+  /** The terms of the unanswered vote requests, under the key that matches each with its response. */
   readonly open: Map<string, number>
   readonly answers: GroupMessage[]
   readonly welcome: Buffer

@@ -213,8 +213,8 @@ export class LocalFoldEngine implements FoldEngine {
   #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
     if (key === null || this.#pinned.isFull) return false
-    // A tombstone must stay while an older record of its key survives uncompacted. Compare offsets, because the set of
-    // such records also has newer ones if the fold has had to redo part of its work.
+    // A tombstone must stay while an older record of its key survives uncompacted. A newer one, which a fold has
+    // already seen if it redoes part of its work, does not count.
     const pinnedAt = this.#pinned.get(key, 0, key.length)
     return pinnedAt < 0 || pinnedAt > offset
   }

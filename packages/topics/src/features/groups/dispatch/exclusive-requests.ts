@@ -80,7 +80,10 @@ export class ExclusiveRequests {
   }
 }
 
-/** Stores the outcome of an applied consumer group change in its cancellation and offset commit requests. */
+/**
+ * Tells the requests that a consumer group change was built from, cancellations and Kafka offset commits, whether each
+ * took effect.
+ */
 export function answerRequests({ change, cancels, commits }: ExclusiveChange, effect: ChangeEffect): void {
   const cancelled = new Set(cancels.length === 0 ? [] : effect.cancelled)
   for (const cancellation of cancels) cancellation.isCancelled = cancelled.has(cancellation.offset)

@@ -83,8 +83,8 @@ export class FlowCloser {
 
   /**
    * Whether cancelling more inner flows must wait, to bound the memory for cancellations that partitions have not
-   * confirmed. Each flow's first outstanding confirmation is exempt: it costs no more than the flow did before, and
-   * otherwise one dead partition could block all cancellations.
+   * confirmed. One outstanding confirmation per flow is not counted, so that one dead partition cannot block all
+   * cancellations.
    */
   get isBusy(): boolean {
     const { table } = this.#term.tables.flows.counts

@@ -98,9 +98,8 @@ export class FlowTotals {
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
     const { topic, group, awaitsAll, done } = condition
-    // In topics without the flow condition's consumer group, other groups may end the flow's jobs. If the condition
-    // expects a minimum number of jobs, their work counts only once its own group exists in some topic with jobs of the
-    // flow.
+    // A flow condition also counts jobs that other consumer groups end, in topics that its group does not consume. A
+    // condition with a minimum number of jobs does so only once its group consumes some topic of the flow.
     const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)

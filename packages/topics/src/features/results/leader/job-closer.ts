@@ -81,7 +81,7 @@ export class JobCloser {
 
   /**
    * Evicts the oldest flow cancellations to bound memory. Cancelled jobs stay cancelled. A new job of an evicted flow
-   * is reported to the home, which closes the flow again.
+   * is reported to the home, which repeats the cancellation.
    */
   async #forgetOldest({ topic, flows }: ClosedFlows): Promise<void> {
     const { cancelled, flows: waiting } = this.#term.tables

@@ -199,9 +199,9 @@ export class FlowJobs {
   }
 
   /**
-   * Handles the deletion of a consumer group. The partition keeps the group's job counts for each flow. It drops them
-   * if the flow has too many groups, since its home has a copy, or if they cannot be reported because the group's name
-   * is unknown.
+   * Handles the deletion of a consumer group. Its job counts stay, except in two cases:
+   * - A flow has too many groups. Its home still has the counts.
+   * - The group's name is unknown, so the counts cannot be reported.
    */
   groupClosed(id: number): void {
     this.#cursors.delete(id)

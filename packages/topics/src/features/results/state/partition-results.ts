@@ -71,7 +71,7 @@ export class PartitionResults {
    * the limits.
    *
    * @param group the consumer group that produced the results
-   * @param isNodeCrowded whether the node accepts only records within their group's and target's share
+   * @param isNodeCrowded whether the node's outboxes are so full that each group and target may use only a small quota
    */
   hasCapacityFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
     const { outbox, isRestoring } = this.tables

@@ -9,7 +9,10 @@ export const RESULT_LIMITS = {
   outboxBytes: 16_777_216,
   /** Bytes that each consumer group and each target partition may still use while an outbox is above its soft limit. */
   shareBytes: 262_144,
-  /** Total bytes of a node's outboxes. The last quarter is reserved for consumer groups within their share. */
+  /**
+   * Maximum total bytes of a node's outboxes. The last quarter is reserved for consumer groups with few undelivered
+   * results.
+   */
   nodeOutboxBytes: 268_435_456,
   /** Bytes of results per consumer group that the leader queues while the outbox is full. */
   queuedBytes: 33_554_432,

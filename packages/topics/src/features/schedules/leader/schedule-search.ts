@@ -39,8 +39,8 @@ export async function findScheduled(
     clock,
     'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
   )
-  // Ignore read errors of records that have left the schedule table. They were copied forward and trimmed meanwhile,
-  // and the search finds them under their new row numbers.
+  // Ignore read errors of scheduled records whose rows are gone. They were copied to the end of the log and trimmed
+  // meanwhile, and the search finds them under their new row numbers.
   const failure = unreadable.find(({ number }) => waiting.state(number) !== RowState.gone)
   if (failure !== undefined) throw failure.error
   const isLast = numbers.length === following.length && unreadable.length === 0

@@ -266,7 +266,7 @@ export class NumberedRows {
   }
 
   /**
-   * Finds a scheduled record or record id by the low byte of its row number.
+   * Finds a scheduled record or record id in a page of at most 256 rows, by its row number within the page.
    * @returns its byte position in the page, or −1
    */
   #find({ bytes, rows }: Page, slot: number): number {
