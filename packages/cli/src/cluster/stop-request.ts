@@ -105,8 +105,8 @@ export class StopRequest {
   }
 
   /**
-   * Publishes that the node is about to stop, or waits to.
-   * @returns false if the cluster cannot receive that notice
+   * Publishes that the node is about to stop or waits to, or withdraws that notice.
+   * @returns false if the node does not support such notices, or no other node is running
    */
   async #announce(stage: StopStage, reason = ''): Promise<boolean> {
     if (this.#noticeUrl === undefined) return false

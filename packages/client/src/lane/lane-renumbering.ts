@@ -24,7 +24,7 @@ import { type Slot, uncertainPrefix } from './lane-slot.ts'
 export interface Renumbering {
   /** The batches to remove from the lane, in order. `failure` is null if the caller already has the outcome. */
   readonly leaving: readonly { readonly slot: Slot; readonly failure: Failure | null; readonly outcome: Outcome }[]
-  /** The batches that are numbered again when they are resent after a rejection. */
+  /** The batches that stay in the lane without a sequence number, and get a new one when they are next sent. */
   readonly unnumbered: readonly Slot[]
   /** How the lane's sequence numbers continue: unchanged, from a lower number, or from 0 in a new epoch. */
   readonly next: 'same' | { readonly sequence: number } | 'new-epoch'

@@ -105,7 +105,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds all records of one append call to the batch, or none, with the call's key condition, if any.
+   * Adds all records of one append call to the batch, or none, with the call's key condition, if any. Their outcomes
+   * are reported by index in `records`.
    *
    * @returns the same as {@link add}; also −1 if the batch already has a condition on their key
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT

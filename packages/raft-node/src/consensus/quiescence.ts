@@ -70,8 +70,8 @@ export class Quiescence {
   }
 
   /**
-   * If an outgoing Raft message offers or accepts quiescence, returns the tag that says so: the id of this node's
-   * series of heartbeats.
+   * If an outgoing Raft message offers or accepts quiescence, returns the tag that says so: the random session id of
+   * this node's process.
    */
   markFor(message: Message): number | undefined {
     if (this.#state === 'awake' || this.#state === 'leading') return undefined

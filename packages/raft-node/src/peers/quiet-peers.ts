@@ -94,8 +94,8 @@ export class QuietPeers {
   }
 
   /**
-   * Records that the local follower of `group` accepts a quiescence offer from `node`. The offer names a session, which
-   * identifies a series of that node's heartbeats.
+   * Records that the local follower of `group` accepts a quiescence offer from `node`. The offer names a session, a
+   * random id that changes when that node restarts.
    *
    * @returns false if that node is known under a different session
    */

@@ -1,8 +1,8 @@
 /**
  * The interface between nodes. A transport delivers the Raft messages of all groups at most once. While a connection
- * lasts, they stay in order per node pair and kind of traffic (appends, heartbeats, votes). It does not report
- * individual losses, which Raft tolerates. Send queues are bounded by bytes; messages that do not fit are dropped and
- * reported through `unreachable`.
+ * lasts, they stay in order per node pair and kind of traffic, such as appends, append responses or heartbeats. It does
+ * not report individual losses, which Raft tolerates. Send queues are bounded by bytes; messages that do not fit are
+ * dropped and reported through `unreachable`.
  */
 
 import type { Message } from '@millrace/raft-core'

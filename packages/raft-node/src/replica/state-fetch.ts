@@ -48,8 +48,8 @@ export class StateFetch {
       clock: services.clock,
       replica: replicaId,
       store: state.receivingStore,
-      // Copying a peer's state leaves the log unchanged, so disable the checks that refuse a snapshot for a stale term
-      // or index.
+      // Copying a peer's state leaves the log unchanged, so disable the checks that refuse a snapshot from a stale term
+      // and skip the download of one whose index is already committed.
       term: () => 0,
       commit: () => 0,
       admits: (from, node) => places.admits(from, node),

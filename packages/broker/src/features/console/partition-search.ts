@@ -36,8 +36,9 @@ export const FOUND_BYTES_MAX = 2_097_152
 /** Estimated overhead of each found record and each of its headers. */
 const OVERHEAD_BYTES = 256
 /**
- * A record search continues in the partition with the newest unsearched record, and so first looks up a timestamp for
- * each. These constants limit the concurrency and duration of the lookups. A partition whose lookup is late goes first.
+ * A backward record search continues in the offset range with the newest unsearched record, and so first looks up a
+ * timestamp for each range. These constants limit the concurrent lookups and the time in which they may start. Ranges
+ * left without a timestamp go first.
  */
 const CONCURRENT_RANGES = 8
 const RANGES_MS = 1_500

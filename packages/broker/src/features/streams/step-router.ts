@@ -164,7 +164,7 @@ export class StepRouter {
   }
 }
 
-/** Whether a stream operation is a write, so that its error must say whether it may have been stored. */
+/** Whether a stream operation is a write whose caller must learn from an error whether it may have been stored. */
 function isWrite({ type }: StreamStep): boolean {
   return type === 'create' || type === 'append' || type === 'delete' || type === 'abandon'
 }

@@ -247,8 +247,8 @@ export class MemberTable {
 
   deadlinesStored(proposed: ProposedDeadlines): void {
     for (const [known, { member }] of proposed) {
-      // Messages to a polling member are withheld until its lease deadline is committed. If the member has rejoined
-      // meanwhile, they keep waiting for its new deadline.
+      // Messages to a reconnected streaming member are withheld until the removal of its inactivity deadline is
+      // committed. If it has rejoined since this proposal, they wait for the next one.
       if (this.#members.get(member) !== known) continue
       for (const message of known.withheld ?? []) this.#messages.push({ member, message })
       known.withheld = undefined
@@ -294,7 +294,8 @@ export class MemberTable {
 
   /**
    * Tells members without credit on this node that records are waiting, so that they can move unused credit here. A
-   * member is told again if it has granted more credit and all of that is used up.
+   * member assumes that its next grant serves those records, so it is told again if that credit is used up and records
+   * still wait.
    */
   notifyOfBacklog(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {

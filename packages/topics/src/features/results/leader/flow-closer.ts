@@ -84,7 +84,7 @@ export class FlowCloser {
   /**
    * Whether cancelling more inner flows must wait, to bound the memory for cancellations that partitions have not
    * confirmed. One outstanding confirmation per flow is not counted, so that one dead partition cannot block all
-   * cancellations.
+   * cancellations. It needs no more memory than the waiting flow did.
    */
   get isBusy(): boolean {
     const { table } = this.#term.tables.flows.counts

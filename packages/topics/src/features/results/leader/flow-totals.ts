@@ -68,7 +68,8 @@ export class FlowTotals {
 
   /**
    * Whether the flow's jobs in this partition count as ended regardless of which consumer group ends them. That is so
-   * if a flow condition waits for all jobs in all topics, but no condition's group consumes this topic.
+   * if a flow condition waits for all jobs in all topics, but no condition covers this topic, by naming either the
+   * topic or only a group that consumes it.
    */
   awaitsAnyGroup(source: JobSource): boolean {
     const isAwaited = this.#after.some(({ awaitsAll, topic }) => awaitsAll && topic === '')
@@ -98,8 +99,9 @@ export class FlowTotals {
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
     const { topic, group, awaitsAll, done } = condition
-    // A flow condition also counts jobs that other consumer groups end, in topics that its group does not consume. A
-    // condition with a minimum number of jobs does so only once its group consumes some topic of the flow.
+    // A flow condition that waits for all jobs in all topics also counts those that other consumer groups end, in
+    // topics that no condition covers. If it has a minimum number of jobs, it does so only once its own group consumes
+    // some topic of the flow.
     const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)
