@@ -99,10 +99,21 @@ export class LogWriter {
     const last = this.#segments.at(-1)
     if (last === undefined || this.#closed || last.isGone === true) return false
     if (last.end + bytes >= this.#context.limits.segmentBytesMax) return false
+    if (this.#isHeaderIncomplete(last)) return false
     const ageMs = this.#context.clock.wallMs() - last.header.createdMs
     // Also roll a segment whose creation time is in the future because a clock was ahead. It would otherwise stay
     // active until that time.
     return ageMs < this.segmentAgeMaxMs && ageMs >= -CREATED_AHEAD_MS
+  }
+
+  /**
+   * Whether a segment's header lacks an earlier Raft configuration, which was in a hole when the header was written.
+   * Recovery relies on the newest header, so the log must roll before its rounds stop pointing to that hole.
+   */
+  #isHeaderIncomplete({ header: { base, configurations } }: Segment): boolean {
+    return this.#configurations.some(
+      ({ header: { index } }) => index <= base.index && !configurations.some(({ header }) => header.index === index),
+    )
   }
 
   noteJournaled(end: LogPosition): void {

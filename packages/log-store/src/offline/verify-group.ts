@@ -247,7 +247,7 @@ function isBelowMark(found: FoundEnd, { mark, redo }: GroupEvidence): boolean {
 
 /**
  * Each round record stores the index of the newest Raft configuration entry. Checks that the last round's is present in
- * the segment, its header or a patch.
+ * the segment, its header or a patch. Holes are reported elsewhere.
  */
 function verifyConfiguration(
   { findings }: VerifyContext,
@@ -262,6 +262,7 @@ function verifyConfiguration(
   )
   const all = [...header.configurations, ...scan.configurations, ...patched]
   const newest = all.reduce((highest, frame) => Math.max(highest, frame.header.index), 0)
-  if (expected > base.index && expected !== newest && !isPatched(patches, expected, expected))
+  const wasInHole = isPatched(patches, expected, expected) || expected === scan.lastRound?.record.unread?.last
+  if (expected > base.index && expected !== newest && !wasInHole)
     findings.damaged(path, 0, `the configuration at entry ${expected}, which its last round names, is missing`)
 }

@@ -51,7 +51,8 @@ export async function recoverConfigurations(
   const inForce = configurations.findLastIndex(frame => frame.header.index <= commit)
   const newestInForce = configurations[inForce]?.header.index ?? parts.base.index
   const holes = holesOf(parts)
-  if (mayHideOne() && judgeUnreadConfiguration({ named, isRepaired, newestInForce, holes }) === 'refuse')
+  const wasInHole = isRepaired || named === last
+  if (mayHideOne() && judgeUnreadConfiguration({ named, wasInHole, newestInForce, holes }) === 'refuse')
     throw damaged(parts.segments.at(-1)!.path, `the configuration at ${named} that its last round names is missing`)
   const suspected = Math.max(scan?.unreadConfiguration ?? 0, last, mayHideOne() ? named : 0)
   const unread = lastUnreadable(holes, newestInForce, suspected)

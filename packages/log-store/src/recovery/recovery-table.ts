@@ -73,24 +73,24 @@ export function judgeNewest(found: { readonly hasRound: boolean; readonly hasGap
 interface UnreadConfiguration {
   /** Upper bound of the unread configuration entry's index, according to the last round record. */
   readonly named: number
-  /** Whether a patch contains the log entry that the last round record names as its configuration. */
-  readonly isRepaired: boolean
+  /** Whether the configuration index of the last round record is that of a former hole, and so may be any entry's. */
+  readonly wasInHole: boolean
   /** Index of the newest committed configuration that recovery has read. */
   readonly newestInForce: number
   readonly holes: readonly Hole[]
 }
 
 /**
- * Refuses a log whose newest configuration entry is missing, unless a later one supersedes it, or a hole or patch
- * explains its absence (log-format.md, "A log with holes").
+ * Refuses a log whose newest configuration entry is missing, unless a later one supersedes it, or a present or former
+ * hole explains its absence (log-format.md, "A log with holes").
  */
 export function judgeUnreadConfiguration({
   named,
-  isRepaired,
+  wasInHole,
   newestInForce,
   holes,
 }: UnreadConfiguration): 'log' | 'refuse' {
-  return named <= newestInForce || isRepaired || lastUnreadable(holes, newestInForce, named) > 0 ? 'log' : 'refuse'
+  return named <= newestInForce || wasInHole || lastUnreadable(holes, newestInForce, named) > 0 ? 'log' : 'refuse'
 }
 
 export interface EndEvidence {

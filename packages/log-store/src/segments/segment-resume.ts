@@ -26,7 +26,8 @@ const CHUNK_BYTES = 4_096
 /**
  * Scans a segment from the last round in its sparse index that starts before file position `position`.
  *
- * @returns null if the index file leads to no such round, or if the scan finds no complete one
+ * @returns null if the index file leads to no such round, if the scan finds no complete one, or if it could miss
+ * the Raft configuration in force
  */
 export async function resumeScan(
   disk: Disk,
@@ -43,7 +44,13 @@ export async function resumeScan(
   const start = await new ResumePoint(file, segment).verify(anchor, index)
   if (start === null) return null
   const scan = await scanSegment(file, header, { ...options, start })
-  return scan.lastRound === null ? null : scan
+  if (scan.lastRound === null) return null
+  // The index file omits damaged configuration entries. Round records reveal such an omission only for the newest
+  // configuration, so while that is uncommitted, the one in force could be missed.
+  const { commit, configurationIndex } = scan.lastRound.record
+  const mayMissConfiguration =
+    options.sealedBy === undefined && header.base.index < commit && commit < configurationIndex
+  return mayMissConfiguration ? null : scan
 }
 
 class ResumePoint {
