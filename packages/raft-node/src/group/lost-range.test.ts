@@ -41,16 +41,33 @@ test('several ranges abandon a hole together, and a search resumes the previous 
   expect(read.mock.calls.map(([from]) => from)).toEqual([9, 13, 14, 14])
 })
 
-test('a search restarts for another range', async () => {
-  const { frames, search } = await logAbandoning([4, 5])
-  const upTo = (last: number) => ({ before: positionAfter(frames[1]!), last: positionAfter(frames[last - 2]!) })
-  expect([await search.find(upTo(8), 13), await search.find(upTo(5), 13)]).toEqual([undefined, 12])
+test.each([
+  [4, 5, 12],
+  [7, 8, 13],
+])('a search for entries 4 to 8 restarts for %i to %i', async (first, last, found) => {
+  const { frames, search } = await logAbandoning([4, 5], [7, 8])
+  const range = (from: number, to: number) => ({
+    before: positionAfter(frames[from - 3]!),
+    last: positionAfter(frames[to - 2]!),
+  })
+  expect([await search.find(range(4, 8), 14), await search.find(range(first, last), 14)]).toEqual([undefined, found])
+})
+
+test('a search continues past a second hole', async () => {
+  const { store, find } = await logAbandoning([4, 8])
+  store.damage(7, 4, 8)
+  store.damage(7, 10, 11)
+  expect(await find(13)).toBe(12)
 })
 
 test('a search finds an abandoning entry that was unreadable during the previous one', async () => {
   const { store, log, frames, find } = await logAbandoning([4, 8])
   store.damage(7, 4, 8)
-  store.damage(7, 12, 12)
+  // On disk, the search's own read discovers the damage.
+  vi.spyOn(log, 'read').mockImplementationOnce((...range) => {
+    store.damage(7, 12, 12)
+    return log.read(...range)
+  })
   expect(await find(13)).toBeUndefined()
   await log.patch([frames[10]!])
   expect(await find(13)).toBe(12)

@@ -47,11 +47,9 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
 /** Searches the log for the `lostRange` entries that together abandon a range. Each search resumes the previous one. */
 export class AbandonmentSearch {
   readonly #log: GroupLog
-  /**
-   * Cache key of the log scan's progress: the range in question and the log's holes. A repair restarts the scan, since
-   * it may uncover entries.
-   */
-  #scope = ''
+  #obstacle: Obstacle | undefined
+  /** The holes that the log scan has skipped. Their repair restarts the scan, since it may uncover entries. */
+  #skipped: Hole[] = []
   #next: LogIndex = 0
   #ranges: LostRange[] = []
 
@@ -66,23 +64,36 @@ export class AbandonmentSearch {
    * @throws LogError other than `DAMAGED`
    */
   async find(obstacle: Obstacle, to: LogIndex): Promise<LogIndex | undefined> {
-    const scope = [obstacle, ...this.#log.holes].map(({ before, last }) => `${before.index}-${last.index}`).join()
-    if (scope !== this.#scope) {
-      this.#scope = scope
+    const isRepaired = (skipped: Hole): boolean => !this.#log.holes.some(hole => isSameRange(hole, skipped))
+    if (!isSameRange(obstacle, this.#obstacle) || this.#skipped.some(isRepaired)) {
+      this.#obstacle = obstacle
+      this.#skipped = []
       this.#next = obstacle.last.index + 1
       this.#ranges = []
     }
-    for await (const frames of readableFrames(this.#log, this.#next, to)) {
-      for (const frame of frames) {
-        if (frame.header.kind === FrameKind.lostRange) {
-          const ranges = [...this.#ranges, decodeLostRange(framePayload(frame))]
-          if (covers(ranges, obstacle)) return frame.header.index
-          this.#ranges = ranges
-        }
-        this.#next = frame.header.index + 1
+    while (this.#next <= to) {
+      try {
+        const frames = await this.#log.read(this.#next, to + 1, READ_BYTES)
+        if (frames.length === 0) break
+        if (frames.some(frame => this.#completes(frame, obstacle))) return this.#next
+      } catch (error) {
+        if (!(error instanceof LogDamaged)) throw error
+        this.#skipped.push(error.hole)
+        this.#next = error.hole.last.index + 1
       }
     }
     return undefined
+  }
+
+  /** Returns true if this entry completes the abandonment of a range. Otherwise the log scan advances past it. */
+  #completes(frame: Frame, obstacle: Obstacle): boolean {
+    if (frame.header.kind === FrameKind.lostRange) {
+      const ranges = [...this.#ranges, decodeLostRange(framePayload(frame))]
+      if (covers(ranges, obstacle)) return true
+      this.#ranges = ranges
+    }
+    this.#next = frame.header.index + 1
+    return false
   }
 }
 
@@ -94,18 +105,8 @@ export async function isGivenUp(log: GroupLog, hole: Hole, to: LogIndex): Promis
   return (await new AbandonmentSearch(log).find(hole, to)) !== undefined
 }
 
-async function* readableFrames(log: GroupLog, from: LogIndex, to: LogIndex): AsyncGenerator<readonly Frame[]> {
-  for (let index = from; index <= to; ) {
-    try {
-      const frames = await log.read(index, to + 1, READ_BYTES)
-      if (frames.length === 0) return
-      yield frames
-      index = frames.at(-1)!.header.index + 1
-    } catch (error) {
-      if (!(error instanceof LogDamaged)) throw error
-      index = error.hole.last.index + 1
-    }
-  }
+function isSameRange(a: Obstacle, b: Obstacle | undefined): boolean {
+  return a.before.index === b?.before.index && a.last.index === b.last.index
 }
 
 /** Abandoned ranges need not match a hole exactly: damage differs between replicas, and a repair may shorten it. */

@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type GroupLog, type LogStore, openSegmentedLogStore } from '@millrace/log-store'
 import { MemoryLogStore } from '@millrace/log-store/memory'
-import { testBase } from '@millrace/log-store/testing'
-import { expect, onTestFinished, test } from 'vitest'
+import { TestLog, testBase } from '@millrace/log-store/testing'
+import { FrameKind } from '@millrace/record'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '../base/system-clock.ts'
+import { encodeLostRange } from '../group/lost-range.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 import type { Transport } from '../peers/transport.ts'
@@ -14,7 +16,7 @@ import { BaseMachine, type Durable, nothingDurable, recall } from '../testing/ba
 import { damageEntries } from '../testing/damaged-files.ts'
 import { SNAPSHOT_GROUP, SnapshotCluster } from '../testing/snapshot-cluster.ts'
 import { until } from '../testing/until.ts'
-import { DamageAbandonment } from './damage-abandonment.ts'
+import { DamageAbandonment, type DamageAbandonmentOptions } from './damage-abandonment.ts'
 
 const KEYS = 12
 const DAMAGED = 8
@@ -215,4 +217,33 @@ test('each replica is asked again, and one that may still have the entries is na
   )
   leads = false
   await expect(abandonment.abandon([2, 3])).rejects.toMatchObject({ code: 'NOT_LEADER' })
+})
+
+test('a hole is skipped once, only after the commit of the abandoning entry, and only if it still blocks', async () => {
+  const store = new MemoryLogStore()
+  const log = await store.create(7, { replicaId: 1, base: testBase() })
+  const source = new TestLog(7, log.base)
+  const frames = source.append(10)
+  const payload = encodeLostRange({ first: 4, last: 8, nextOffset: frames[7]!.header.baseOffset })
+  frames.push(source.next({ kind: FrameKind.lostRange, payload }))
+  await new Promise<void>(done => log.write({ frames, commit: 11 }, done))
+  store.damage(7, 4, 8)
+  const [hole] = log.holes
+  const [skip, commit, obstacle] = [vi.fn(), vi.fn(() => 11), vi.fn(() => hole)]
+  const options: Partial<DamageAbandonmentOptions> = {
+    log,
+    skip,
+    commit,
+    obstacle,
+    applied: () => 3,
+    hidesConfiguration: () => false,
+  }
+  const abandonment = new DamageAbandonment(options as DamageAbandonmentOptions)
+  await abandonment.skipIfAbandoned()
+  commit.mockReturnValue(12)
+  obstacle.mockReturnValueOnce(hole).mockReturnValueOnce(undefined)
+  await abandonment.skipIfAbandoned()
+  expect(skip).not.toHaveBeenCalled()
+  await Promise.all([abandonment.skipIfAbandoned(), abandonment.skipIfAbandoned()])
+  expect(skip.mock.calls).toEqual([[hole, 12]])
 })

@@ -184,8 +184,8 @@ test.each([
   const { services, repair } = await start(1, [4, 6, 8, 12, 19, 20], { damaged: [5, 9] })
   await expect.poll(() => holes(1)).toBe('5-6,9-12')
   vi.spyOn(services, 'isConnected').mockReturnValue(true)
-  vi.spyOn(services, 'fetchFrames').mockImplementation(async (_node, { first }) => ({
-    status: first === common ? 'damaged' : 'absent',
+  vi.spyOn(services, 'fetchFrames').mockImplementation(async (node, { first }) => ({
+    status: first === common || node === 2 ? 'damaged' : 'differs',
   }))
   const timeouts = vi.spyOn(services.clock, 'setTimer').mockReturnValue({ cancel: () => undefined })
   const reads = [other, common].map(index => repair.whenReadable(index).then(isReadable => ({ index, isReadable })))
