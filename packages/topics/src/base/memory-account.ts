@@ -170,8 +170,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Whether a request that is entitled to exceed the node's state memory limit may do so now. The excess is bounded by
-   * local usage, because followers report no byte counts. So the request is refused if only a follower is full.
+   * Whether a request that is entitled to exceed the node's state memory limit may do so now. The excess is measured
+   * only locally, because followers report no byte counts. So the request is refused if only a follower is full.
    */
   #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
     const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)

@@ -1,5 +1,5 @@
 /**
- * Tells retention about log entries that hold records bound for other partitions, which count towards the size limit.
+ * Tells retention about log entries with outbox items or flows' last records, which count towards the size limit.
  */
 import type { LogCopies } from '../retention/retention-decision.ts'
 import type { PartitionReplica } from './partition-replica.ts'
@@ -19,7 +19,7 @@ export function logCopiesOf(
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
-  // Find the time up to which log entries may hold records bound for other partitions. An outbox item's number encodes
+  // Find the time up to which log entries may hold outbox items or flows' last records. An item's number encodes
   // when it was logged. The last records of flows have no such time, so any entry may hold one while there are flows.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined

@@ -11,7 +11,7 @@ import type { SegmentExtent } from '@millrace/log-store'
 import type { TopicConfig } from '../base/topic-config.ts'
 
 /**
- * Inputs for size-based retention of a log that also holds copies of records bound for other partitions: results,
+ * Inputs for size-based retention of a log that also holds records that are appended later or elsewhere: results,
  * records of `appendAll`, or last records of flows.
  */
 export interface LogCopies {

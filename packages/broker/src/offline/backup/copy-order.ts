@@ -8,8 +8,8 @@ import type { CatalogueContents } from '@millrace/topics/offline'
 export type Receivers = ReadonlyMap<number, readonly number[]>
 
 /**
- * Orders topics for a backup, each before the topics that it sends records to. Where that is unknown or cyclic, topics
- * with consumer groups come first, since only their jobs can produce results.
+ * Orders topics for a backup, each before the topics that receive its results or whose flows wait for its jobs. Where
+ * that is unknown or cyclic, topics with consumer groups come first, since only they have jobs.
  *
  * @returns the ids of all topics
  */

@@ -6,7 +6,7 @@
  * recognised as a duplicate, and an abandoned call that arrives late is fenced by any later call. No call depends on
  * the outcome of the previous one, so no state is kept between calls and a rejection leaves no sequence gap.
  *
- * No missing data: when an append or creation fails, the changes queued behind it fail too, except:
+ * No missing data: when an append or creation fails, the appends queued behind it fail too, except:
  * - writes to a new stream of the same name, if the failed handle's stream is deleted or about to be;
  * - writes of other handles that already know their stream's id, if a creation failed;
  * - another handle's close, if a writer with a stream lease failed.

@@ -1,6 +1,6 @@
 /** Sizes and intervals of compaction. Only simulations and tests change them. */
 export const COMPACTION_LIMITS = {
-  /** Maximum uncompressed size of a sparse frame. A key lookup reads one frame. */
+  /** A fold ends a sparse frame of plain records at this uncompressed size. A key lookup reads one frame. */
   frameBytes: 32_768,
   /** A kept file ends at this size. A fold holds one file in memory. */
   fileBytes: 16_777_216,

@@ -221,3 +221,9 @@ test.each([
   for (const answer of [await send('POST', 'a', JSON_TYPE, body), await send('PUT', 'b', JSON_TYPE, body)])
     expect(await errorOf(answer)).toMatchObject({ status: 400, message: expect.stringMatching(message) })
 })
+
+test('another refusal of a body that is not JSON keeps its message', async () => {
+  const { send } = await startHttpStreams()
+  const answer = await send('POST', 'missing', { 'content-type': 'text/plain' }, 'plain text')
+  expect(await errorOf(answer)).toMatchObject({ status: 404, message: expect.not.stringContaining('JSON') })
+})

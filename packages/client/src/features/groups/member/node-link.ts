@@ -62,7 +62,7 @@ export class NodeLink {
   granted = 0
   /** Whether the node has reported a backlog and no credit. */
   isWaiting = false
-  /** Whether the member has asked the node to return unused credit since the node last reported a backlog. */
+  /** Whether the member has asked a node with a backlog to return unused credit, since it last granted any. */
   isWaitingChecked = false
   /**
    * When the node last exhausted its credit or got credit for a backlog, which suggests that more records are coming.
