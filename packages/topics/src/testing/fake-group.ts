@@ -70,13 +70,14 @@ export class FakeGroup implements GroupHandle {
     this.machine = machine
   }
 
-  /** @param store options of the log store */
+  /** @param store the log store, or the options of a new one */
   static async create(
     group: number,
     machine: (log: GroupLog) => StateMachine,
-    store: MemoryLogStoreOptions = {},
+    store: MemoryLogStore | MemoryLogStoreOptions = {},
   ): Promise<FakeGroup> {
-    const log = await new MemoryLogStore(store).create(group, { replicaId: 1, base: BASE })
+    const logStore = store instanceof MemoryLogStore ? store : new MemoryLogStore(store)
+    const log = await logStore.create(group, { replicaId: 1, base: BASE })
     return new FakeGroup(group, log, machine(log))
   }
 

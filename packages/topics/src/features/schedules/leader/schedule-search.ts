@@ -4,8 +4,8 @@ import type { Clock } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import { isSameKey } from '../../keys/partition-keys.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
-import { RowState } from '../state/numbered-rows.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
+import { assertReadable } from './damaged-schedules.ts'
 import { readContents, type ScheduledContent } from './schedule-reader.ts'
 
 export type ScheduleFilter = { readonly prefix: string } | { readonly key: Uint8Array }
@@ -25,7 +25,7 @@ const ENTRIES_MAX = 256
  * @returns the matches without their values, in the order of the schedule table, and the next `after`
  */
 export async function findScheduled(
-  replica: Pick<PartitionReplica, 'handle' | 'machine'>,
+  replica: Pick<PartitionReplica, 'handle' | 'machine' | 'name'>,
   clock: Pick<Clock, 'setTimer'>,
   wanted: ScheduleFilter,
   after: number,
@@ -39,10 +39,7 @@ export async function findScheduled(
     clock,
     'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
   )
-  // Ignore read errors of scheduled records whose rows are gone. They were copied to the end of the log and trimmed
-  // meanwhile, and the search finds them under their new row numbers.
-  const failure = unreadable.find(({ number }) => waiting.state(number) !== RowState.gone)
-  if (failure !== undefined) throw failure.error
+  assertReadable(replica, unreadable)
   const isLast = numbers.length === following.length && unreadable.length === 0
   return {
     found: contents.filter(({ schedule, data }) =>
