@@ -57,6 +57,18 @@ test('parked records are retried and dropped by their reason, in portions, and n
   expect(await post('retry', { offsets: [1], max: 1 })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
 })
 
+test('retry and drop take one record, as find and cancel do', async () => {
+  await park(Array.from({ length: 9 }, () => 'no stock'))
+  const [first, second, third] = await Array.fromAsync(client.groups.allOpenRecords('jobs', 'g'))
+  expect([await client.groups.retry('jobs', 'g', first), await client.groups.drop('jobs', 'g', second)]).toEqual([1, 1])
+  expect(await client.groups.find('jobs', 'g', second!)).toMatchObject({ outcome: 'dropped' })
+  for (const wrong of [{ partition: undefined }, { offset: undefined }, { offsets: [0] }, { reason: 'other' }])
+    await expect(client.groups.drop('jobs', 'g', { ...third, ...wrong })).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+    })
+  expect(await countParked()).toBe(7)
+})
+
 test('an empty list of partitions moves the group nowhere', async () => {
   await park(['no stock'])
   expect(await client.groups.seek('jobs', 'g', 'earliest', { partitions: [] })).toEqual([])

@@ -145,6 +145,8 @@ export interface ReleaseOptions extends ParkedOptions {
   readonly drop?: boolean | undefined
 }
 
+type ParkedSelection = ParkedOptions | MatchingOptions | (RecordName & CallOptions)
+
 const SETTINGS = Object.keys(numbersOf(GROUP_FIELDS))
 const PARKED = ['partition', 'offsets', 'reason', 'parkedBefore', 'max', 'signal']
 const SIGNAL = ['signal']
@@ -305,18 +307,18 @@ export class GroupAdmin {
   }
 
   /**
-   * Redelivers parked records.
+   * Redelivers parked records: all, a selection, or one that is named by its `partition` and `offset`.
    * @returns the number of records
    */
-  retry(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
+  retry(topic: string, group: string, options: ParkedSelection = {}): Promise<number> {
     return this.#release('retry', { topic, group, drop: false }, options)
   }
 
   /**
-   * Drops parked records, so that they are never redelivered.
+   * Drops parked records, so that they are never redelivered. Selects them like {@link retry}.
    * @returns the number of records
    */
-  drop(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
+  drop(topic: string, group: string, options: ParkedSelection = {}): Promise<number> {
     return this.#release('drop', { topic, group, drop: true }, options)
   }
 
@@ -387,8 +389,9 @@ export class GroupAdmin {
   async #release(
     name: string,
     what: { readonly topic: string; readonly group: string; readonly drop: boolean },
-    options: ParkedOptions | MatchingOptions,
+    selection: ParkedSelection,
   ): Promise<number> {
+    const options = namesOneRecord(selection) ? optionsForRecord(selection) : selection
     checkOptions(`groups.${name}()`, options, PARKED)
     const { offsets, signal }: ParkedOptions = options
     const { reason, parkedBefore, max }: MatchingOptions = options
@@ -411,6 +414,16 @@ export class GroupAdmin {
     checkOptions('groups.delete()', options, SIGNAL)
     await this.#directory.callOnce(({ groups }, call) => groups.deleteGroup({ topic, group }, call), options.signal)
   }
+}
+
+function namesOneRecord(selection: ParkedSelection): selection is RecordName {
+  return typeof selection === 'object' && selection !== null && 'offset' in selection && !('offsets' in selection)
+}
+
+/** Selects one parked record. Passes on any filters, so that they are refused instead of ignored. */
+function optionsForRecord(record: RecordName & MatchingOptions): ParkedOptions & MatchingOptions {
+  const { partition, offset, reason, parkedBefore, max, signal } = record
+  return { partition: checkNumber('partition', partition), offsets: [offset], reason, parkedBefore, max, signal }
 }
 
 function wireRecords({ partition, offsets = [] }: ParkedOptions): { offsets: bigint[]; partition?: number } {
