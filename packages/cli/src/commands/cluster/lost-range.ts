@@ -86,6 +86,8 @@ const WHAT_IS_LOST = [
   'outcome of an earlier append that is retried is unknown. Reads of the range get RANGE_DAMAGED, with the offset to resume at.',
   'Record ids are forgotten too, so a repeated id is stored again. If the range blocks the partition, all later schedules,',
   'cancellations and releases of scheduled records are undone: check them afterwards with millrace schedules list.',
+  'Consumer groups then repeat the later jobs and their results, and waiting flows may need millrace flows finish.',
+  'There may be more ranges. Once one is abandoned, keys and streams may be unavailable until all are.',
 ]
 
 const GIVEN_UP = [
