@@ -31,8 +31,9 @@ export interface Renumbering {
 }
 
 /**
- * @param slots the batches of one epoch, none in flight
- * @param forgotten set if the partition no longer knows the producer
+ * Decides, after a rejection or timeout, which batches leave a lane and which get new sequence numbers.
+ * @param slots the lane's batches, none in flight
+ * @param forgotten the partition's error if it no longer knows the producer, otherwise null
  */
 export function renumber(slots: readonly Slot[], forgotten: Failure | null): Renumbering {
   const prefix = uncertainPrefix(slots)

@@ -55,7 +55,8 @@ export function processEach<T, K>(
       const busy = new Set<string>()
       let running = 0
       let completed = false
-      // A completed source no longer fires its signal on unsubscribe, so the operator needs its own.
+      // Unsubscribing must abort the running handlers. The deliveries' AbortSignal no longer fires once the source
+      // Observable has completed, so the operator adds its own.
       const over = new AbortController()
       let sourceSignal: AbortSignal | undefined
       let signal = over.signal

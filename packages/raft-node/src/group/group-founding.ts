@@ -17,7 +17,10 @@ export interface GroupFounding {
   readonly nodeId: number
   /** Addresses of the nodes (`host:port`), for nodes that join later and know only one of them. */
   readonly addresses?: ReadonlyMap<number, string>
-  /** Enables `GroupHandle.leaseRead`. Cannot be changed later. Default false. */
+  /**
+   * Lets the Raft leader serve linearizable reads under a time-based lease (`GroupHandle.leaseRead`). Cannot be changed
+   * later. Default false.
+   */
   readonly leaseReads?: boolean
 }
 

@@ -53,7 +53,7 @@ export function changeRefusal(group: GroupHandle, dropped: Dropped): MillraceErr
   }
 }
 
-/** The error for any call on a halted replica. */
+/** The error for a Raft operation, such as a proposal, on a halted replica. */
 export function haltedError(group: number, reason: string): MillraceError {
   return new MillraceError('PARTITION_HALTED', `group ${group} has halted: ${reason}`)
 }

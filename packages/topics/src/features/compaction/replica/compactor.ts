@@ -45,8 +45,8 @@ export interface CompactorOptions {
 }
 
 /**
- * A fold may switch manifests before it ends once the feature level allows this protobuf field. Older nodes would not
- * know that such a manifest still depends on the log.
+ * The feature level gate for installing a manifest in the middle of a fold. Such a manifest has already dropped records
+ * whose newer versions are only in the log, which older nodes would not know.
  */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500

@@ -278,8 +278,8 @@ export class KeyQueues {
   }
 
   /**
-   * Returns all records to the dispatcher's queue once the consumer group has no per-key limits. This object is
-   * unusable afterwards.
+   * Moves the records of the per-key queues back to the dispatcher's queue, once the consumer group no longer limits
+   * rate or concurrency per key. This object is unusable afterwards.
    */
   dissolve(): void {
     const offsets = drain(this.#ready).filter(ready => ready >= 0)
