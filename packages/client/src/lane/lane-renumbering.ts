@@ -31,7 +31,7 @@ export interface Renumbering {
 }
 
 /**
- * Decides, after a rejection or timeout, which batches leave a lane and which get new sequence numbers.
+ * Decides, after a rejection or timeout, which batches of a lane fail and which are resent with new sequence numbers.
  * @param slots the lane's batches, none in flight
  * @param forgotten the partition's error if it no longer knows the producer, otherwise null
  */

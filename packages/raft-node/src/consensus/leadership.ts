@@ -23,7 +23,10 @@ export class Leadership {
   #spentTerm: Term = 0
   /** Offset of the next record that is accepted. */
   #nextOffset = 0
-  /** The deadline at which pending proposals of this term or earlier fail with an unknown outcome. */
+  /**
+   * Set when the replica stops leading: the term that it led, and when its pending proposals fail with an unknown
+   * outcome.
+   */
   #expiry: { readonly term: Term; readonly atMs: number } | undefined
 
   constructor(term: Term, machine: Pick<StateMachine, 'leadership'>) {

@@ -217,8 +217,8 @@ export class GroupStepper {
       return
     }
     const fault = this.#tail.check(message.prevIndex, message.prevTerm, message.entries)
-    // Drop an append whose checksum chain contradicts this log, unless it is from a deposed leader. Its entries may
-    // legitimately differ, and the core must answer it with the newer term.
+    // Entries of equal index and term must have equal checksums, so drop an append that violates this. A deposed
+    // leader's append is exempt from the check: the core must answer it with the newer term.
     if (fault !== undefined && message.term >= this.#core.status().term) {
       this.#replica.report('error', `dropped an append of replica ${message.from}: ${fault}`)
       return

@@ -45,8 +45,8 @@ export interface CompactorOptions {
 }
 
 /**
- * The feature level gate for installing a manifest in the middle of a fold. Such a manifest has already dropped records
- * whose newer versions are only in the log, which older nodes would not know.
+ * The feature level from which a fold may save a manifest halfway. Its files lack records whose newer versions are only
+ * in the log, and an older node would take them for complete.
  */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500

@@ -19,7 +19,10 @@ export interface Commit {
   isCounted: boolean
 }
 
-/** A consumer group change, with the requests that it fulfils. */
+/**
+ * A proposed change of a consumer group's record state, with the cancellations and Kafka offset commits that wait for
+ * it.
+ */
 export interface ExclusiveChange {
   readonly change: Pick<GroupChange, 'seek' | 'close' | 'cancels' | 'commit'>
   readonly cancels: readonly Cancellation[]
