@@ -12,9 +12,9 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   const replica = topics.replicas().find(entry => entry.topic === topic && entry.partition === partition)
   // Test the Raft role instead of `leading`, which is false while a leader waits for the repair of damaged entries.
   if (replica?.handle.status().role === 'leader') {
-    // In a topic with a key index, damage to entries applied long ago also matters, because the index is built from
-    // them.
-    const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true)
+    // Damage to entries applied long ago also matters if a key index or scheduled records must be read from them.
+    const hasSchedules = (topics.partition(topic, partition)?.scheduled ?? 0) > 0
+    const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true || hasSchedules)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')
     const entries = { first: BigInt(first), last: BigInt(last) }

@@ -145,7 +145,7 @@ export class TopicSchedules<K = string> {
   /**
    * Lists the topic's scheduled records, in no particular order.
    *
-   * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, CANCELLED
+   * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, RANGE_DAMAGED, CANCELLED
    */
   async *list(
     options: { readonly signal?: AbortSignal | undefined } = {},
