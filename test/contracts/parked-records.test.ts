@@ -17,13 +17,13 @@ afterEach(async () => {
 })
 
 /** Records with these reasons, parked by their only worker. */
-async function park(reasons: readonly string[]): Promise<void> {
+async function park(reasons: readonly string[], total = reasons.length): Promise<void> {
   await jobs.appendMany(reasons.map((value, i) => ({ key: `k-${i}`, value })))
   await client.groups.ensure('jobs', 'g', { attemptsMax: 1 })
   const worker = jobs.consume({ group: 'g' }).run(({ value }) => {
     throw new Error(value)
   })
-  await expect.poll(() => countParked()).toBe(reasons.length)
+  await expect.poll(() => countParked()).toBe(total)
   await worker.stop()
 }
 
@@ -57,16 +57,24 @@ test('parked records are retried and dropped by their reason, in portions, and n
   expect(await post('retry', { offsets: [1], max: 1 })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
 })
 
-test('retry and drop take one record, as find and cancel do', async () => {
-  await park(Array.from({ length: 9 }, () => 'no stock'))
-  const [first, second, third] = await Array.fromAsync(client.groups.allOpenRecords('jobs', 'g'))
-  expect([await client.groups.retry('jobs', 'g', first), await client.groups.drop('jobs', 'g', second)]).toEqual([1, 1])
-  expect(await client.groups.find('jobs', 'g', second!)).toMatchObject({ outcome: 'dropped' })
-  for (const wrong of [{ partition: undefined }, { offset: undefined }, { offsets: [0] }, { reason: 'other' }])
-    await expect(client.groups.drop('jobs', 'g', { ...third, ...wrong })).rejects.toMatchObject({
+test('retry takes one appended, received or listed record, as find and cancel do', async () => {
+  const appended = await jobs.append({ value: 'no stock', partition: 0 })
+  await jobs.append({ value: 'no stock', partition: 0 })
+  await park(['no stock', 'no stock'], 4)
+  const [batch] = await Array.fromAsync(jobs.read({ from: { partition: 0, offset: 1 } }))
+  for (const record of [appended, batch!.records.at(0)!]) expect(await client.groups.retry('jobs', 'g', record)).toBe(1)
+  const [listed] = await Array.fromAsync(client.groups.allOpenRecords('jobs', 'g', { state: 'parked' }))
+  for (const wrong of [
+    { partition: undefined },
+    { offsets: [0] },
+    { reason: 'x' },
+    { dryRun: true },
+    { topic: 'other' },
+  ])
+    await expect(client.groups.retry('jobs', 'g', { ...listed, ...wrong })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     })
-  expect(await countParked()).toBe(7)
+  expect([await client.groups.retry('jobs', 'g', listed), await countParked()]).toEqual([1, 1])
 })
 
 test('an empty list of partitions moves the group nowhere', async () => {

@@ -145,10 +145,21 @@ export interface ReleaseOptions extends ParkedOptions {
   readonly drop?: boolean | undefined
 }
 
-type ParkedSelection = ParkedOptions | MatchingOptions | (RecordName & CallOptions)
-
 const SETTINGS = Object.keys(numbersOf(GROUP_FIELDS))
 const PARKED = ['partition', 'offsets', 'reason', 'parkedBefore', 'max', 'signal']
+/** The other properties of appended, received and listed records, which `retry` ignores. */
+const RECORD = [
+  'timestamp',
+  'duplicate',
+  'state',
+  'attempts',
+  'deaths',
+  'dueTime',
+  'error',
+  'since',
+  'member',
+  'report',
+]
 const SIGNAL = ['signal']
 
 export class GroupAdmin {
@@ -310,15 +321,20 @@ export class GroupAdmin {
    * Redelivers parked records: all, a selection, or one that is named by its `partition` and `offset`.
    * @returns the number of records
    */
-  retry(topic: string, group: string, options: ParkedSelection = {}): Promise<number> {
-    return this.#release('retry', { topic, group, drop: false }, options)
+  async retry(
+    topic: string,
+    group: string,
+    options: ParkedOptions | MatchingOptions | (RecordName & CallOptions) = {},
+  ): Promise<number> {
+    const selection = isRecord(options) ? selectRecord(topic, options) : options
+    return await this.#release('retry', { topic, group, drop: false }, selection)
   }
 
   /**
-   * Drops parked records, so that they are never redelivered. Selects them like {@link retry}.
+   * Drops parked records, so that they are never redelivered.
    * @returns the number of records
    */
-  drop(topic: string, group: string, options: ParkedSelection = {}): Promise<number> {
+  drop(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
     return this.#release('drop', { topic, group, drop: true }, options)
   }
 
@@ -389,9 +405,8 @@ export class GroupAdmin {
   async #release(
     name: string,
     what: { readonly topic: string; readonly group: string; readonly drop: boolean },
-    selection: ParkedSelection,
+    options: ParkedOptions | MatchingOptions,
   ): Promise<number> {
-    const options = namesOneRecord(selection) ? optionsForRecord(selection) : selection
     checkOptions(`groups.${name}()`, options, PARKED)
     const { offsets, signal }: ParkedOptions = options
     const { reason, parkedBefore, max }: MatchingOptions = options
@@ -416,14 +431,15 @@ export class GroupAdmin {
   }
 }
 
-function namesOneRecord(selection: ParkedSelection): selection is RecordName {
-  return typeof selection === 'object' && selection !== null && 'offset' in selection && !('offsets' in selection)
+function isRecord(options: unknown): options is RecordName {
+  return typeof options === 'object' && options !== null && 'offset' in options && options.offset !== undefined
 }
 
-/** Selects one parked record. Passes on any filters, so that they are refused instead of ignored. */
-function optionsForRecord(record: RecordName & MatchingOptions): ParkedOptions & MatchingOptions {
-  const { partition, offset, reason, parkedBefore, max, signal } = record
-  return { partition: checkNumber('partition', partition), offsets: [offset], reason, parkedBefore, max, signal }
+function selectRecord(topic: string, record: RecordName & CallOptions & { readonly topic?: string }): ParkedOptions {
+  checkOptions('groups.retry() with an offset', record, ['topic', 'partition', 'offset', 'signal'], RECORD)
+  if (record.topic !== undefined && record.topic !== topic)
+    throw new MillraceError('INVALID_ARGUMENT', `the record belongs to topic ${record.topic}, not to ${topic}`)
+  return { partition: checkNumber('partition', record.partition), offsets: [record.offset], signal: record.signal }
 }
 
 function wireRecords({ partition, offsets = [] }: ParkedOptions): { offsets: bigint[]; partition?: number } {
