@@ -1,8 +1,7 @@
 /** A cluster that begins with one node, and what an operator does with it from there. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { freePorts } from '@millrace/raft-node/testing'
-import { LocalCluster, writeNodeConfigs } from '../../packages/cli/src/index.ts'
-import { runMillrace } from '../../packages/testkit/src/index.ts'
+import { LocalCluster, runMillrace, writeNodeConfigs } from '../../packages/testkit/src/index.ts'
 import { TOPIC } from './jobs.ts'
 import type { JobsRun, RunningJobs } from './run-jobs.ts'
 

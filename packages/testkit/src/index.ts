@@ -8,6 +8,7 @@ export {
   type NodeProcess,
   type WaitOptions,
   waitFor,
+  writeNodeConfigs,
 } from '@millrace/cli'
 export { freePortRow, freePorts, type LinkState, TcpProxy } from '@millrace/raft-node/testing'
 export * from './cluster-user.ts'
