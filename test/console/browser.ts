@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs'
 import { type Browser, type BrowserContext, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import type { TestCluster } from '../end-to-end/testkit.ts'
 
-const PATHS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'] as const
+/** The headless shell comes first, since a full Chromium also renders its own window for each visit. */
+const PATHS = [
+  '/usr/bin/chromium-headless-shell',
+  '/usr/bin/chromium',
+  '/usr/bin/chromium-browser',
+  '/usr/bin/google-chrome',
+] as const
 const PATH = process.env.CHROMIUM_PATH ?? PATHS.find(path => existsSync(path))
 
 /** Tests without it are listed as not run. */
