@@ -219,6 +219,15 @@ function transport(
   })
 }
 
+const clientTransports = new Map<string, Transport>()
+
+/** Returns the same transport for the same credentials and address, since a TLS handshake costs far more than a call. */
+function clientTransport(make: MakeTransport, sent: Sent, httpVersion = '2'): Transport {
+  const key = JSON.stringify([make.name, sent, httpVersion])
+  if (!clientTransports.has(key)) clientTransports.set(key, transport(make, sent, node.url, httpVersion))
+  return clientTransports.get(key)!
+}
+
 const STREAM_APPEND = StreamService.method.appendToStream.input
 
 const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
@@ -376,9 +385,9 @@ const nameOf = (need: Permission): string => NAMES.get(need)!
 
 const rpcRows = new Map<DescMethod, Promise<Row>>()
 
-/** Measures a method over Connect once for all tests, since each measurement takes 13 TLS handshakes. */
+/** Measures a method over Connect once for all tests, since each measurement takes several TLS handshakes. */
 function rpcRow(method: DescMethod): Promise<Row> {
-  const measure: Measure = sent => call(method, transport(createConnectTransport, sent))
+  const measure: Measure = sent => call(method, clientTransport(createConnectTransport, sent))
   const name = `${method.parent.name}/${method.name}`
   if (!rpcRows.has(method)) rpcRows.set(method, row('client', name, needOf(method), measure))
   return rpcRows.get(method)!
@@ -404,7 +413,7 @@ describe.for([
   test.for(SERVICES)('$name', async ({ methods }) => {
     const served = methods.filter(({ methodKind }) => httpVersion === '2' || methodKind !== 'bidi_streaming')
     const compare = async (method: DescMethod): Promise<void> => {
-      const measure: Measure = sent => call(method, transport(make, sent, node.url, httpVersion))
+      const measure: Measure = sent => call(method, clientTransport(make, sent, httpVersion))
       const found = await outcomesOf(CALLERS, ofIdentities, needOf(method), measure)
       expect(found, method.name).toEqual((await rpcRow(method)).outcomes)
     }
