@@ -23,21 +23,38 @@ const UNIT_TESTS = globSync('**/*.test.ts', {
   exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS],
 })
 
-/**
- * These files have a process of their own. A mock must precede every import of its module, and a measurement of the heap must not
- * see the memory that earlier files release.
- */
-const isolated = UNIT_TESTS.filter(file => /vi\.(mock|hoisted)\(|memoryUsage\(/.test(readFileSync(file, 'utf8')))
+/** Returns the project of a unit test file. Only the files of `unit` share processes. */
+function projectOf(file: string): UnitProject {
+  const source = readFileSync(file, 'utf8')
+  // A mock must precede every import of its module.
+  if (/vi\.(mock|doMock|hoisted|resetModules)\(/.test(source)) return 'unit-mocked'
+  // Node does not allow a spy to replace an export.
+  if (/import \* as (\w+) .*spyOn\(\1,/s.test(source)) return 'unit-mocked'
+  // A measurement of the heap must not see the memory that earlier files release, and V8's flags must not reach later files.
+  return /memoryUsage\(|without-turbofan/.test(source) ? 'unit-isolated' : 'unit'
+}
 
-/** Other files share processes, and what was loaded and compiled there: a third less processor time than with one for each. */
-function unitTests(name: string, include: string[], isolate: boolean) {
+type UnitProject = 'unit' | 'unit-isolated' | 'unit-mocked'
+
+const unitFiles = Map.groupBy(UNIT_TESTS, projectOf)
+
+/**
+ * Node loads these modules itself. Vitest would transform them and turn each use of an import into the call of a getter, which
+ * only mocks need.
+ */
+const PACKAGE_SOURCES = /\/packages\/[^/]+\/src\/(?!.*\.test\.ts)/
+const PACKAGE_BUILDS = /\/packages\/[^/]+\/dist\//
+
+function unitTests(name: UnitProject) {
   return {
     resolve: { conditions },
     ssr: { resolve: { conditions } },
     test: {
       name,
-      include,
-      isolate,
+      include: unitFiles.get(name) ?? [],
+      // Sharing what was loaded and compiled takes a third less processor time than a process for each file.
+      isolate: name !== 'unit',
+      server: { deps: { external: name === 'unit-mocked' ? [] : [PACKAGE_SOURCES] } },
       setupFiles: 'test/runner/unit-setup.ts',
       // Three on two cores: two leave a quarter of them to waiting for disks and timers (411 and 356 s).
       maxWorkers: 3,
@@ -105,6 +122,7 @@ export default defineConfig({
     tags: [
       { name: 'slow', description: 'a unit test that takes a second or more; left out of `pnpm test`' },
       { name: 'secure', description: 'a file of end-to-end tests whose clusters use TLS and tokens' },
+      { name: 'turbofan', description: 'a file of end-to-end tests whose processes keep all compilers of V8' },
     ],
     // `pnpm coverage`: the algorithm, by its unit, paper and conformance tests.
     coverage: {
@@ -115,18 +133,16 @@ export default defineConfig({
       thresholds: { branches: 95 },
     },
     projects: [
-      unitTests(
-        'unit',
-        UNIT_TESTS.filter(file => !isolated.includes(file)),
-        false,
-      ),
-      unitTests('unit-isolated', isolated, true),
+      unitTests('unit'),
+      unitTests('unit-isolated'),
+      unitTests('unit-mocked'),
       {
         test: {
           name: 'end-to-end',
           include: END_TO_END_TESTS,
           // The program as it is published, which starts in half of the time that its sources take.
           globalSetup: 'test/end-to-end/build.ts',
+          server: { deps: { external: [PACKAGE_BUILDS] } },
           setupFiles: 'test/end-to-end/mode.ts',
           // Each test runs four or more processes. A third worker on two cores slows tests down to their time limits.
           maxWorkers: 2,
