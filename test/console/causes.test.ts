@@ -79,11 +79,12 @@ describe.runIf(hasChromium)('the console tells the cause (needs Chromium)', () =
     writeFileSync(file, 'const now = Date.now; Date.now = () => now() - 3_600_000\n')
     const node = cluster.nodes[2]!
     await node.stop()
-    process.env.NODE_OPTIONS = `--import=${file}`
+    const { NODE_OPTIONS = '' } = process.env
+    process.env.NODE_OPTIONS = `${NODE_OPTIONS} --import=${file}`
     try {
       await node.restart()
     } finally {
-      delete process.env.NODE_OPTIONS
+      process.env.NODE_OPTIONS = NODE_OPTIONS
     }
     await shows('', /^node 3: the clock of this node/)
   })

@@ -7,6 +7,7 @@ import { TestProvider } from '@millrace/test-provider'
 import { lastValueFrom } from 'rxjs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startCluster, type TestCluster } from '../../packages/testkit/src/index.ts'
+import '../end-to-end/without-turbofan.mjs'
 
 const LONG = { timeout: 60_000 }
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']

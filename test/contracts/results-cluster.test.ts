@@ -3,6 +3,7 @@
 import { json, type Topic } from '@millrace/client'
 import { expect, test } from 'vitest'
 import { startCluster } from '../../packages/testkit/src/index.ts'
+import '../end-to-end/without-turbofan.mjs'
 
 const KEYS = 12
 const LONG = { timeout: 60_000 }

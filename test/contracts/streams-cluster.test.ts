@@ -3,6 +3,7 @@
 import { connect, json } from '@millrace/client'
 import { expect, test } from 'vitest'
 import { startCluster } from '../../packages/testkit/src/index.ts'
+import '../end-to-end/without-turbofan.mjs'
 
 const STREAMS = 5
 

@@ -76,7 +76,9 @@ function follow(prefixes: readonly string[], steps?: (page: CommandRunner) => Pr
     expect(prefixes.filter(prefix => select(prefix).length === 0)).toEqual([])
     const page = new CommandRunner(home, commands)
     // Each test has its own home folder, where it would otherwise compile the program again.
-    await page.export({ NODE_COMPILE_CACHE: compileCacheFolder(process.env) ?? '' })
+    // The cached code is valid only with the same options.
+    const { NODE_OPTIONS = '' } = process.env
+    await page.export({ NODE_COMPILE_CACHE: compileCacheFolder(process.env) ?? '', NODE_OPTIONS })
     await steps?.(page)
     await page.runRemaining()
   })

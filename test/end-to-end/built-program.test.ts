@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /** The output of `pnpm build`, run as in a published package. */
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -23,7 +23,8 @@ export class ChatApp implements AsyncDisposable {
 
   private constructor(port: number, variables: NodeJS.ProcessEnv) {
     this.url = `http://127.0.0.1:${port}`
-    this.#env = { PATH: process.env.PATH, ...variables, PORT: String(port), MODEL_GATE: this.#gate }
+    const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env
+    this.#env = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS, ...variables, PORT: String(port), MODEL_GATE: this.#gate }
   }
 
   static async start(variables: NodeJS.ProcessEnv = {}): Promise<ChatApp> {

@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /** Installs the package `millrace` as users do: from its tarball and from git, in folders outside of the repository. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'

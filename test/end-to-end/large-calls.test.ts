@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /**
  * Every method and route answers requests with long lists and large texts, on a node with little memory, and the node serves
  * others meanwhile. The requests are made from the descriptors and the table of routes, so new ones are covered.

@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /** Large Kafka requests get an answer or an orderly end from a node with little memory, which serves others meanwhile. */
 import { connect } from 'node:net'
 import { gzipSync } from 'node:zlib'

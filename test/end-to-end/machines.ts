@@ -6,6 +6,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { isRoot, temporaryFolder, waitFor } from './testkit.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')
@@ -42,7 +43,9 @@ exec bash -e
 
 /** What pages use of these programs. */
 const PROGRAMS: Readonly<Record<string, string>> = {
+  // The machines inherit no variables, so the choice of compilers in mode.ts does not reach them.
   millrace: `#!/usr/bin/env node
+${isExhaustive() ? '' : "import 'FOLDER/checkout/test/end-to-end/without-turbofan.mjs'"}
 import 'FOLDER/checkout/packages/cli/program/main.js'
 `,
   // The package is there already. Its file has to be there, too.

@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /** Nodes with a small heap refuse new things before they run out of memory, and start again with all that they have accepted. */
 import { type Client, MillraceError, text } from '@millrace/client'
 import { afterEach, expect, it, vi } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag turbofan
 /** Compares what a node's memory account says with what its process keeps, for each kind. Prints the bytes of one item. */
 import { connect } from 'node:net'
 import { join } from 'node:path'

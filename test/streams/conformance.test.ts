@@ -10,6 +10,7 @@ import { startBroker } from '@millrace/broker'
 import { samplePositions } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest'
 import { startCluster, type TestCluster, temporaryFolder } from '../../packages/testkit/src/index.ts'
+import '../end-to-end/without-turbofan.mjs'
 
 const TOPIC = 'sessions'
 /** The suite sends a preflight from this origin, and waits for several long polls to end. */
