@@ -40,7 +40,7 @@ const unitFiles = Map.groupBy(UNIT_TESTS, projectOf)
 
 /**
  * Node loads these modules itself. Vitest would transform them and turn each use of an import into the call of a getter, which
- * only mocks need.
+ * only mocks and branch coverage need.
  */
 const PACKAGE_SOURCES = /\/packages\/[^/]+\/src\/(?!.*\.test\.ts)/
 const PACKAGE_BUILDS = /\/packages\/[^/]+\/dist\//
@@ -54,7 +54,9 @@ function unitTests(name: UnitProject) {
       include: unitFiles.get(name) ?? [],
       // Sharing what was loaded and compiled takes a third less processor time than a process for each file.
       isolate: name !== 'unit',
-      server: { deps: { external: name === 'unit-mocked' ? [] : [PACKAGE_SOURCES] } },
+      server: {
+        deps: { external: name === 'unit-mocked' || process.argv.includes('--coverage') ? [] : [PACKAGE_SOURCES] },
+      },
       setupFiles: 'test/runner/unit-setup.ts',
       // Three on two cores: two leave a quarter of them to waiting for disks and timers (411 and 356 s).
       maxWorkers: 3,
