@@ -76,7 +76,7 @@ const eraseKeys: Fill = async (client, names) => {
 }
 
 /** Streams leave memory after half a minute, so partition-streams.test.ts measures them with a stopped clock. */
-const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
+const KINDS: readonly (readonly [name: string, count: number, fill: Step, samples?: number])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
   ['an id', 60_000, appendWithIds],
   ['a flow with a job that is done', 10_000, all(openFlows, work('ack'))],
@@ -86,7 +86,8 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a member in 16 partitions', 300, members(() => 'work')],
   ['a group with a member in 16 partitions', 100, members(name => name)],
   ['a reader', 500, readers],
-  ['an erased key', 10_000, eraseKeys],
+  // A node holds 3 MB for several seconds after these calls, which is most of what the keys take.
+  ['an erased key', 10_000, eraseKeys, 20],
 ]
 
 /** Puts a meter into the node that starts next. @returns a function that measures the node's live bytes */
@@ -111,7 +112,7 @@ it('partitions keep no applied records outside the tail cache', async () => {
   await expect.poll(liveBytes, { timeout: 20_000 }).toBeLessThan(before + (partitions * value.length) / 2)
 })
 
-it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {
+it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill, samples = SAMPLES]) => {
   using folder = temporaryFolder('memory')
   const liveBytes = installMeter(folder.path)
   await using cluster = await startCluster({ nodes: 1, secure: false, settings: { 'storage.tailCacheBytesMax': 0 } })
@@ -131,7 +132,7 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   await fill(client, namesFrom(0, first), cluster)
   // Checkpoints, reports and calls that have just ended hold megabytes for a moment, so the least of several samples counts.
   let before = await measure()
-  for (let sample = 1; sample < SAMPLES; sample++) {
+  for (let sample = 1; sample < samples; sample++) {
     const next = await sleep(SAMPLE_MS).then(measure)
     if (next.real < before.real) before = next
   }
