@@ -38,7 +38,16 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
 
   /** Returns the records from `start` up to but excluding `end`, as an array. Negative indexes count from the end. */
   slice(start = 0, end: number = this.length): ReceivedRecord<T, K>[] {
-    return Array.from(this).slice(start, end)
+    const from = start < 0 ? this.length + start : start
+    const to = end < 0 ? this.length + end : end
+    const records: ReceivedRecord<T, K>[] = []
+    let i = 0
+    for (const record of this) {
+      if (i >= to) break
+      if (i >= from) records.push(record)
+      i++
+    }
+    return records
   }
 
   map<R>(change: (record: ReceivedRecord<T, K>) => R): R[] {
