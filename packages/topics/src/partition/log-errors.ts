@@ -32,3 +32,14 @@ export function readError(
       return new MillraceError('PARTITION_HALTED', `the log cannot be read: ${error.message}`, { cause: error })
   }
 }
+
+/**
+ * The error for damage that blocks a feature until it is repaired or abandoned.
+ * @param name the partition, as `topic/partition`
+ */
+export function blockingDamage(name: string, what: string, cause: LogDamaged): MillraceError {
+  const { before, last } = cause.hole
+  const message = `${what}. If no other replica has them, see millrace cluster lost-range ${name.replace('/', ' ')}`
+  const details = { firstOffset: before.nextOffset, nextOffset: last.nextOffset }
+  return new MillraceError('RANGE_DAMAGED', message, { cause, details })
+}

@@ -1,12 +1,19 @@
 /** Handles scheduled records whose content is in a hole of the log. */
 import { LogDamaged } from '@millrace/log-store'
 import { isGivenUp } from '@millrace/raft-node'
-import { MillraceError } from '@millrace/record'
+import { blockingDamage } from '../../../partition/log-errors.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import { RowState } from '../state/numbered-rows.ts'
+import type { ScheduleTable } from '../state/schedule-table.ts'
 import type { ReadContents } from './schedule-reader.ts'
 
 type Replica = Pick<PartitionReplica, 'handle' | 'machine' | 'name'>
+
+/**
+ * The log damage under which each schedule table was last found to have no abandoned record. Without this cache, every
+ * page of a list would decode the whole table until the damage is trimmed.
+ */
+const checkedDamage = new WeakMap<ScheduleTable, string>()
 
 /** The row numbers of the scheduled records whose log entries are unreadable, and which an operator has abandoned. */
 export async function abandonedRows({ handle: { log }, machine }: Replica): Promise<readonly number[]> {
@@ -14,6 +21,8 @@ export async function abandonedRows({ handle: { log }, machine }: Replica): Prom
   const { forgottenAt } = machine
   const holes = log.holes.filter(({ last }) => last.index < forgottenAt)
   if (holes.length === 0) return []
+  const damage = [forgottenAt, ...holes.flatMap(({ before, last }) => [before.index, last.index])].join()
+  if (checkedDamage.get(waiting) === damage) return []
   const rowsOfHoles = holes.map((): number[] => [])
   waiting.rows.each(number => {
     const { index } = waiting.get(number)
@@ -22,6 +31,7 @@ export async function abandonedRows({ handle: { log }, machine }: Replica): Prom
   const abandoned: number[][] = []
   for (const [at, rows] of rowsOfHoles.entries())
     if (rows.length > 0 && (await isGivenUp(log, holes[at]!, forgottenAt))) abandoned.push(rows)
+  if (abandoned.length === 0) checkedDamage.set(waiting, damage)
   return abandoned.flat()
 }
 
@@ -35,8 +45,5 @@ export function assertReadable({ machine, name }: Replica, unreadable: ReadConte
   const failure = unreadable.find(({ number }) => machine.schedules.waiting.state(number) !== RowState.gone)
   if (failure === undefined) return
   if (!(failure.error instanceof LogDamaged)) throw failure.error
-  const { before, last } = failure.error.hole
-  const message = `scheduled records of ${name} are damaged. If no other replica has them, see millrace cluster lost-range ${name.replace('/', ' ')}`
-  const details = { firstOffset: before.nextOffset, nextOffset: last.nextOffset }
-  throw new MillraceError('RANGE_DAMAGED', message, { cause: failure.error, details })
+  throw blockingDamage(name, `scheduled records of ${name} are damaged`, failure.error)
 }
