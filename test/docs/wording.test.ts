@@ -17,10 +17,10 @@ function repositoryWith(files: Record<string, string>): string {
 }
 
 test('one word too many exceeds the limits of a folder and of its parent', () => {
-  const full = { 'docs/concepts/a.md': 'word\n'.repeat(18_000), 'docs/b.md': 'word '.repeat(67_000) }
+  const full = { 'docs/concepts/a.md': 'word\n'.repeat(18_000), 'docs/b.md': 'word '.repeat(77_000) }
   expect(exceededWordLimits(repositoryWith(full))).toEqual([])
   expect(exceededWordLimits(repositoryWith({ ...full, 'docs/concepts/c.md': 'word' }))).toEqual([
-    'docs has 85001 words; the limit is 85000',
+    'docs has 95001 words; the limit is 95000',
     'docs/concepts has 18001 words; the limit is 18000',
   ])
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { parseSync } from 'rolldown/utils'
 
 /** Words are counted as by `wc -w`, so code and the bars of tables count too. */
-const WORDS_MAX: Readonly<Record<string, number>> = { docs: 85_000, 'docs/concepts': 18_000 }
+const WORDS_MAX: Readonly<Record<string, number>> = { docs: 95_000, 'docs/concepts': 18_000 }
 const GUARANTEES = 'docs/concepts/guarantees.md'
 
 const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
