@@ -31,7 +31,8 @@ test.each([
   ['waits until the log is as large as the files', {}, 3_500, 5_000, undefined],
   ['waits for agreeing clocks if age counts', {}, 1, undefined, undefined],
   ['needs no clock otherwise', {}, 0, undefined, 30],
-  ['waits for the previous one', { rule: { ...NO_FOLD, end: 10 } }, 0, 5_000, undefined],
+  ['waits for the previous one', { rule: { ...NO_FOLD, end: 10, latestBelow: 10 } }, 0, 5_000, undefined],
+  ['does not wait for a purge', { rule: { ...NO_FOLD, end: 40, latestBelow: 2 } }, 0, 5_000, 40],
 ])('a fold %s', (_, changes, compactionLagMs, nowMs, end) => {
   expect(nextFold({ ...partition, ...changes }, { keep: 'latest', compactionLagMs }, nowMs)?.end).toBe(end)
 })
@@ -56,4 +57,11 @@ test('tombstones begin to age again if a clock was ahead', () => {
     aging: now,
     erasuresAging: now,
   })
+})
+
+test('no tombstone ages during an unfinished purge', () => {
+  const rule = { ...partition.rule, end: 40 }
+  const erasures = { ...partition.erasures, size: 1, purge: create(PurgeRowSchema, { offset: 40n }) }
+  expect(nextFold({ ...partition, rule, erasures }, {}, 5_000)).toBeUndefined()
+  expect(nextFold({ ...partition, rule, erasures }, { keep: 'latest' }, 5_000)).toEqual({ ...rule, latestBelow: 30 })
 })

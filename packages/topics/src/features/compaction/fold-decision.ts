@@ -51,9 +51,12 @@ export function nextFold(
 ): FoldRule | undefined {
   const { rule, manifest, logStartOffset } = partition
   const { keep, compactionLagMs = 0 } = settings
-  if (!satisfies(manifest, rule)) return undefined
+  if (manifest.latestBelow < rule.latestBelow) return undefined
   const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
   const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
+  // Compaction does not wait for an unfinished purge, which may need the space that compaction frees.
+  if (!satisfies(manifest, rule))
+    return latestBelow > rule.latestBelow ? { ...rule, latestBelow, end: Math.max(rule.end, latestBelow) } : undefined
   const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
   // If the oldest kept file is damaged, rewrite it from the log start on. That removes any damage in its trimmed part;
   // backups and new replicas need intact files.

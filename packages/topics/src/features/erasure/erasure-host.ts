@@ -71,7 +71,10 @@ export class ErasureHost {
   }
 
   /**
-   * Appends the tombstone and requests a purge. Throws like {@link prepare}.
+   * Appends the tombstone and requests a purge. A partition without records of the key purges too, since its files may
+   * hold what no index finds: removed records, and the entries of schedules, results and flows. Throws like
+   * {@link prepare}.
+   *
    * @param needsTombstone append it even if the partition has no record of the key
    */
   async store({ key, timeMs, isUrgent, signal }: Erasure, needsTombstone: boolean): Promise<void> {
@@ -81,24 +84,12 @@ export class ErasureHost {
     // erasure was prepared.
     const appends = needsTombstone || (await this.#hasRecords(key))
     assertWanted(signal)
-    if (!appends && !this.#mayHaveHiddenBytes) return
     await this.#cancelOpen(key, appends ? await replica.appendErasure(key, timeMs) : replica.compactedBelow)
     await proposeCommand(replica, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
   }
 
   async #hasRecords(key: Uint8Array): Promise<boolean> {
     return (await this.#replica.latest(key)) !== undefined
-  }
-
-  /**
-   * Whether files may hold bytes that the key index cannot find: removed records, or copies in the entries of schedules
-   * and results.
-   */
-  get #mayHaveHiddenBytes(): boolean {
-    const { logStartOffset, kept, machine } = this.#replica
-    const { outbox, flows, isRestoring } = machine.results.tables
-    const hasResults = outbox.lastNumber > 0 || flows.endedBytes > 0 || isRestoring
-    return logStartOffset > 0 || kept.isActive || machine.schedules.isActive || hasResults
   }
 
   /**

@@ -42,6 +42,11 @@ export function compacts({ start, before, latestBelow, tombstonesBelow }: FoldPl
   return latestBelow > Math.max(start, before.latestBelow) || tombstonesBelow > before.tombstonesBelow
 }
 
+/** The part of a plan that frees space. It leaves out the log that the fold would only copy for a purge. */
+export function freeingPart(plan: FoldPlan): FoldPlan {
+  return compacts(plan) ? { ...plan, end: Math.max(plan.latestBelow, plan.before.end) } : plan
+}
+
 /**
  * Does the computation of a fold. Calls must not overlap. `frames` are whole frames in sequence, and the engine takes
  * ownership of them.

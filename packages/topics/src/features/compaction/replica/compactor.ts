@@ -17,7 +17,7 @@ import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange } from '../files/file-reader.ts'
 import { chunksOf, type KeptStore } from '../files/kept-store.ts'
 import { fileName, furthest, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
-import type { FoldEngine, FoldPlan } from '../fold/fold-engine.ts'
+import { type FoldEngine, type FoldPlan, freeingPart } from '../fold/fold-engine.ts'
 import { foldPass } from '../fold/fold-pass.ts'
 import { needsKeptFiles } from '../fold-state.ts'
 import { type FetchIo, fetchFile, fetchFiles, NotFetched } from './file-fetch.ts'
@@ -69,6 +69,8 @@ export class Compactor {
   #position: string | undefined
   #failures = 0
   #retryAtMs = 0
+  /** How far the last fold had to compact. A rule that compacts further ends the backoff, since it frees space. */
+  #triedLatestBelow = Number.POSITIVE_INFINITY
 
   constructor(replica: PartitionReplica, options: CompactorOptions) {
     this.#replica = replica
@@ -88,7 +90,12 @@ export class Compactor {
 
   /** Starts the next compaction task, if one is due. */
   poll(): void {
-    if (this.#running !== undefined || this.#options.clock.monotonicMs() < this.#retryAtMs) return
+    if (this.#running !== undefined) return
+    if (this.#replica.machine.fold.latestBelow > this.#triedLatestBelow) {
+      this.#triedLatestBelow = Number.POSITIVE_INFINITY
+      this.#retryAtMs = 0
+    }
+    if (this.#options.clock.monotonicMs() < this.#retryAtMs) return
     if (this.#nextTask() === undefined) this.problem = undefined
     else
       this.#running = this.#work().finally(() => {
@@ -199,11 +206,14 @@ export class Compactor {
 
   async #pass(): Promise<Manifest> {
     const { kept, machine, handle, group, level } = this.#replica
-    const { clock, newEngine, hasReserve } = this.#options
+    const { clock, newEngine, hasSpace, hasReserve } = this.#options
     const { signal } = this.#closing
     const { manifest, removedBelow: start, coveredBelow: logFrom } = kept
     const { files: _, ...before } = manifest
-    const plan = { ...furthest(machine.fold, before), group, seed: machine.fold.seed, start, logFrom, before }
+    const whole = { ...furthest(machine.fold, before), group, seed: machine.fold.seed, start, logFrom, before }
+    // A fold that has failed may have filled the disk, which has its space back now.
+    const plan = hasSpace() && this.#failures === 0 ? whole : freeingPart(whole)
+    this.#triedLatestBelow = machine.fold.latestBelow
     const engine = newEngine(plan)
     kept.trimOffsetMax = logFrom
     let turnStartMs = clock.monotonicMs()
