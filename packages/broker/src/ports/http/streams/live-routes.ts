@@ -15,7 +15,7 @@ import { beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { pageBody } from './page-body.ts'
 import { CLOSED_ID, PageEvents } from './page-events.ts'
 import { nextCursor } from './stream-cursor.ts'
-import { errorComment } from './stream-error.ts'
+import { lastEvents } from './stream-error.ts'
 import { type AnswerHeaders, contentHeaders, positionHeaders } from './stream-headers.ts'
 import { checkedOffset } from './stream-request.ts'
 
@@ -127,13 +127,17 @@ function sendEvents(call: RouteCall, text: string): Promise<boolean> {
 }
 
 /**
- * Ends an event stream with an error comment. The client reconnects, and a permanent error then stops it through the
+ * Ends an event stream with an error. The client reconnects, and a permanent error then stops it through the
  * HTTP status.
  */
-async function sendLastError({ context, response }: RouteCall, reason: unknown, startMs: number): Promise<void> {
+async function sendLastError(
+  { context, request, response }: RouteCall,
+  reason: unknown,
+  startMs: number,
+): Promise<void> {
   const error = toMillraceError(reason)
   if (error.code === 'INTERNAL') context.log.error({ err: reason }, 'a live read of a stream failed')
-  if (!(await writePiece(response, errorComment(error)))) return
+  if (!(await writePiece(response, lastEvents(request, error)))) return
   const leftMs = startMs + CONNECTION_MS_MIN - performance.now()
   if (error.retryable && leftMs > 0 && !context.stopping.aborted) await sleep(leftMs, context.stopping)
 }

@@ -12,7 +12,7 @@ import {
   type NodeResponse,
 } from '../../../base/support/node-http.ts'
 import { errorBody, RouteError, sendError, sendJson, statusHeaders } from '../http-error.ts'
-import { EVENT_STREAM_HEADERS, retryField, wantsEvents } from '../records/event-stream.ts'
+import { EVENT_STREAM_HEADERS, errorEvent, retryField, wantsEvents } from '../records/event-stream.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
 
 export function answerStreamError(request: NodeRequest, response: NodeResponse, reason: unknown): void {
@@ -29,7 +29,7 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
   // EventSource gives up after any status but 200.
   if (error.retryable && wantsEvents(request)) {
     response.writeHead(200, { ...EVENT_STREAM_HEADERS })
-    response.end(errorComment(error))
+    response.end(lastEvents(request, error))
     return
   }
   const sequence = header(request, 'producer-seq')
@@ -40,11 +40,12 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
 }
 
 /**
- * Renders an error as an SSE comment. The Durable Streams protocol has no error event, and strict clients fail on
- * unknown events.
+ * Renders the error that ends an event stream, as a comment. A caller that accepts `text/event-stream`, as EventSource
+ * does, first gets the event `error`. Others do not: the Durable Streams protocol has no such event, and strict clients
+ * fail on unknown ones.
  */
-export function errorComment(error: MillraceError): string {
-  return `${retryField()}: ${JSON.stringify(errorBody(error))}\n\n`
+export function lastEvents(request: NodeRequest, error: MillraceError): string {
+  return `${retryField()}${wantsEvents(request) ? errorEvent(error) : ''}: ${JSON.stringify(errorBody(error))}\n\n`
 }
 
 function statusOf({ code, retryable, details }: MillraceError, isProducer: boolean): number {

@@ -207,8 +207,22 @@ describe('browsers', () => {
     const open = await send('GET', path)
     expect(await errorOf(await send('GET', path))).toMatchObject({ status: 429, code: 'THROTTLED' })
     const refused = await send('GET', path, { accept: 'text/event-stream' })
-    expect([refused.status, await refused.text()]).toEqual([200, expect.stringMatching(/^retry: .*THROTTLED/s)])
+    expect([refused.status, await refused.text()]).toEqual([
+      200,
+      expect.stringMatching(/^retry: \d+\nevent: error\ndata: .*THROTTLED/),
+    ])
     await open.body?.cancel()
+  })
+
+  test('get the error that ends a read as an event, which other clients do not know', async () => {
+    const { send, write } = await startHttpStreams()
+    await write('PUT', 'a', TEXT)
+    const page = await send('GET', 'a?offset=-1&live=sse', { accept: 'text/event-stream' })
+    const other = await send('GET', 'a?offset=-1&live=sse')
+    await write('DELETE', 'a')
+    const last = parseEvents(await page.text()).at(-1)!
+    expect([last.type, JSON.parse(last.data)]).toMatchObject(['error', { error: { code: 'UNKNOWN_STREAM' } }])
+    expect(parseEvents(await other.text()).map(({ type }) => type)).toEqual(['control'])
   })
 })
 
