@@ -3,7 +3,7 @@
  * is too long is read and discarded, up to a bound, since many clients read the answer only after they have sent
  * everything.
  */
-import { type LIMITS, MillraceError } from '@millrace/record'
+import { LIMITS, MillraceError } from '@millrace/record'
 import { header, type NodeRequest } from '../../base/support/node-http.ts'
 import { IncomingBody } from '../connect/incoming-body.ts'
 
@@ -31,6 +31,19 @@ export async function readBody(
   }
   if (bytes > bytesMax) throw tooLong(bytes, bytesMax, limit)
   return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+}
+
+/** A body that holds no option. Many HTTP clients send one of these when they are given none. */
+const WITHOUT_OPTIONS = /^(\{\s*\}|null)?$/
+
+/**
+ * Reads the body of a route that takes none, so that options in it are refused instead of ignored.
+ * @throws MillraceError INVALID_ARGUMENT, and the errors of {@link readBody}
+ */
+export async function refuseBody(request: NodeRequest): Promise<void> {
+  const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
+  if (WITHOUT_OPTIONS.test(new TextDecoder().decode(body).trim())) return
+  throw new MillraceError('INVALID_ARGUMENT', 'body: this route takes none; its options are in the query')
 }
 
 /**

@@ -1,12 +1,11 @@
 /** Routes under /v1/topics/{topic}/flows, and the append that starts a flow. */
 import { type Flow, FlowService, type FlowState } from '@millrace/proto'
 import { FLOW_STATES, plainFlow } from '@millrace/proto/plain-flow'
-import { checkNumber, encodeRecordSet, LIMITS, MillraceError, type RecordInput } from '@millrace/record'
+import { checkNumber, encodeRecordSet, MillraceError, type RecordInput } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { sendJson } from '../http-error.ts'
 import { booleanParameter, numberParameter, parseQuery } from '../query.ts'
 import type { LastRecord } from '../records/flow-parameters.ts'
-import { readBody } from '../request-body.ts'
 import type { RouteCall } from '../route-call.ts'
 
 const flows = FlowService.method
@@ -71,14 +70,9 @@ export function finishFlowRoute(route: RouteCall): Promise<void> {
 }
 
 async function endFlow(
-  { call, topic, id, request, response }: RouteCall,
+  { call, topic, id, response }: RouteCall,
   how: { readonly finish: true } | { readonly cancelJobs: boolean },
 ): Promise<void> {
-  // Reject a request body rather than ignore it. Consumer group routes take their options in the body, so callers may
-  // mistakenly send {"jobs":true} here too.
-  const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
-  if (!['', '{}'].includes(Buffer.from(body).toString().trim()))
-    throw new MillraceError('INVALID_ARGUMENT', 'body: this route takes none; its options are in the query')
   const { flow, ended } = await call(flows.endFlow, { topic, id, ...how })
   sendJson(response, 200, { ...plainFlow(found(flow, topic, id)), hasEndedNow: ended })
 }

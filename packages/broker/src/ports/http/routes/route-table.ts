@@ -44,6 +44,8 @@ export interface Route {
   readonly accepts?: string
   /** The required permission. Undefined for a public route. */
   readonly needs: Permission | undefined
+  /** The handler reads the request's body. Without this, a body with content is refused, unless the route is public. */
+  readonly hasBody?: true
   /** The topic or consumer group is named in the body, so the handler checks the permission. */
   readonly isNameInBody?: true
   /** Rate limiting is left to the RPC method that the route calls. */
@@ -63,8 +65,8 @@ const STREAM = `${STREAMS_PREFIX}{topic}/{stream}`
 export const STREAM_ROUTES: readonly Route[] = [
   { method: 'GET', path: STREAM, needs: READ, handle: readStreamRoute },
   { method: 'HEAD', path: STREAM, needs: READ, handle: describeStreamRoute },
-  { method: 'PUT', path: STREAM, needs: APPEND, handle: createStreamRoute },
-  { method: 'POST', path: STREAM, needs: APPEND, handle: appendToStreamRoute },
+  { method: 'PUT', path: STREAM, needs: APPEND, hasBody: true, handle: createStreamRoute },
+  { method: 'POST', path: STREAM, needs: APPEND, hasBody: true, handle: appendToStreamRoute },
   { method: 'DELETE', path: STREAM, needs: APPEND, handle: deleteStreamRoute },
   { method: 'OPTIONS', path: STREAM, needs: undefined, handle: streamOptionsRoute },
 ]
@@ -85,14 +87,14 @@ export const ROUTES: readonly Route[] = [
   { method: 'GET', path: '/readyz', needs: undefined, handle: readyzRoute },
   { method: 'GET', path: '/v1/sign-in', needs: undefined, handle: signInRoute },
   { method: 'GET', path: '/v1/cluster', needs: MONITOR, handle: clusterRoute },
-  { method: 'POST', path: '/v1/records', needs: APPEND, isNameInBody: true, handle: appendAllRoute },
+  { method: 'POST', path: '/v1/records', needs: APPEND, isNameInBody: true, hasBody: true, handle: appendAllRoute },
   { method: 'GET', path: '/v1/topics', needs: KNOWN, handle: listRoute },
-  { method: 'POST', path: '/v1/topics', needs: MANAGE, isNameInBody: true, handle: createRoute },
+  { method: 'POST', path: '/v1/topics', needs: MANAGE, isNameInBody: true, hasBody: true, handle: createRoute },
   { method: 'GET', path: TOPIC, needs: KNOW_TOPIC, handle: describeRoute },
-  { method: 'PATCH', path: TOPIC, needs: MANAGE, handle: alterRoute },
+  { method: 'PATCH', path: TOPIC, needs: MANAGE, hasBody: true, handle: alterRoute },
   { method: 'DELETE', path: TOPIC, needs: MANAGE, handle: deleteRoute },
   { method: 'GET', path: `${TOPIC}/records`, needs: READ, handle: readRoute },
-  { method: 'POST', path: `${TOPIC}/records`, needs: APPEND, handle: appendRoute },
+  { method: 'POST', path: `${TOPIC}/records`, needs: APPEND, hasBody: true, handle: appendRoute },
   { method: 'DELETE', path: `${TOPIC}/records`, needs: MANAGE, handle: trimRoute },
   { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
   { method: 'POST', path: `${TOPIC}/erase`, needs: ERASE, handle: eraseRoute },
@@ -105,20 +107,34 @@ export const ROUTES: readonly Route[] = [
   { method: 'POST', path: `${FLOW}/cancel`, needs: APPEND, handle: cancelFlowRoute },
   { method: 'POST', path: `${FLOW}/finish`, needs: APPEND, handle: finishFlowRoute },
   { method: 'GET', path: `${TOPIC}/groups`, needs: KNOW_TOPIC, handle: listGroupsRoute },
-  { method: 'POST', path: `${TOPIC}/groups`, needs: CONSUME, isNameInBody: true, handle: createGroupRoute },
+  {
+    method: 'POST',
+    path: `${TOPIC}/groups`,
+    needs: CONSUME,
+    isNameInBody: true,
+    hasBody: true,
+    handle: createGroupRoute,
+  },
   { method: 'GET', path: GROUP, needs: KNOW_TOPIC, handle: describeGroupRoute },
-  { method: 'PATCH', path: GROUP, needs: MANAGE, handle: alterGroupRoute },
+  { method: 'PATCH', path: GROUP, needs: MANAGE, hasBody: true, handle: alterGroupRoute },
   { method: 'DELETE', path: GROUP, needs: MANAGE, handle: deleteGroupRoute },
   { method: 'GET', path: `${GROUP}/records`, needs: KNOW_TOPIC, handle: openRecordsRoute },
   { method: 'GET', path: `${GROUP}/record`, needs: KNOW_TOPIC, handle: findRoute },
-  { method: 'POST', path: `${GROUP}/cancel`, needs: CONSUME, handle: cancelRoute },
+  { method: 'POST', path: `${GROUP}/cancel`, needs: CONSUME, hasBody: true, handle: cancelRoute },
   { method: 'POST', path: `${GROUP}/take`, needs: CONSUME, isCountedByMethod: true, handle: takeRoute },
-  { method: 'POST', path: `${GROUP}/settle`, needs: CONSUME, isCountedByMethod: true, handle: settleRoute },
-  { method: 'POST', path: `${GROUP}/seek`, needs: MANAGE, handle: seekRoute },
-  { method: 'POST', path: `${GROUP}/retry`, needs: MANAGE, handle: retryRoute },
-  { method: 'POST', path: `${GROUP}/retry-now`, needs: MANAGE, handle: retryNowRoute },
-  { method: 'POST', path: `${GROUP}/drop`, needs: MANAGE, handle: dropRoute },
-  { method: 'POST', path: `${GROUP}/take-back`, needs: MANAGE, handle: takeBackRoute },
-  { method: 'POST', path: `${GROUP}/release`, needs: MANAGE, handle: call => releaseRoute(call) },
+  {
+    method: 'POST',
+    path: `${GROUP}/settle`,
+    needs: CONSUME,
+    isCountedByMethod: true,
+    hasBody: true,
+    handle: settleRoute,
+  },
+  { method: 'POST', path: `${GROUP}/seek`, needs: MANAGE, hasBody: true, handle: seekRoute },
+  { method: 'POST', path: `${GROUP}/retry`, needs: MANAGE, hasBody: true, handle: retryRoute },
+  { method: 'POST', path: `${GROUP}/retry-now`, needs: MANAGE, hasBody: true, handle: retryNowRoute },
+  { method: 'POST', path: `${GROUP}/drop`, needs: MANAGE, hasBody: true, handle: dropRoute },
+  { method: 'POST', path: `${GROUP}/take-back`, needs: MANAGE, hasBody: true, handle: takeBackRoute },
+  { method: 'POST', path: `${GROUP}/release`, needs: MANAGE, hasBody: true, handle: call => releaseRoute(call) },
   ...STREAM_ROUTES,
 ]

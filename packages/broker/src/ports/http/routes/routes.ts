@@ -20,6 +20,7 @@ import { checkedAnswer } from '../../connect/unary-answer.ts'
 import { RouteError, sendError } from '../http-error.ts'
 import { decodeSegment, splitUrl } from '../query.ts'
 import { accepts, answerError } from '../records/event-stream.ts'
+import { refuseBody } from '../request-body.ts'
 import type { RouteCall } from '../route-call.ts'
 import { answerStreamError } from '../streams/stream-error.ts'
 import { isStreamPath, isSubscriptionPath, parseStreamPath } from '../streams/stream-path.ts'
@@ -62,12 +63,20 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
   }
 }
 
-/** Starts tracking the request body. For GET and HEAD, discards any body and returns undefined. */
+/** Starts tracking the request body. Returns undefined for a GET or HEAD without one. */
 function bodyOf(request: NodeRequest, access: CallAccess, isTimed: boolean): IncomingBody | undefined {
-  const isRead = request.method !== 'GET' && request.method !== 'HEAD'
-  if (isRead) return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax, isTimed })
-  if (announcedBytes(request) !== 0) request.resume()
-  return undefined
+  if ((request.method === 'GET' || request.method === 'HEAD') && announcedBytes(request) === 0) return undefined
+  return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax, isTimed })
+}
+
+/** Runs a route's handler, after refusing a body that it would ignore. */
+async function checkAndHandle({ hasBody, handle }: Route, call: RouteCall): Promise<void> {
+  if (hasBody !== true && announcedBytes(call.request) !== 0) {
+    await refuseBody(call.request)
+    // Recheck the permission, since receiving the body may have taken a long time.
+    call.access.recheck()
+  }
+  return handle(call)
 }
 
 async function runRoute(route: Route, call: RouteCall): Promise<void> {
@@ -77,16 +86,17 @@ async function runRoute(route: Route, call: RouteCall): Promise<void> {
   const known = topic === '' ? Permission.KNOWN : Permission.KNOW_TOPIC
   access.require(isNameInBody ? known : needs, topic, group)
   if (isCountedByMethod !== true) access.countRequest()
-  await access.audited(needs, `${method} ${path}`, group === '' ? {} : { group }, async () => handle(call))
+  await access.audited(needs, `${method} ${path}`, group === '' ? {} : { group }, () => checkAndHandle(route, call))
 }
 
 /** Runs a stream route without auditing, since no stream operation is administrative. */
-function runStreamRoute({ needs, handle }: Route, call: RouteCall): void | Promise<void> {
+function runStreamRoute(route: Route, call: RouteCall): void | Promise<void> {
+  const { needs, handle } = route
   const { access, topic, id: name, response } = call
   if (needs === undefined) return handle(call)
   access.requireStream(needs, topic, name)
   access.countRequest()
-  if (!isSubscriptionPath(name)) return handle(call)
+  if (!isSubscriptionPath(name)) return checkAndHandle(route, call)
   const message = `subscriptions (__ds) are not supported: a consumer group of topic ${topic} gets the data of all its streams`
   sendError(response, new MillraceError('UNSUPPORTED', message))
 }
