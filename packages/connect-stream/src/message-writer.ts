@@ -127,9 +127,9 @@ export class MessageWriter {
   }
 
   /** Writes the last message and ends this side of the stream. */
-  finish(flags: number, parts: readonly Uint8Array[], finished?: () => void): void {
+  finish(flags: number, parts: readonly Uint8Array[]): void {
     if (this.#ended) return
-    this.#stream.end(Buffer.concat(enveloped(flags, parts)), finished)
+    this.#stream.end(Buffer.concat(enveloped(flags, parts)))
     this.end()
   }
 

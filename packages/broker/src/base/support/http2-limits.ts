@@ -15,6 +15,14 @@ const QUEUE_BYTES_MAX = 16 * 1_048_576
  */
 const STREAM_BYTES_MAX = 2 * PIECE_BYTES + 32_768
 
+/**
+ * Calls that the client of one connection may cancel: a burst, and some more each second. A further
+ * cancellation closes the connection, which bounds a rapid reset attack. Node's defaults, 1,000 and 33, are reached by a
+ * service that cancels each short read.
+ */
+const RESETS_BURST = 20_000
+const RESETS_PER_SECOND = 1_000
+
 const queues = new WeakMap<Http2Session, ConnectionQueue>()
 
 /** Counts the unsent bytes of all streams of a connection. */
@@ -47,6 +55,8 @@ export function http2Options(streamsPerConnectionMax: number): ServerOptions {
     maxSendHeaderBlockLength: 65_536,
     maxSessionInvalidFrames: 100,
     maxSessionRejectedStreams: 100,
+    streamResetBurst: RESETS_BURST,
+    streamResetRate: RESETS_PER_SECOND,
     peerMaxConcurrentStreams: streamsPerConnectionMax,
     unknownProtocolTimeout: 10_000,
     settings: {

@@ -48,8 +48,24 @@ export function abortCall(request: NodeRequest): void {
  */
 export function endAfterAnswer(request: NodeRequest, response: NodeResponse): void {
   if (request.complete) return
-  if ('stream' in request) request.stream.once('finish', () => setImmediate(() => request.stream.close()))
+  if ('stream' in request) closeAfterTrailers(response)
   else response.setHeader('connection', 'close')
+}
+
+/**
+ * Resets an HTTP/2 stream whose request is still open once the response is complete. The client may never end the
+ * request, and the call would then count against the limits of its connection and caller indefinitely.
+ */
+export function closeAfterTrailers(response: NodeResponse): void {
+  if (!('stream' in response)) return
+  const { stream } = response
+  // Node.js sends END_STREAM with the trailers, even empty ones, in a `setImmediate` callback. A reset before that fails
+  // the call in strict clients (RFC 9113, 8.1).
+  stream.once('wantTrailers', () =>
+    setImmediate(() => {
+      if (stream.state.remoteClose === 0) stream.close()
+    }),
+  )
 }
 
 /** Fires when the response is sent completely, or its connection is lost. */

@@ -24,7 +24,7 @@ import { errorDetail, toMillraceError } from '../../base/support/connect-error.t
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { serverHello } from '../cluster/hello.ts'
+import { checkHello, serverHello } from '../cluster/hello.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { appendedMessage } from './appended-message.ts'
 import { appendCounted, checkBatch, checkSupported, scheduleCounted } from './partition-append.ts'
@@ -151,6 +151,7 @@ export class AppendStream {
     try {
       for await (const { request, owned } of requests) {
         if (this.#signal.aborted) break
+        checkHello(request.hello)
         if (request.topic !== '') {
           await this.#accept(request, owned)
           if (this.#access.isLimited) await this.#access.pace(request.recordSet.length, 1)

@@ -58,7 +58,8 @@ export async function* readPartitions(
     const idles = idleFilter(context, topic, request)
     for await (const arrival of mergeSources(reads)) {
       const partition = partitions[arrival.source]!
-      if (stopping.aborted) break
+      // The reads of the partitions end when the signal fires, which must not be reported as `ended`.
+      if (signal.aborted) break
       if (arrival.type === 'item') {
         const { event } = arrival.item
         if (event.case === 'idle' && !idles.isNeeded(partition, event.value, performance.now())) continue

@@ -1,4 +1,6 @@
-/** Handles call timeouts that are too long for connect-es, whose timers fire immediately above 24.8 days. */
+/** The deadlines that callers set. */
+import { Code, ConnectError } from '@connectrpc/connect'
+import { MillraceError } from '@millrace/record'
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 
 /** Milliseconds per unit of `grpc-timeout`. Connect's header has no unit and means milliseconds. */
@@ -12,10 +14,26 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   n: 0.000_001,
 }
 
-/** Removes timeout headers that would overflow a timer. The client then enforces its own deadline. */
+/**
+ * Removes timeout headers above 24.8 days, which would overflow a timer of connect-es. The client then enforces its own
+ * deadline.
+ */
 export function dropLongLimits(headers: Headers): void {
   for (const name of ['connect-timeout-ms', 'grpc-timeout']) {
     const [, count, unit = ''] = /^(\d+)([HMSmun]?)$/.exec(headers.get(name) ?? '') ?? []
     if (Number(count) * UNITS_MS[unit]! > TIMER_MS_MAX) headers.delete(name)
   }
+}
+
+/**
+ * The error of a call whose deadline has passed, or undefined if it has not.
+ *
+ * @param signal the call's signal, which also fires when the caller leaves
+ */
+export function deadlineError(
+  { reason }: AbortSignal,
+  outcome: MillraceError['outcome'] = 'unknown',
+): MillraceError | undefined {
+  if (!(reason instanceof ConnectError && reason.code === Code.DeadlineExceeded)) return undefined
+  return new MillraceError('APPEND_TIMEOUT', 'the call took longer than its deadline', { outcome })
 }

@@ -1,7 +1,7 @@
 /**
  * Serves Connect, gRPC and gRPC-Web on Node's request handler. Replaces `connectNodeAdapter` of connect-node, which
- * prints errors of handlers to the console; here they go to the node's log. Messages are not compressed, since record
- * sets are.
+ * prints errors of handlers to the console; here they go to the node's log. Requests may come in gzip. Answers are
+ * not compressed, since record sets are.
  */
 import {
   Code,
@@ -14,7 +14,7 @@ import {
   type Interceptor,
 } from '@connectrpc/connect'
 import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
-import { universalRequestFromNodeRequest } from '@connectrpc/connect-node'
+import { compressionGzip, universalRequestFromNodeRequest } from '@connectrpc/connect-node'
 import {
   ClusterService,
   ConsoleService,
@@ -23,12 +23,19 @@ import {
   StreamLeaderService,
   StreamService,
 } from '@millrace/proto'
-import { LIMITS } from '@millrace/record'
+import { LIMITS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../access/call-access.ts'
 import { JSON_OPTIONS } from '../../base/slicing/encode-sliced.ts'
 import { handlerError, toConnectError } from '../../base/support/connect-error.ts'
-import { header, isClosed, type NodeRequest, type NodeResponse, whenLost } from '../../base/support/node-http.ts'
+import {
+  closeAfterTrailers,
+  header,
+  isClosed,
+  type NodeRequest,
+  type NodeResponse,
+  whenLost,
+} from '../../base/support/node-http.ts'
 import { CALLS } from '../../calls/call-table.ts'
 import type { RoundRobin } from '../../core/append/plain-append.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -39,7 +46,7 @@ import { consumeStream } from '../../features/groups/consume-stream.ts'
 import { runSteps } from '../../features/streams/local-steps.ts'
 import { appendToStreams } from '../../features/streams/shared-appends.ts'
 import { serveStreamRead } from '../../features/streams/stream-service.ts'
-import { dropLongLimits } from './call-limit.ts'
+import { deadlineError, dropLongLimits } from './call-limit.ts'
 import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
 import { IncomingBody } from './incoming-body.ts'
 import { LARGE_MESSAGES, LargeMessages, realMessages } from './large-messages.ts'
@@ -47,7 +54,7 @@ import { append, appendStream, isForwarded, read } from './log-service.ts'
 import { recordsAnswer } from './records-answer.ts'
 import { checkedAnswer } from './unary-answer.ts'
 import { withErrorDetail } from './unary-error.ts'
-import { closeAfterTrailers, writeResponse } from './write-response.ts'
+import { writeResponse } from './write-response.ts'
 
 const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
 
@@ -71,7 +78,8 @@ export const SERVICE_PREFIX = '/millrace.v1alpha1.'
 
 export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): ConnectHandler {
   const router = createConnectRouter({
-    acceptCompression: [IDENTITY],
+    // connect-es only names gzip in its refusals: `LargeMessages` decompresses requests before it sees them.
+    acceptCompression: [compressionGzip, IDENTITY],
     compressMinBytes: NEVER_COMPRESS,
     readMaxBytes: MESSAGE_BYTES_MAX,
     requestGate: checkCaller,
@@ -173,23 +181,35 @@ function callOptions(call: HandlerContext): CallOptions {
   }
 }
 
-/** Interceptor that attaches an `ErrorDetail` to every error and logs internal errors. */
+/** Interceptor that attaches an `ErrorDetail` to every error, logs internal errors, and reports a passed deadline. */
 function typedErrors(context: BrokerContext): Interceptor {
   return next => async request => {
-    const convert = (error: unknown): ConnectError =>
-      handlerError(context.log, request.method.name, error, request.signal.aborted)
+    const { method, signal } = request
+    const convert = (error: unknown): ConnectError => {
+      const isCancelled = error instanceof MillraceError && error.code === 'CANCELLED'
+      const late = isCancelled ? deadlineError(signal, error.outcome) : undefined
+      return handlerError(context.log, method.name, late ?? error, signal.aborted)
+    }
     try {
       const response = await next(request)
-      return response.stream ? { ...response, message: convertErrors(response.message, convert) } : response
+      return response.stream ? { ...response, message: convertErrors(response.message, signal, convert) } : response
     } catch (error) {
       throw convert(error)
     }
   }
 }
 
-async function* convertErrors<T>(messages: AsyncIterable<T>, convert: (error: unknown) => Error): AsyncGenerator<T> {
+async function* convertErrors<T>(
+  messages: AsyncIterable<T>,
+  signal: AbortSignal,
+  convert: (error: unknown) => Error,
+): AsyncGenerator<T> {
   try {
     yield* messages
+    // A handler returns when its signal fires. After a deadline the caller still listens, and would take a clean end for
+    // a complete answer.
+    const late = deadlineError(signal)
+    if (late !== undefined) throw late
   } catch (error) {
     throw convert(error)
   }

@@ -66,7 +66,10 @@ describe.each([
 
   test('in an unknown encoding is refused with the supported ones', async () => {
     const { error } = await endOf(type, request, { 'connect-content-encoding': 'br' })
-    expect(error).toMatchObject({ code: 'unimplemented', message: expect.stringMatching(/encodings are identity$/) })
+    expect(error).toMatchObject({
+      code: 'unimplemented',
+      message: expect.stringMatching(/encodings are gzip,identity$/),
+    })
   })
 
   test('that is cancelled within a message is not logged as an error', async () => {
@@ -93,7 +96,7 @@ test('a unary call in an unknown encoding is refused with the supported ones', a
   expect(answer.status).toBe(501)
   expect(await answer.json()).toMatchObject({
     code: 'unimplemented',
-    message: expect.stringMatching(/encodings are identity$/),
+    message: expect.stringMatching(/encodings are gzip,identity$/),
     details: [{ debug: { code: 'UNSUPPORTED' } }],
   })
 })

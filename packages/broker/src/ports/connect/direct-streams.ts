@@ -4,7 +4,7 @@
  * Connect with binary messages over HTTP/2 only; gRPC, gRPC-Web, JSON, HTTP/1.1, compression and timeouts are left to
  * connect-es.
  */
-import { constants, type ServerHttp2Stream } from 'node:http2'
+import type { ServerHttp2Stream } from 'node:http2'
 import { create, type DescMessage, type DescMethod, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import { Code, ConnectError } from '@connectrpc/connect'
 import { endStreamToJson } from '@connectrpc/connect/protocol-connect'
@@ -32,7 +32,7 @@ import type { CallAccess } from '../../access/call-access.ts'
 import { needToBegin } from '../../access/needs.ts'
 import { handlerError } from '../../base/support/connect-error.ts'
 import { queueOf, STREAM_WINDOW_BYTES } from '../../base/support/http2-limits.ts'
-import { header, type NodeRequest } from '../../base/support/node-http.ts'
+import { closeAfterTrailers, header, type NodeRequest } from '../../base/support/node-http.ts'
 import { COMPRESSED_UNDER_IDENTITY } from '../../base/support/protocol-error.ts'
 import { checkRequest } from '../../calls/check-request.ts'
 import { AppendStream } from '../../core/append/append-stream.ts'
@@ -79,6 +79,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     if (served === undefined || !isDirect(request)) return false
     const { method, handle } = served
     response.writeHead(200, { ...RESPONSE_HEADERS })
+    closeAfterTrailers(response)
     const forwarded = header(request, FORWARDED_HEADER) !== undefined
     const { stream } = request as { stream: ServerHttp2Stream }
     void answer(context, method, stream, access, call =>
@@ -96,7 +97,7 @@ const CONTENT_TYPE = 'application/connect+proto'
 
 const RESPONSE_HEADERS: Readonly<Record<string, string>> = {
   'content-type': CONTENT_TYPE,
-  'connect-accept-encoding': 'identity',
+  'connect-accept-encoding': 'gzip',
   'x-accel-buffering': 'no',
 }
 
@@ -140,8 +141,7 @@ async function answer(
     stream.resume()
   }
   holds.answered(0)
-  // Closing the stream tells the client to send no more requests.
-  writer.finish(EnvelopeFlag.end, [endOfStream(error)], () => stream.close(constants.NGHTTP2_NO_ERROR))
+  writer.finish(EnvelopeFlag.end, [endOfStream(error)])
 }
 
 function endOfStream(error: ConnectError | undefined): Uint8Array {

@@ -10,6 +10,7 @@ import { FEW_VALUES } from '../../access/reserve-for-values.ts'
 import { type Encoding, encodeSliced, isLarge } from '../../base/slicing/encode-sliced.ts'
 import { closedSignal, type NodeResponse } from '../../base/support/node-http.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
+import { GzipRequests, takeGzip } from './gzip-requests.ts'
 import { RequestDecoder } from './request-decoder.ts'
 import { envelopeHead, replaceEnveloped, replaceWhole } from './request-messages.ts'
 
@@ -61,7 +62,7 @@ export class LargeMessages {
   }
 
   /**
-   * Replaces large request messages with placeholders.
+   * Decompresses request messages, and replaces large ones with placeholders.
    * @param bytesMax message size above which connect-es rejects the request
    */
   forConnect(call: UniversalServerRequest, bytesMax: number): UniversalServerRequest {
@@ -71,11 +72,12 @@ export class LargeMessages {
       this.#requests.push(isSmall ? undefined : message)
       return isSmall ? message : EMPTY[this.encoding]
     }
-    if (this.isEnveloped) return { ...call, body: replaceEnveloped(body, bytesMax, replace) }
+    const gzip = takeGzip(call.header) ? new GzipRequests(this.#access.held, bytesMax) : undefined
+    if (this.isEnveloped) return { ...call, body: replaceEnveloped(body, bytesMax, replace, gzip) }
     const announced = Number(call.header.get('content-length') ?? Number.NaN)
-    if (announced <= SMALL_BYTES || announced > bytesMax) return call
+    if ((announced <= SMALL_BYTES && gzip === undefined) || announced > bytesMax) return call
     call.header.delete('content-length')
-    return { ...call, body: replaceWhole(body, bytesMax, replace) }
+    return { ...call, body: replaceWhole(body, bytesMax, replace, gzip) }
   }
 
   /**

@@ -1,5 +1,6 @@
-/** Splits a request body into messages and lets the caller substitute each one. */
-import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
+/** Splits a request body into messages, decompresses them, and lets the caller substitute each one. */
+import { ENVELOPE_HEADER_BYTES, EnvelopeFlag } from '@millrace/connect-stream'
+import type { GzipRequests } from './gzip-requests.ts'
 
 type Body = AsyncIterable<Uint8Array>
 /** Maps an encoded request message to the bytes that replace it in the request body. */
@@ -16,7 +17,12 @@ export function envelopeHead(flags: number, length: number): Uint8Array {
  * Applies `replace` to a request body that is a single message. One above `bytesMax` passes unchanged, for the reader
  * to reject.
  */
-export async function* replaceWhole(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
+export async function* replaceWhole(
+  body: Body,
+  bytesMax: number,
+  replace: Replace,
+  gzip?: GzipRequests,
+): AsyncGenerator<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of body) {
@@ -24,14 +30,21 @@ export async function* replaceWhole(body: Body, bytesMax: number, replace: Repla
     bytes += chunk.length
     if (bytes > bytesMax) yield* chunks.splice(0)
   }
-  if (bytes <= bytesMax) yield replace(Buffer.concat(chunks.splice(0)))
+  if (bytes > bytesMax) return
+  const sent = Buffer.concat(chunks.splice(0))
+  yield replace(gzip === undefined ? sent : await gzip.unpack(sent))
 }
 
 /**
  * Applies `replace` to each length-prefixed message of a request body. An incomplete message, or one above `bytesMax`,
  * passes unchanged.
  */
-export async function* replaceEnveloped(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
+export async function* replaceEnveloped(
+  body: Body,
+  bytesMax: number,
+  replace: Replace,
+  gzip?: GzipRequests,
+): AsyncGenerator<Uint8Array> {
   let chunks: Uint8Array[] = []
   let bytes = 0
   let needed = ENVELOPE_HEADER_BYTES
@@ -46,11 +59,14 @@ export async function* replaceEnveloped(body: Body, bytesMax: number, replace: R
       isTooLong = length > bytesMax
       needed = ENVELOPE_HEADER_BYTES + length
       if (isTooLong || bytes < needed) break
-      const message = replace(all.subarray(ENVELOPE_HEADER_BYTES, needed))
+      const sent = all.subarray(ENVELOPE_HEADER_BYTES, needed)
+      const isPacked = gzip !== undefined && all[0] === EnvelopeFlag.compressed
+      const message = replace(isPacked ? await gzip.unpack(sent) : sent)
       bytes -= needed
       chunks = bytes === 0 ? [] : [all.subarray(needed)]
       needed = ENVELOPE_HEADER_BYTES
-      yield Buffer.concat([envelopeHead(all[0]!, message.length), message])
+      yield Buffer.concat([envelopeHead(isPacked ? 0 : all[0]!, message.length), message])
+      gzip?.release()
     }
     if (isTooLong) yield* chunks.splice(0)
   }

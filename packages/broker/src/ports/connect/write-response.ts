@@ -44,18 +44,3 @@ export async function writeResponse(
   if (answer.trailer !== undefined) response.addTrailers(Object.fromEntries(answer.trailer))
   response.end()
 }
-
-/**
- * Closes the HTTP/2 stream of a bidirectional call once its response is complete. Its client may never end the request,
- * and the call would then count against the limits of its connection and caller indefinitely.
- */
-export function closeAfterTrailers(response: NodeResponse): void {
-  if (!('stream' in response)) return
-  const { stream } = response
-  // Node.js sends trailers in a `setImmediate` callback. Closing the stream earlier would drop them.
-  stream.once('wantTrailers', () =>
-    setImmediate(() => {
-      if (stream.state.remoteClose === 0) stream.close()
-    }),
-  )
-}
