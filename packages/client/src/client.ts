@@ -18,6 +18,7 @@ import { GroupAdmin } from './features/groups/admin/group-admin.ts'
 import type { Consumption } from './features/groups/consumer/consumption.ts'
 import { isCalledByHandlerOf } from './features/groups/consumer/current-handler.ts'
 import type { ConsumerScope, ConsumeTopicsOptions } from './features/groups/consumer/join-topic.ts'
+import { OpenRuns } from './features/groups/consumer/open-runs.ts'
 import type { AppendedTo } from './features/results/append-all-request.ts'
 import { AtomicAppends } from './features/results/atomic-appends.ts'
 import { Flows } from './features/results/flows.ts'
@@ -93,6 +94,7 @@ export class Client {
   readonly #admin: ClusterAdmin
   readonly #closed = new AbortController()
   #closing: Promise<void> | null = null
+  #refusesWrites = false
 
   /** Use `connect` to create a client. */
   constructor(urls: readonly string[], options: ResolvedOptions, platform: ClientPlatform) {
@@ -166,6 +168,7 @@ export class Client {
       reader: this.#reads,
       closeTimeoutMs: options.closeTimeoutMs,
       workers: new Set(),
+      runs: new OpenRuns(),
       leaving: new Set(),
       tracing: platform.tracing,
     }
@@ -256,14 +259,17 @@ export class Client {
   }
 
   /**
-   * Closes the client. Stops its workers, then waits for pending appends, each for at most `closeTimeoutMs`, and
-   * rejects the appends that remain. Reads fail with SHUTTING_DOWN and live observables complete. When called from a
-   * worker's handler, it resolves immediately, and the client closes after the handler ends.
+   * Closes the client in two steps, each of at most `closeTimeoutMs`. First it stops its workers, and accepts all calls
+   * until their handlers have returned. Then it refuses new calls, waits for pending appends, and rejects those that
+   * remain. Reads fail with SHUTTING_DOWN and live observables complete. When called from a worker's handler, it
+   * resolves immediately, and the client closes after the handler ends.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     // Closing waits for handlers, so a handler that awaited it would deadlock.
-    return isCalledByHandlerOf(this.#consumers.workers) ? Promise.resolve() : this.#closing
+    if (isCalledByHandlerOf(this.#consumers.workers)) return Promise.resolve()
+    this.#consumers.runs.deleteCaller()
+    return this.#closing
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -271,17 +277,28 @@ export class Client {
   }
 
   async #stopWorkers(): Promise<void> {
-    if (this.#consumers.workers.size === 0) return
     const late = Promise.withResolvers<void>()
     const limit = timeLimit(this.#options.closeTimeoutMs, late.resolve)
-    const stopped = Promise.allSettled([...this.#consumers.workers].map(worker => worker.finish()))
-    await Promise.race([stopped, late.promise])
+    await Promise.race([this.#finishWorkers(), late.promise])
     limit.cancel()
     await Promise.all([...this.#consumers.workers].map(worker => worker.abandon()))
   }
 
+  /** Repeats until nothing is left, because the program may start another worker meanwhile. */
+  async #finishWorkers(): Promise<void> {
+    const { workers, runs } = this.#consumers
+    while (this.#hasWork) {
+      await Promise.allSettled([...workers].map(worker => worker.finish()))
+      await runs.ended()
+    }
+  }
+
+  get #hasWork(): boolean {
+    return this.#consumers.workers.size > 0 || !this.#consumers.runs.isEmpty
+  }
+
   #producer(topic: string): TopicProducer {
-    if (this.#closing !== null) throw closed()
+    if (this.#refusesWrites) throw closed()
     let producer = this.#producers.get(topic)
     if (producer === undefined) {
       producer = new TopicProducer(this.#appends, topic)
@@ -291,10 +308,13 @@ export class Client {
   }
 
   async #close(): Promise<void> {
+    if (this.#hasWork) await this.#stopWorkers()
     const error = closed()
+    this.#refusesWrites = true
     this.#streamWriters.refuse(error)
     this.#results.calls.refuse(error)
-    await this.#stopWorkers()
+    // Let `close` return first, because the subscribers that complete next may call it again.
+    await Promise.resolve()
     this.#closed.abort(error)
     try {
       await this.flush({ timeoutMs: this.#options.closeTimeoutMs })

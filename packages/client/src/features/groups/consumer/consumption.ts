@@ -91,7 +91,7 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
       stopGraceMs = this.#defaults.stopGraceMs,
       timeoutMs = this.#defaults.timeoutMs,
     } = options
-    const { closeTimeoutMs, workers, tracing } = this.#scope
+    const { closeTimeoutMs, workers, runs, tracing } = this.#scope
     const group = this.#group
     const traced: GroupHandler<T, K> =
       tracing === undefined
@@ -102,8 +102,15 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
           }
     const worker = new GroupWorker(
       ({ worker: caller, ...limits }) => {
-        const calls = new HandlerCalls(traced, caller, onFailure)
-        return this.#join({ ...limits, deliver: (delivery, held, ended) => calls.start(delivery, held, ended) })
+        const calls = new HandlerCalls(traced, caller, onFailure, runs)
+        return this.#join({
+          ...limits,
+          deliver: (delivery, held, ended) => calls.start(delivery, held, ended),
+          failed: error => {
+            runs.deleteWorker(caller)
+            limits.failed(error)
+          },
+        })
       },
       { concurrency, stopGraceMs, timeoutMs, closeTimeoutMs, workers },
     )

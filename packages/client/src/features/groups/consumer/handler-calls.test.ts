@@ -4,6 +4,7 @@ import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import { isCalledByHandlerOf } from './current-handler.ts'
 import type { GroupDelivery } from './group-delivery.ts'
 import { HandlerCalls } from './handler-calls.ts'
+import { OpenRuns } from './open-runs.ts'
 
 test('calls of a handler are known as such until it ends, also while the next ones run', async () => {
   const worker = {}
@@ -16,7 +17,7 @@ test('calls of a handler are known as such until it ends, also while the next on
     calls.start(delivery, {} as HandedOutRecord, () => {})
   }
   const handlers: (() => unknown)[] = []
-  const calls = new HandlerCalls(() => handlers.pop()!(), worker, undefined)
+  const calls = new HandlerCalls(() => handlers.pop()!(), worker, undefined, new OpenRuns())
   start(() => {
     note('first')
     setTimeout(() => note('left behind'), 5)

@@ -20,6 +20,7 @@ import type { MemberPartition } from '../member/member-partition.ts'
 import { compareSettings } from './changed-settings.ts'
 import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
 import type { GroupWorker, RunOptions } from './group-worker.ts'
+import type { OpenRuns } from './open-runs.ts'
 
 /** Options of `topic.consume()`. */
 export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOptions, RunOptions<T, K> {
@@ -48,6 +49,7 @@ export interface ConsumerScope {
   readonly closeTimeoutMs: number
   /** Workers to stop when the client is closed. */
   readonly workers: Set<GroupWorker>
+  readonly runs: OpenRuns
   /** Pending departures of unsubscribed members. The client keeps its connections open until they finish. */
   readonly leaving: Set<Promise<void>>
   readonly tracing: Tracing | undefined

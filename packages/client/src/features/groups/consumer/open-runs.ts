@@ -1,0 +1,40 @@
+/**
+ * The handlers and `onFailure` callbacks of a client that have not returned. A closing client waits for them, because
+ * they may still write after their record is settled, when their worker no longer waits for them.
+ */
+import { Condition } from '@millrace/record'
+import { currentRun, type HandlerRun } from './current-handler.ts'
+
+export class OpenRuns {
+  readonly #runs = new Set<HandlerRun>()
+  readonly #changed = new Condition()
+
+  get isEmpty(): boolean {
+    return this.#runs.size === 0
+  }
+
+  add(run: HandlerRun): void {
+    this.#runs.add(run)
+  }
+
+  delete(run: HandlerRun): void {
+    this.#runs.delete(run)
+    this.#changed.notify()
+  }
+
+  /** Stops waiting for the handlers of a worker that has failed, and has thereby lost their records. */
+  deleteWorker(worker: object): void {
+    for (const run of this.#runs) if (run.worker === worker) this.delete(run)
+  }
+
+  /** Stops waiting for the handler or callback that makes the current call, since it would wait for itself. */
+  deleteCaller(): void {
+    const run = currentRun()
+    if (run !== undefined) this.delete(run)
+  }
+
+  /** Resolves when no handler or callback is left. */
+  async ended(): Promise<void> {
+    if (!this.isEmpty) await this.#changed.until(() => this.isEmpty)
+  }
+}
