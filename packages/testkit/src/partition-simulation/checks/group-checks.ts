@@ -62,6 +62,8 @@ export class GroupChecks implements HandlerObserver {
   readonly #sought = new Map<string, number>()
   /** By member, lock and epoch of such a seek: the last record that the member has dropped because of it. */
   readonly #dropped = new Map<string, HeldRecord>()
+  /** By lock: the fence of the last handler that started while its member held the record. */
+  readonly #lastFence = new Map<number, number>()
 
   constructor(world: World, partition: SimPartition, group: ConsumerGroupInfo, removed?: Removed) {
     this.#removed = removed
@@ -104,6 +106,8 @@ export class GroupChecks implements HandlerObserver {
       const first = before.find(earlier => !this.#succeeded.has(nameOf(member, earlier)))
       invariant(first === undefined, 'the records of a key are handled in order', () => `${detail()}, before ${first}`)
       invariant(!this.state!.isSettled(offset), 'a settled record is not handled again', detail)
+      invariant(lock === 0 || fence >= (this.#lastFence.get(lock) ?? 0), 'the fence of a key never falls', detail)
+      this.#lastFence.set(lock, fence)
     }
     this.#running.set(nameOf(member, offset), { member, record })
   }

@@ -10,6 +10,8 @@ export interface Lock {
   /** Number of this key lock's records that the member `holder` holds. */
   held: number
   holder: number
+  /** The highest offset that `holder` was given since it took this key lock. */
+  lastHeld: number
   isReady: boolean
   /**
    * This key lock's item in its holder's priority queue of keys with more records to hand out. Undefined if it is not

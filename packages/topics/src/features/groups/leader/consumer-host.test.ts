@@ -232,23 +232,16 @@ test('a failed record comes again after its wait, and is parked after the last a
 })
 
 test.each(['failed', 'returned'] as const)(
-  'what was done stays done when a released record of its key has %s',
+  'what was done stays done when an earlier record of its key has %s',
   async outcome => {
     append('a', 'b', 'a')
     const one = new Member(1, 10)
     host.join(GROUP, one, 0, [])
     await settle()
-    const first = fenceOf()
-    host.settle(3, 1, [{ fence: first, offsets: [0, 1], outcome: 'parked' }])
-    await settle()
-    void host.release(GROUP, { offsets: [0, 1], drop: false })
-    await settle()
-    expect(one.take()).toEqual([0, 1, 2, 0, 1])
-    const again = [...host.state(3)!.handOuts.keys()].find(fence => fence !== first)!
-    // In the order in which it happens: the record behind the released one was being handled all the time.
-    host.settle(3, 1, [{ fence: again, offsets: [1], outcome: 'done' }])
-    host.settle(3, 1, [{ fence: first, offsets: [2], outcome: 'done' }])
-    host.settle(3, 1, [{ fence: again, offsets: [0], outcome, delayMs: 100 }])
+    expect(one.take()).toEqual([0, 1, 2])
+    // A polling caller may handle and settle its records in any order.
+    host.settle(3, 1, [{ fence: fenceOf(), offsets: [0], outcome, delayMs: 100 }])
+    host.settle(3, 1, [{ fence: fenceOf(), offsets: [1, 2], outcome: 'done' }])
     await settle()
     expect([host.state(3)!.isSettled(1), host.state(3)!.isSettled(2)]).toEqual([true, true])
     await settle(200)
