@@ -1,8 +1,9 @@
 // @module-tag slow
 /** Limits for each key of a consumer group, through the SDK and over HTTP. */
+import { setTimeout } from 'node:timers/promises'
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type Topic, text } from '@millrace/client'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 let broker: Broker
 let client: Client
@@ -114,4 +115,75 @@ test.each([
   expect(await client.groups.ensure('jobs', 'g', { order })).toBe(true)
   await expect(client.groups.alter('jobs', 'g', limit)).rejects.toMatchObject(error)
   expect(await http('PATCH', '/g', limit)).toMatchObject({ error })
+})
+
+describe('after partitions were added twice', () => {
+  const KEYS = ['ann', 'bob', 'cy', 'di', 'ed', 'flo']
+
+  /** Appends `count` records of each key with 3, 5 and 8 partitions. */
+  async function appendWhileGrowing(count: number): Promise<void> {
+    for (const partitions of [3, 5, 8]) {
+      if (partitions > 3) await client.topics.alter('jobs', { partitions })
+      await using producer = connect(broker)
+      const records = KEYS.flatMap(key => Array.from({ length: count }, () => ({ key, value: key })))
+      await producer.topic('jobs', { value: text }).appendMany(records)
+    }
+  }
+
+  test.each([1, 3])('keyConcurrency %i holds for a key in all its partitions together', async keyConcurrency => {
+    await appendWhileGrowing(4)
+    const running = new Map(KEYS.map(key => [key, 0]))
+    const gate = Promise.withResolvers<void>()
+    let [most, done] = [0, 0]
+    const handle = async ({ value }: { readonly value: string }): Promise<void> => {
+      running.set(value, running.get(value)! + 1)
+      most = Math.max(most, ...running.values())
+      await gate.promise
+      await setTimeout(5)
+      running.set(value, running.get(value)! - 1)
+      done++
+    }
+    await using own = connect(broker)
+    const worker = own.topic('jobs', { value: text }).consume({ group: 'g', order: 'none', keyConcurrency })
+    worker.run(handle, { concurrency: 64 })
+    await expect.poll(() => Math.min(...running.values())).toBeGreaterThanOrEqual(keyConcurrency)
+    gate.resolve()
+    await expect.poll(() => done, { timeout: 10_000 }).toBe(72)
+    expect(most).toBe(keyConcurrency)
+  })
+
+  test.each([{ order: 'none', keyConcurrency: 1 }, { order: 'key' }])(
+    'callers that do not wait get each record, one of a key at a time, with %j',
+    async settings => {
+      await http('POST', '', { group: 'g', ...settings })
+      await appendWhileGrowing(1)
+      let done = 0
+      const batches: string[][] = []
+      const takeAndAck = async (): Promise<number> => {
+        const records = await take()
+        batches.push(records.map(({ value }) => value))
+        if (records.length > 0) await http('POST', '/g/settle', { ack: records.map(({ receipt }) => receipt) })
+        done += records.length
+        return done
+      }
+      await expect.poll(takeAndAck, { timeout: 10_000 }).toBe(18)
+      if (settings.order === 'none') for (const keys of batches) expect(keys).toEqual([...new Set(keys)])
+    },
+  )
+
+  test.each(['none', 'key'] as const)('a key gets one burst of keyRatePerSecond with the order %s', async order => {
+    await appendWhileGrowing(1)
+    const handled: string[] = []
+    await using own = connect(broker)
+    const topic = own.topic('jobs', { value: text })
+    topic.consume({ group: 'g', order, keyRatePerSecond: 0.001 }).run(({ value }) => void handled.push(value))
+    await expect.poll(() => new Set(handled).size).toBe(KEYS.length)
+    // The same partitions serve a group without a rate meanwhile, which needs as many turns.
+    let others = 0
+    topic.consume({ group: 'unlimited' }).run(() => void others++)
+    await expect.poll(() => others, { timeout: 10_000 }).toBe(18)
+    expect(handled.toSorted()).toEqual(KEYS)
+    await client.groups.alter('jobs', 'g', { keyRatePerSecond: 0 })
+    await expect.poll(() => handled.length, { timeout: 10_000 }).toBe(18)
+  })
 })

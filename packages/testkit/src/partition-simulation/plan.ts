@@ -144,6 +144,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     const operations = ['seek', 'taken back', 'removed open records'] as const
     return {
       partitions: 1,
+      growths: growths(random, keyConcurrency > 0 ? random.int(3) : 0),
       level: 12,
       limits: random.chance(0.3) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
       faults: LEADER_FAULTS,

@@ -1,6 +1,7 @@
-/** What must hold of a consumer group with limits for each key, in one partition: looks at committed entries alone. */
+/** What must hold of a consumer group with limits for each key: looks at committed entries alone. */
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { invariant } from '../../simulation/invariants/violation.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
 import type { Committed } from '../cluster/sim-partition.ts'
 import type { World } from '../cluster/world.ts'
 import { changeOf } from './group-checks.ts'
@@ -9,13 +10,15 @@ import { changeOf } from './group-checks.ts'
 const ROUNDING_MS = 1
 
 export class KeyLimitChecks {
+  readonly #cluster: SimCluster
   readonly #world: World
   readonly #group: ConsumerGroupInfo
   /** By term and key: the times of the entries that have handed out its records, by fence and offset. */
   readonly #handedOutMs = new Map<string, Map<string, number>>()
 
-  constructor(world: World, group: ConsumerGroupInfo) {
-    this.#world = world
+  constructor(cluster: SimCluster, group: ConsumerGroupInfo) {
+    this.#cluster = cluster
+    this.#world = cluster.world
     this.#group = group
   }
 
@@ -29,20 +32,26 @@ export class KeyLimitChecks {
       for (const offset of records.keys()) {
         const { key } = partition.records[offset]!
         if (key === undefined) continue
-        this.#checkConcurrency(committed, key)
+        this.#checkConcurrency(key)
         this.#checkPutOff(committed, key)
-        this.#checkRate(`${key} in term ${frame.header.term}`, `${fence}/${offset}`, frame.header.timestamp)
+        this.#checkRate(
+          `${key} in term ${frame.header.term} of partition ${partition.number}`,
+          `${fence}/${offset}`,
+          frame.header.timestamp,
+        )
       }
   }
 
-  /** Also across changes of leaders. */
-  #checkConcurrency({ partition }: Committed, key: string): void {
+  /** Also across changes of leaders, and across the partitions of a key that has moved. */
+  #checkConcurrency(key: string): void {
     const { keyConcurrency = 0, id } = this.#group
     if (keyConcurrency === 0) return
-    const { consumers, logStartOffset } = partition.state
-    const held = [...consumers.get(id)!.handOuts.values()]
-      .flatMap(({ records }) => records.offsets())
-      .filter(offset => offset >= logStartOffset && partition.records[offset]!.key === key)
+    const held = this.#cluster.partitions.flatMap(({ number, state, records: stored }) =>
+      [...(state.consumers.get(id)?.handOuts.values() ?? [])]
+        .flatMap(({ records }) => records.offsets())
+        .filter(offset => offset >= state.logStartOffset && stored[offset]!.key === key)
+        .map(offset => `${number}/${offset}`),
+    )
     if (held.length === keyConcurrency) this.#world.count('keys at their limit')
     invariant(held.length <= keyConcurrency, 'members hold no more records of a key than its limit', () => {
       return `${key}: ${held.join(', ')}`

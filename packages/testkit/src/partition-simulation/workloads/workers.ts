@@ -74,7 +74,7 @@ export class Workers implements Workload {
     this.#cluster = cluster
     this.#plan = plan
     this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS, ...plan.keyLimits })
-    const limitChecks = new KeyLimitChecks(world, this.#group)
+    const limitChecks = new KeyLimitChecks(cluster, this.#group)
     if (plan.keyLimits !== undefined) cluster.onCommitted.push(committed => limitChecks.committed(committed))
     else new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
     cluster.onPartition.push(partition => this.#begin(partition))

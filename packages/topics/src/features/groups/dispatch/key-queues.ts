@@ -15,6 +15,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
+import type { KeyProgress } from './moved-keys.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
 /** Sentinel used in place of a key hash for keyless records, which are exempt from per-key limits. */
@@ -46,6 +47,8 @@ export interface KeyQueuesOptions {
   readonly postponing: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
+  /** Whether the key's other partitions let the record start. If not, {@link KeyQueues.resume} follows once they do. */
+  readonly mayStart: (key: number, offset: number) => boolean
 }
 
 export class KeyQueues {
@@ -54,6 +57,7 @@ export class KeyQueues {
   readonly #share: FailureShare
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
+  readonly #mayStart: KeyQueuesOptions['mayStart']
   readonly #queues = new Map<number, KeyQueue>()
   /** Ready queue for keys that a limit had delayed. */
   readonly #resumed = new Fifo<Ready>()
@@ -76,12 +80,13 @@ export class KeyQueues {
    * Takes over the records that the dispatcher has ready for hand-out. They are requeued by key once their keys have
    * been read from the log.
    */
-  constructor({ state, rates, share, ready, held, postponing, isOpen }: KeyQueuesOptions) {
+  constructor({ state, rates, share, ready, held, postponing, isOpen, mayStart }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
     this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
+    this.#mayStart = mayStart
     this.#postponing = new Set(postponing)
     this.#uncounted = new Set([...held, ...postponing])
     this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
@@ -164,7 +169,8 @@ export class KeyQueues {
   nextOf(key: number): number | undefined {
     const queue = this.#queues.get(key)!
     const offset = this.#firstOpen(queue)
-    if (this.#eligible(key, queue) > 0 && queue.held < this.#concurrency && this.#rates.allows(key)) return offset
+    const isInLimits = this.#eligible(key, queue) > 0 && queue.held < this.#concurrency && this.#rates.allows(key)
+    if (isInLimits && this.#mayStart(key, offset!)) return offset
     queue.tickets--
     this.#forgetIfIdle(key, queue)
     return undefined
@@ -255,6 +261,24 @@ export class KeyQueues {
     return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
   }
 
+  /** The key's progress in this partition. It has begun while its records count against a limit on concurrency. */
+  progressOf(key: number): KeyProgress {
+    const queue = this.#queues.get(key)
+    const next = queue && this.#firstOpen(queue)
+    const running = this.#uncounted.size + (queue === undefined ? 0 : queue.held - queue.postponing)
+    return {
+      hasBegun: running > 0 && Number.isFinite(this.#concurrency),
+      next: queue !== undefined && this.#eligible(key, queue) > 0 ? next : undefined,
+    }
+  }
+
+  /** Whether any key that matches the predicate may have held or queued records. */
+  hasOpen(test: (key: number) => boolean): boolean {
+    if (this.#uncounted.size > 0) return true
+    for (const [key, queue] of this.#queues) if (queue.held + lengthOf(queue) > 0 && test(key)) return true
+    return false
+  }
+
   /** Counts the queued records that per-key limits hold back. */
   countHeldBack(): number {
     let count = 0
@@ -305,7 +329,9 @@ export class KeyQueues {
 
   #issueTickets(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
     if (this.#uncounted.size > 0) return
+    const next = this.#firstOpen(queue)
     const most = Math.min(this.#eligible(key, queue), this.#concurrency - queue.held)
+    if (queue.tickets >= most || !this.#mayStart(key, next!)) return
     for (; queue.tickets < most && this.#rates.allows(key, queue.tickets + 1); queue.tickets++) to.push(-key)
   }
 

@@ -78,6 +78,18 @@ export class KeyRates {
     return false
   }
 
+  /** Whether the key's token bucket is not full, so that another partition's full bucket would exceed its rate. */
+  isRefilling(key: number): boolean {
+    return this.#fullAtMs(key) > this.#nowMs
+  }
+
+  /** Whether any key that matches the predicate {@link isRefilling}. */
+  hasRefilling(test: (key: number) => boolean): boolean {
+    for (const { fullAtMs } of [this.#recent, this.#older])
+      for (const key of fullAtMs.keys()) if (this.isRefilling(key) && test(key)) return true
+    return false
+  }
+
   /** The keys that are currently rate-limited. */
   refusedKeys(): Iterable<number> {
     return this.#refused.keys()

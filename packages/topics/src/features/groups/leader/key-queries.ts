@@ -8,6 +8,8 @@ import { recordTimes } from './record-times.ts'
 
 /** Interval for asking other partitions whether they hold older records of keys that are blocked here. */
 export const ASK_MS = 20
+/** The same interval while the consumer group has no members. */
+const IDLE_ASK_MS = 1_000
 /** A warning is logged when a partition has not responded for this long. */
 const UNANSWERED_MS = 10_000
 
@@ -38,7 +40,7 @@ export class KeyQueries {
     group.askAtMs = Number.POSITIVE_INFINITY
     const { partition } = this.#replica
     const questions = await this.#answerOf(group, partition, () => this.#next(group, moved))
-    group.askAtMs = this.#options.clock.monotonicMs() + ASK_MS
+    group.askAtMs = this.#options.clock.monotonicMs() + (group.hasMembers ? ASK_MS : IDLE_ASK_MS)
     for (const question of questions ?? []) void this.#ask(group, moved, question)
   }
 
