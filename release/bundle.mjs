@@ -53,7 +53,7 @@ const builtConsole = {
 const textDescriptors = {
   name: 'text-descriptors',
   transform: {
-    filter: { id: /_pb\.ts$/ },
+    filter: { id: /_pb\.[jt]s$/ },
     handler: code =>
       code.replace(/(?<=fileDesc\()"([\w+/=]+)"/, (_, base64) => {
         // Escape non-ASCII bytes, so that the page's character set cannot corrupt the descriptor.

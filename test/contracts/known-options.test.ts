@@ -104,6 +104,7 @@ describe.for([
       'read key': () => topic.read({ key: 'k', from: wrongWith({ offset: 1 }) }),
       latest: () => topic.latest('k', WRONG),
       erase: () => topic.erase('k', WRONG),
+      eraseAll: () => topic.eraseAll(wrongWith({ prefix: 'k' })),
       erasure: () => topic.erasure('k', WRONG),
       table: () => topic.table(WRONG),
       streams: () => topic.streams(WRONG).next(),

@@ -74,16 +74,16 @@ test('a compaction frees space before a purge copies the rest of the log', async
   await using broker = await startBroker({ topics, settings: { 'storage.segmentBytesMax': '1MiB' } })
   await using client = connect(broker)
   const people = client.topic('people', { value: bytes })
-  const described = async () => (await (await fetch(`${broker.url}/v1/topics/people`)).json()).partitions[0]
+  const described = async () => (await fetch(`${broker.url}/v1/topics/people`)).json()
 
   for (let i = 0; i < 12; i++) await people.append({ key: 'changing', value: randomBytes(100_000) })
   await people.erase('ann')
-  await expect.poll(described).toMatchObject({ pendingPurge: 'no space' })
+  await expect.poll(described).toMatchObject({ partitions: [{ pendingPurge: 'no space' }] })
   await broker.advanceTime(3_600_000)
   for (let i = 0; i < 5; i++) await people.append({ key: `young-${i}`, value: randomBytes(100_000) })
   await people.erase('bob')
   await client.topics.alter('people', { keep: 'latest', compactionLagMs: 1_800_000 })
-  await expect.poll(described).toMatchObject({ compaction: { records: 1 } })
+  await expect.poll(described).toMatchObject({ partitions: [{ compaction: { records: 1 } }] })
   freeBytes = Number.POSITIVE_INFINITY
   await expect.poll(() => people.erasure('bob')).toMatchObject({ state: 'done' })
 })

@@ -36,7 +36,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/results.md': /^packed mill\nplaced \d \d audit\na mill costs 12$/m,
   'docs/concepts/flows.md':
     /^Your import is done: 50000 rows$.*^bound 9\nimport-7 finished\nimport-8 waiting\ncancelled$/ms,
-  'docs/concepts/erasing.md': /^true\nthe bytes are gone$/m,
+  'docs/concepts/erasing.md': /^true true\nthe bytes are gone\n1$/m,
   'docs/concepts/keys.md': /^left: 10\nplaced\n(paid\ninvoiced|cancelled)\n\{ balance: 10 \} 1$/m,
   'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
   'docs/concepts/append.md': /^true$/m,

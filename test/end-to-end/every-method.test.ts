@@ -63,6 +63,8 @@ function callsOf(own: string): Calls {
     // The topic has no index by key, since an old node may take part.
     ['LogService/Latest', { topic: own, key: 'YQ==' }, 'unimplemented'],
     ['LogService/Erase', { topic: own, key: 'YQ==' }, 'unimplemented'],
+    ['LogService/ListErasable', { topic: own, prefix: 'YQ==' }, 'unimplemented'],
+    ['LogService/EraseKeys', { topic: own, keys: ['YQ=='] }, 'unimplemented'],
     ['LogService/DescribeErasure', { topic: own, key: 'YQ==' }],
     ['LogService/CancelScheduled', { topic: own, id: 'one' }],
     ['LogService/CancelScheduledByPrefix', { topic: own, partition: 2, prefix: 'o' }],
@@ -173,6 +175,8 @@ const NEWER = [
   'ClusterService/ReadKept',
   'LogService/Latest',
   'LogService/Erase',
+  'LogService/ListErasable',
+  'LogService/EraseKeys',
   'LogService/DescribeErasure',
   'AccessService/NoteUses',
   'AccessService/ReadmitAccount',

@@ -54,7 +54,7 @@ export type { GroupHandler, GroupWorker, RunOptions } from './features/groups/co
 export type { ConsumeOptions, ConsumeTopicsOptions } from './features/groups/consumer/join-topic.ts'
 export type { GroupSettings, GroupStart, NewGroupOptions } from './features/groups/group-options.ts'
 export type { Report } from './features/groups/member/report-queue.ts'
-export type { EraseOptions } from './features/keys/erasure.ts'
+export type { EraseAllInput, EraseOptions, EraseResult } from './features/keys/erasure.ts'
 export type { Table, TableChange, TableOptions } from './features/keys/table.ts'
 export type { AppendedTo } from './features/results/append-all-request.ts'
 export type { AllJobsCondition, FlowCondition, FlowInput } from './features/results/flow.ts'

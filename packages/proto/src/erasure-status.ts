@@ -16,8 +16,9 @@ export interface ErasureStatus {
   readonly pending: readonly { readonly partition: number; readonly node: number; readonly reason: string }[]
   /**
    * Other topics that forwarded records to this one, as results or with `appendAll`, so that their logs may hold copies
-   * of the erased records. Contains '' if the list may be incomplete: a topic is hidden from the caller, or a node did
-   * not respond.
+   * of the erased records. Any purge there removes them, so erase a key that the other topic does not use: erasing the
+   * same key would also destroy that topic's own records of it. Contains '' if the list may be incomplete: a
+   * topic is hidden from the caller, or a node did not respond.
    */
   readonly copies: readonly string[]
 }

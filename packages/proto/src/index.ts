@@ -6,6 +6,7 @@
 export { CONSUMER_ORDERS, orderName } from './consumer-orders.ts'
 export { controlPage } from './control-page.ts'
 export { encodeValues, valueAt } from './equal-values.ts'
+export * from './erasable-keys.ts'
 export * from './erasure-status.ts'
 export * from './gen/millrace/v1alpha1/access_pb.ts'
 export * from './gen/millrace/v1alpha1/checkpoint_rows_pb.ts'

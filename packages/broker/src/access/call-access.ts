@@ -212,8 +212,10 @@ export class CallAccess implements CallRights {
     act: () => Promise<T>,
   ): Promise<T> {
     this.#keySha256 ??= target.keySha256
+    // An HTTP request has one line, but each of its batches of erased keys gets another, which bounds their length.
+    const isCovered = this.#isAudited && target.keysSha256 === undefined
     // Calls from nodes are not audited: the forwarding node has already logged them.
-    if (!isAct(need) || this.#isAudited || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
+    if (!isAct(need) || isCovered || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
     this.#isAudited = true
     const report = (outcome: string): void => {
       // Read the topic for the audit line after the action: the handler may have resolved it while running.

@@ -4,6 +4,7 @@ import { type DescMethod, getOption, hasOption, isMessage, type Message } from '
 import {
   ClusterService,
   ConsoleService,
+  EraseKeysRequestSchema,
   EraseRequestSchema,
   LogService,
   needs,
@@ -80,5 +81,6 @@ export function targetOf(request: Message): Readonly<Record<string, unknown>> {
     ...Object.fromEntries(named),
     ...(identity !== undefined && { name: identity.name }),
     ...(isMessage(request, EraseRequestSchema) && { keySha256: hash('sha256', request.key) }),
+    ...(isMessage(request, EraseKeysRequestSchema) && { keysSha256: request.keys.map(key => hash('sha256', key)) }),
   }
 }

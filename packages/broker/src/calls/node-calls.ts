@@ -29,7 +29,8 @@ const READS: ReadonlySet<Permission> = new Set([
 ])
 
 export function changesNothing(method: DescMethodUnary): boolean {
-  return READS.has(needOf(method)) || method === LogService.method.describeErasure
+  const { describeErasure, listErasable } = LogService.method
+  return READS.has(needOf(method)) || method === describeErasure || method === listErasable
 }
 
 /** @param context returns the node's context; lazy because the context's `call` is this function's result */

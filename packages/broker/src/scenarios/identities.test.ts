@@ -249,6 +249,8 @@ test.each([
 test('the log has administrative calls and refusals, and never a token or a record', async () => {
   await http('/v1/topics', admin, { method: 'POST', body: '{"name":"audited","partitions":1,"keys":true}' })
   await http('/v1/topics/audited/erase?key=secret-payload', admin, { method: 'POST' })
+  await http('/v1/topics/audited/records?key=secret-payload-2', admin, { method: 'POST', body: 'address' })
+  await http('/v1/topics/audited/erase?prefix=secret-payload', admin, { method: 'POST' })
   await createClient(TopicService, transport(admin)).deleteTopic({ name: 'audited' })
   const wrong = newToken()
   await http('/v1/topics', wrong)
@@ -258,6 +260,7 @@ test('the log has administrative calls and refusals, and never a token or a reco
   expect(audit).toContainEqual(expect.objectContaining({ ...act, what: 'POST /v1/topics', topic: 'audited' }))
   expect(audit).toContainEqual(expect.objectContaining({ ...act, what: 'TopicService/DeleteTopic', topic: 'audited' }))
   expect(audit).toContainEqual(expect.objectContaining({ ...act, keySha256: hash('sha256', 'secret-payload') }))
+  expect(audit).toContainEqual(expect.objectContaining({ ...act, keysSha256: [hash('sha256', 'secret-payload-2')] }))
   expect(audit).toContainEqual(expect.objectContaining({ audit: 'refusal', who: '', from, code: 'UNAUTHENTICATED' }))
   const all = lines.join('')
   expect(all).not.toContain('millrace_')

@@ -1,5 +1,5 @@
 /** `millrace get`: the newest record of a key on stdout. */
-import type { Topic } from '@millrace/client'
+import type { Client, Topic } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, clusterOf, type JsonFlags, jsonOption } from '../options/common-options.ts'
@@ -51,7 +51,7 @@ export async function withTopic<T>(
   terminal: Terminal,
   name: string,
   flags: JsonFlags,
-  work: (topic: Topic<Uint8Array | null>, signal: AbortSignal) => Promise<T>,
+  work: (topic: Topic<Uint8Array | null>, signal: AbortSignal, client: Client) => Promise<T>,
 ): Promise<T> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
@@ -61,7 +61,7 @@ export async function withTopic<T>(
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
   try {
-    return await work(client.topic(name, { value: nullable(bytes) }), stop.signal)
+    return await work(client.topic(name, { value: nullable(bytes) }), stop.signal, client)
   } catch (error) {
     throw stop.signal.aborted ? new Interrupted() : error
   }

@@ -35,6 +35,7 @@ export function actOf(method: string, { drop, undo, settings }: Choices): string
   if (method === 'ReleaseParked' || method === 'ReleaseMatching') return `${drop ? 'drop' : 'retry'} parked records of`
   if (method === 'CancelScheduledByPrefix') return 'cancel scheduled records of'
   if (method === 'Erase') return 'erase a key of'
+  if (method === 'EraseKeys') return 'erase keys of'
   if (method === 'DrainNode') return undo ? 'undo the drain of' : 'drain'
   if (method === 'AlterGroup' && settings?.paused !== undefined) return settings.paused ? 'pause group' : 'resume group'
   return method.replaceAll(/(?<=[a-z])[A-Z]/g, letter => ` ${letter}`).toLowerCase()

@@ -1,4 +1,4 @@
-/** Erases a key in all partitions of its topic, since Kafka's producers and appends with `partition` may have put it anywhere. */
+/** Erases keys in all partitions of their topic, since Kafka's producers and appends with `partition` may have put them anywhere. */
 
 import { ErasureService, type LogService, PartitionCommandSchema } from '@millrace/proto'
 import { keyHash, MillraceError, partitionOf } from '@millrace/record'
@@ -12,6 +12,9 @@ import type { Handler, PartitionMethod } from '../../core/cluster/node-call.ts'
 
 type Calls = typeof ErasureService.method
 
+/** Below this feature level a leader may not know batches, and would erase the empty key instead. */
+const BATCH_LEVEL = 21
+
 /** @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, UNSUPPORTED; any other error has an unknown outcome */
 export const erase: Handler<typeof LogService.method.erase> = async (context, { topic: name, key, now }, call) => {
   const topic = await topicOfErasure(context, name, key)
@@ -19,24 +22,34 @@ export const erase: Handler<typeof LogService.method.erase> = async (context, { 
   const target = { topic: name, topicId: BigInt(topic.id), key }
   const limits = { signal: call.signal, deadline: call.deadline }
   try {
-    const { partitions } = await context.call(ErasureService.method.prepareErasure, target, limits)
+    const { partitions, found } = await context.call(ErasureService.method.prepareErasure, target, limits)
     // Always write at least one tombstone: a client's projection may still hold a key whose records retention has
     // removed.
     const tombstonePartitions = partitions.length > 0 ? partitions : [homeOf(topic, key)]
-    const time = BigInt(Math.floor(context.topics.timeMs()))
-    await context.call(
-      ErasureService.method.storeErasure,
-      { ...target, tombstonePartitions, time, isUrgent: now },
-      limits,
-    )
+    const request = { ...target, tombstonePartitions, time: timeOf(context), isUrgent: now }
+    await context.call(ErasureService.method.storeErasure, request, limits)
+    return found === undefined ? {} : { found }
+  } catch (cause) {
+    throw erasedInPart(cause, 'The key may be erased in part: erase it again')
+  }
+}
+
+/** Throws like {@link erase}. */
+export const eraseKeys: Handler<typeof LogService.method.eraseKeys> = async (context, request, call) => {
+  const { keys, now } = request
+  for (const key of keys) checkKey(key)
+  const topic = await topicOfBatches(context, request.topic)
+  const target = { topic: topic.name, topicId: BigInt(topic.id), batch: { keys } }
+  const limits = { signal: call.signal, deadline: call.deadline }
+  try {
+    const { places } = await context.call(ErasureService.method.prepareErasure, target, limits)
+    const placed = new Set(places.map(({ key }) => key))
+    const homes = keys.flatMap((key, i) => (placed.has(i) ? [] : { key: i, partition: homeOf(topic, key) }))
+    const stored = { ...target, tombstones: [...places, ...homes], time: timeOf(context), isUrgent: now }
+    await context.call(ErasureService.method.storeErasure, stored, limits)
     return {}
   } catch (cause) {
-    const { code, message, details } = toMillraceError(cause)
-    throw new MillraceError(code, `${message}. The key may be erased in part: erase it again`, {
-      cause,
-      details,
-      outcome: 'unknown',
-    })
+    throw erasedInPart(cause, 'The keys may be erased in part: erase them again')
   }
 }
 
@@ -53,20 +66,47 @@ export async function topicOfErasure(
   return topic
 }
 
+/** @throws MillraceError UNKNOWN_TOPIC; UNSUPPORTED until the cluster is upgraded, and for a topic without `keys` */
+export async function topicOfBatches(context: BrokerContext, name: string, id = 0n): Promise<TopicInfo> {
+  const topic = await findTopic(context, name, id)
+  context.topics.level.assertReached(BATCH_LEVEL, 'erasures by a prefix')
+  await requireKeys(context, topic)
+  return topic
+}
+
 export const prepareErasure: PartitionMethod<Calls['prepareErasure']> = {
   split,
-  handle: async ({ topics }, { topic, partition, erasures }, { key }, call) => {
-    const hasRecords = erasures.prepare(key, partition === homeOf(topics.describe(topic), key), call.signal)
-    return { partitions: (await inTime(hasRecords, cutoffsOf(call))) ? [partition] : [] }
+  handle: async ({ topics }, { topic, partition, erasures }, { key, batch }, call) => {
+    const keys = batch?.keys ?? [key]
+    const holdsSchedules = keys.some(each => homeOf(topics.describe(topic), each) === partition)
+    const { hasRecords, isFound } = await inTime(erasures.prepare(keys, holdsSchedules, call.signal), cutoffsOf(call))
+    if (batch === undefined) return { partitions: hasRecords[0] ? [partition] : [], found: isFound }
+    return { places: hasRecords.flatMap((has, i) => (has ? { key: i, partition } : [])), found: isFound }
   },
-  join: answers => ({ partitions: answers.flatMap(({ partitions = [] }) => partitions) }),
+  join: answers => {
+    const isFound = answers.some(({ found }) => found === true)
+    // An earlier node does not say what it has found.
+    const isKnown = isFound || answers.every(({ found }) => found === false)
+    return {
+      partitions: answers.flatMap(({ partitions = [] }) => partitions),
+      places: answers.flatMap(({ places = [] }) => places),
+      ...(isKnown && { found: isFound }),
+    }
+  },
 }
 
 export const storeErasure: PartitionMethod<Calls['storeErasure']> = {
-  split,
-  handle: async (_context, { partition, erasures }, { key, time, isUrgent, tombstonePartitions }, call) => {
-    const erasure = { key, timeMs: Math.max(1, Number(time)), isUrgent, signal: call.signal }
-    await inTime(erasures.store(erasure, tombstonePartitions.includes(partition)), cutoffsOf(call))
+  split: async (context, request) => {
+    const { topic, requests } = await split(context, request)
+    const byPartition = Map.groupBy(request.tombstones, ({ partition }) => partition)
+    for (const [partition, own] of requests) own.tombstones = byPartition.get(partition) ?? []
+    return { topic, requests }
+  },
+  handle: async (_context, { partition, erasures }, request, call) => {
+    const { key, batch, time, isUrgent, tombstonePartitions, tombstones } = request
+    const erasure = { keys: batch?.keys ?? [key], timeMs: Math.max(1, Number(time)), isUrgent, signal: call.signal }
+    const needsTombstone = batch?.keys.map((_, i) => tombstones.some(place => place.key === i))
+    await inTime(erasures.store(erasure, needsTombstone ?? [tombstonePartitions.includes(partition)]), cutoffsOf(call))
     return {}
   },
   join: () => ({}),
@@ -93,4 +133,13 @@ async function split<R extends Target>(
 
 function homeOf({ partitions }: TopicInfo, key: Uint8Array): number {
   return partitionOf(keyHash(key), partitions.length)
+}
+
+function timeOf({ topics }: BrokerContext): bigint {
+  return BigInt(Math.floor(topics.timeMs()))
+}
+
+function erasedInPart(cause: unknown, advice: string): MillraceError {
+  const { code, message, details } = toMillraceError(cause)
+  return new MillraceError(code, `${message}. ${advice}`, { cause, details, outcome: 'unknown' })
 }

@@ -28,7 +28,14 @@ export interface OtherChange {
   readonly send: StreamCall<unknown>['send']
 }
 
-export type StreamChange = AppendChange | OtherChange
+/** A deletion that erases the stream. It has its own queue and time limit, so `appendTimeoutMs` does not apply. */
+interface ErasingChange {
+  readonly type: 'delete'
+  readonly handle: StreamHandle
+  readonly run: (closed: AbortSignal) => Promise<unknown>
+}
+
+export type StreamChange = AppendChange | OtherChange | ErasingChange
 
 /**
  * Maximum bytes of a batched call. Far enough below the record size limit that a node neither splits the body nor packs

@@ -132,6 +132,7 @@ export class StreamWriter {
   async #send(waiters: readonly Waiter[]): Promise<unknown> {
     const { calls, appendTimeoutMs } = this.#context
     const { change, deadline } = waiters[0]!
+    if ('run' in change) return await change.run(this.#closed.signal)
     const appends = waiters.flatMap(waiter => (waiter.change.type === 'append' ? [waiter.change] : []))
     const answer = await calls.make(this.name, {
       send: change.type === 'append' ? this.#appendCall(appends) : change.send,

@@ -13,7 +13,7 @@ import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
-import { checkEraseOptions, type EraseOptions, eraseKey } from '../keys/erasure.ts'
+import { checkEraseOptions, type EraseOptions, type EraseResult, eraseStream } from '../keys/erasure.ts'
 import { HandleLease } from './handle-lease.ts'
 import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
@@ -207,14 +207,13 @@ export class Stream<T> {
    *
    * @throws MillraceError the errors of `topic.erase`
    */
-  async erase(options: EraseOptions = {}): Promise<void> {
+  async erase(options: EraseOptions = {}): Promise<EraseResult> {
     checkEraseOptions(options)
+    const { reader, writers } = this.#context
     const target = { topic: this.topic, key: new TextEncoder().encode(this.name) }
-    const send: OtherChange['send'] = async (_streams, { signal }) => {
-      await eraseKey(this.#context.reader.directory, target, { now: options.now, signal })
-      return {}
-    }
-    await this.#lease.until(this.#change({ type: 'delete', send }, options))
+    const run = (closed: AbortSignal): Promise<EraseResult> => eraseStream(reader, target, options, closed)
+    const change = { type: 'delete', handle: this.#handle, run } as const
+    return await this.#lease.until(writers.add<EraseResult>(this.#name, change, options.signal))
   }
 
   /**

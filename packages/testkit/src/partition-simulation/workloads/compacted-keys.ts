@@ -87,9 +87,9 @@ export class CompactedKeys implements Workload {
     const name = isStream ? world.random.pick(this.#streams) : this.#key()
     const [key, below] = [Buffer.from(name), records.length]
     const isUrgent = world.random.chance(0.2)
-    const hasRecords = await this.#cluster.call(0, to => to.replica.erasures.prepare(key, true))
+    const { hasRecords } = await this.#cluster.call(0, to => to.replica.erasures.prepare([key], true))
     await this.#cluster.call(0, to =>
-      to.replica.erasures.store({ key, isUrgent, timeMs: to.log.end.timestamp }, hasRecords),
+      to.replica.erasures.store({ keys: [key], isUrgent, timeMs: to.log.end.timestamp }, hasRecords),
     )
     checks.confirmErasure(name, below)
     world.count(isStream ? 'erased streams' : 'erasures')

@@ -5,13 +5,16 @@
 
 import { FrameRecords, keyHash, MillraceError } from '@millrace/record'
 import { confirmLeader } from '../../base/leader-entries.ts'
+import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
+import type { CancelledPortion } from '../schedules/leader/schedule-search.ts'
+import { type ErasableKeys, flowKeys, KEY_SOURCES, nameOf, type SearchPosition } from './erasable-keys.ts'
 import type { ErasureState } from './erasure-state.ts'
 import type { PendingPurge, Purger } from './purger.ts'
 
 export interface Erasure {
-  readonly key: Uint8Array
+  readonly keys: readonly Uint8Array[]
   /** When the erasure was requested; the same for all partitions. */
   readonly timeMs: number
   readonly isUrgent: boolean
@@ -20,6 +23,13 @@ export interface Erasure {
    * records that the caller has written since.
    */
   readonly signal?: AbortSignal
+}
+
+export interface Prepared {
+  /** For each key, whether the partition has a record of it, which may be an erasing tombstone. */
+  readonly hasRecords: readonly boolean[]
+  /** Whether one of the keys had something to erase. */
+  readonly isFound: boolean
 }
 
 const READ_BYTES = 65_536
@@ -54,52 +64,92 @@ export class ErasureHost {
   }
 
   /**
-   * Cancels the key's scheduled records, and the flows that would append to it.
-   *
-   * @param isHome whether the key maps to this partition, which then holds its scheduled records
-   * @returns whether the partition has records of the key
-   * @throws MillraceError from proposals and reads by key
+   * One step of the search for keys with a prefix.
+   * @param source an index of {@link KEY_SOURCES}
+   * @throws MillraceError from reads
    */
-  async prepare(key: Uint8Array, isHome: boolean, signal?: AbortSignal): Promise<boolean> {
-    const { handle, name, machine, schedules, results } = this.#replica
-    await confirmLeader(handle, name)
-    if (isHome && machine.schedules.waiting.size > 0)
-      for (let after: number | undefined = 0; after !== undefined; assertWanted(signal))
-        after = (await schedules.cancelMatching({ key }, after)).next
-    if (machine.results.tables.flows.waiting.size > 0) await results.flows.cancelKey(key)
-    return await this.#hasRecords(key)
+  async list(prefix: Uint8Array, source: number, from: SearchPosition): Promise<ErasableKeys> {
+    await confirmLeader(this.#replica.handle, this.#replica.name)
+    return await KEY_SOURCES[source]!(this.#replica, prefix, from)
   }
 
   /**
-   * Appends the tombstone and requests a purge. A partition without records of the key purges too, since its files may
+   * Cancels the scheduled records of the keys, and the flows that would append to them.
+   *
+   * @param holdsSchedules whether this partition holds the scheduled records of one of the keys
+   * @throws MillraceError from proposals and reads by key
+   */
+  async prepare(keys: readonly Uint8Array[], holdsSchedules: boolean, signal?: AbortSignal): Promise<Prepared> {
+    const replica = this.#replica
+    await confirmLeader(replica.handle, replica.name)
+    const names = new Set(keys.map(nameOf))
+    const hasKey = (key: Uint8Array): boolean => names.has(nameOf(key))
+    let cancelled = 0
+    if (holdsSchedules && replica.scheduled > 0)
+      for (let after: number | undefined = 0; after !== undefined; assertWanted(signal)) {
+        const portion: CancelledPortion = await replica.schedules.cancelMatching({ hasKey }, after)
+        cancelled += portion.cancelled
+        after = portion.next
+      }
+    const waiting = new Set(flowKeys(replica).map(nameOf))
+    const withFlows = keys.filter(key => waiting.has(nameOf(key)))
+    for (const key of withFlows) await replica.results.flows.cancelKey(key)
+    const newest = await this.#newestOffsets(keys)
+    const hasData = keys.some((key, i) => newest[i] !== undefined && !this.#isErasedAt(key, newest[i]))
+    return {
+      hasRecords: newest.map(offset => offset !== undefined),
+      isFound: hasData || cancelled + withFlows.length > 0,
+    }
+  }
+
+  /**
+   * Appends the tombstones and requests a purge. A partition without records of the keys purges too, since its files may
    * hold what no index finds: removed records, and the entries of schedules, results and flows. Throws like
    * {@link prepare}.
    *
-   * @param needsTombstone append it even if the partition has no record of the key
+   * @param needsTombstone for each key, whether to append it even if the partition has no record of the key
    */
-  async store({ key, timeMs, isUrgent, signal }: Erasure, needsTombstone: boolean): Promise<void> {
+  async store({ keys, timeMs, isUrgent, signal }: Erasure, needsTombstone: readonly boolean[]): Promise<void> {
     const replica = this.#replica
     await confirmLeader(replica.handle, replica.name)
-    // Check again whether the partition has records of the key: a scheduled one may have been released since the
+    // Check again whether the partition has records of the keys: a scheduled one may have been released since the
     // erasure was prepared.
-    const appends = needsTombstone || (await this.#hasRecords(key))
+    const others = keys.filter((_, i) => !needsTombstone[i])
+    const newest = await this.#newestOffsets(others)
+    const erased = [...keys.filter((_, i) => needsTombstone[i]), ...others.filter((_, i) => newest[i] !== undefined)]
     assertWanted(signal)
-    await this.#cancelOpen(key, appends ? await replica.appendErasure(key, timeMs) : replica.compactedBelow)
+    const tombstones = await Promise.all(erased.map(key => replica.appendErasure(key, timeMs)))
+    await this.#cancelOpen(keys, Math.max(replica.compactedBelow, ...tombstones))
     await proposeCommand(replica, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
   }
 
-  async #hasRecords(key: Uint8Array): Promise<boolean> {
-    return (await this.#replica.latest(key)) !== undefined
+  /** Looks the keys up in turn, since each look-up may hold a whole batch in memory. */
+  async #newestOffsets(keys: readonly Uint8Array[]): Promise<readonly (number | undefined)[]> {
+    const offsets: (number | undefined)[] = []
+    for (const key of keys) offsets.push((await this.#replica.latest(key))?.offset)
+    return offsets
+  }
+
+  /** Whether the record at `offset` is the key's erasing tombstone. */
+  #isErasedAt(key: Uint8Array, offset: number): boolean {
+    return this.state.find(key)?.offset === BigInt(offset)
   }
 
   /**
    * Cancels erased records that are open in consumer groups, which store failure reasons and never revisit a parked
    * record. Other erased records are cancelled when a group reaches them.
    */
-  async #cancelOpen(key: Uint8Array, below: number): Promise<void> {
+  async #cancelOpen(keys: readonly Uint8Array[], below: number): Promise<void> {
     const { groups } = this.#replica
-    for (const { group, offsets } of groups.openRecords(keyHash(key))) {
-      const gone = await this.#goneAmong(offsets.filter(offset => offset < below))
+    const open = new Map<ConsumerGroupInfo, Set<number>>()
+    for (const key of keys)
+      for (const { group, offsets } of groups.openRecords(keyHash(key))) {
+        const all = open.get(group) ?? new Set()
+        for (const offset of offsets) if (offset < below) all.add(offset)
+        open.set(group, all)
+      }
+    for (const [group, offsets] of open) {
+      const gone = await this.#goneAmong([...offsets])
       if (gone.length === 0) continue
       await groups.host.cancelAll(group, gone).catch((error: unknown) => {
         if (!(error instanceof MillraceError && error.code === 'GROUP_DELETED')) throw error

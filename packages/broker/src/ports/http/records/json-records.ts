@@ -117,7 +117,7 @@ function headerOf(name: string, given: unknown, where: string): RecordHeader {
 }
 
 /** Decodes base64 strictly; `Buffer.from` alone would skip invalid characters. */
-function fromBase64(base64: string, where: string): Uint8Array {
+export function fromBase64(base64: string, where: string): Uint8Array {
   const bytes = Buffer.from(base64, 'base64')
   const padded = base64.padEnd(4 * Math.ceil(base64.length / 4), '=')
   if (bytes.toString('base64') === padded) return bytes

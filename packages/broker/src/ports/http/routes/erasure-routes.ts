@@ -1,17 +1,73 @@
 /** POST /v1/topics/{topic}/erase and GET /v1/topics/{topic}/erasure. */
-import { erasureStatus, LogService } from '@millrace/proto'
+import { ERASE_LIMIT_MS, erasableBatches, erasureStatus, LogService } from '@millrace/proto'
+import { ERRORS, MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { closedSignal } from '../../../base/support/node-http.ts'
+import { retry } from '../../../base/support/retry.ts'
+import { LEADER_BACKOFF } from '../../../core/cluster/not-leader.ts'
 import { sendJson } from '../http-error.ts'
-import { booleanParameter, keyParameter, parseQuery } from '../query.ts'
+import { booleanParameter, keyParameter, parseQuery, type Query } from '../query.ts'
+import { fromBase64 } from '../records/json-records.ts'
 import type { RouteCall } from '../route-call.ts'
 
-export async function eraseRoute({ topic, query, response, call }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['key', 'now'])
-  const key = keyParameter(parameters)
-  await call(LogService.method.erase, { topic, key: Buffer.from(key), now: booleanParameter(parameters, 'now') })
-  sendJson(response, 202, { topic, key })
+const { erase, eraseKeys, listErasable, describeErasure } = LogService.method
+
+export async function eraseRoute(route: RouteCall): Promise<void> {
+  const { topic, query, response, call } = route
+  const parameters = parseQuery(query, ['key', 'prefix', 'keyEncoding', 'now'])
+  const { prefix, keyEncoding } = parameters
+  const now = booleanParameter(parameters, 'now')
+  if (prefix === undefined) {
+    const key = keyParameter(parameters)
+    const { found } = await call(erase, { topic, key: bytesOf(parameters, 'key', key), now })
+    return sendJson(response, 202, { topic, key, keyEncoding, found })
+  }
+  if (parameters.key !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', 'parameters key and prefix: give only one of them')
+  const erased = await eraseAll(route, bytesOf(parameters, 'prefix', prefix), now)
+  sendJson(response, 202, { topic, prefix, keyEncoding, erased })
 }
 
 export async function describeErasureRoute({ topic, query, response, call }: RouteCall): Promise<void> {
-  const key = Buffer.from(keyParameter(parseQuery(query, ['key'])))
-  sendJson(response, 200, erasureStatus(await call(LogService.method.describeErasure, { topic, key })))
+  const parameters = parseQuery(query, ['key', 'keyEncoding'])
+  const key = bytesOf(parameters, 'key', keyParameter(parameters))
+  sendJson(response, 200, erasureStatus(await call(describeErasure, { topic, key })))
+}
+
+async function eraseAll(route: RouteCall, prefix: Uint8Array, now: boolean): Promise<number> {
+  const { context, topic, response, call } = route
+  const ended = AbortSignal.any([closedSignal(response), context.stopping])
+  const batches = erasableBatches(cursor => step(ended, () => call(listErasable, { topic, prefix, cursor })))
+  let erased = 0
+  try {
+    for await (const { keys, isLast } of batches) {
+      await step(ended, () => call(eraseKeys, { topic, keys, now: now && isLast }))
+      erased += keys.length
+    }
+    return erased
+  } catch (cause) {
+    if (erased === 0) throw cause
+    const { code, message, details } = toMillraceError(cause)
+    const advice = `${erased} keys are erased so far: repeat the request`
+    throw new MillraceError(code, `${message}. ${advice}`, { cause, details, outcome: 'unknown' })
+  }
+}
+
+/** Repeats a step after a leader change or a rate limit, also if it may have taken effect. */
+function step<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + ERASE_LIMIT_MS
+  const mayRetry = (error: unknown): boolean => {
+    const { code, retryable } = toMillraceError(error)
+    const mayPass = retryable && (ERRORS[code].otherNodeMayHelp || code === 'THROTTLED' || code === 'REPLICA_BEHIND')
+    return mayPass && !signal.aborted && performance.now() < deadline
+  }
+  return retry(attempt, { ...LEADER_BACKOFF, signal, mayRetry })
+}
+
+function bytesOf({ keyEncoding }: Query, name: string, text: string): Uint8Array {
+  if (keyEncoding === undefined) return Buffer.from(text)
+  // The decoding of a query turns a `+` into a space.
+  if (keyEncoding === 'base64') return fromBase64(text.replaceAll(' ', '+'), `parameter ${name}`)
+  throw new MillraceError('INVALID_ARGUMENT', `parameter keyEncoding: ${JSON.stringify(keyEncoding)} is not base64`)
 }

@@ -39,10 +39,12 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
     try {
       const { route, topic = '', group = '', id = '' } = (isOfStream ? findStreamRoute : findRoute)(request, path)
       isPublic = route.needs === undefined
+      let closed: AbortSignal | undefined
       const run: RouteCall['call'] = async (method, message) => {
+        closed ??= closedSignal(response)
         const answer = await context.call(method, message, {
           access,
-          signal: closedSignal(response),
+          signal: closed,
           whenLost: lost => whenLost(response, lost),
         })
         // Only the response of a GET route may still be rejected for lack of memory or permission: other routes may

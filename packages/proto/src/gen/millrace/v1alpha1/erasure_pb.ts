@@ -11,7 +11,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/erasure.proto.
  */
 export const file_millrace_v1alpha1_erasure: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9lcmFzdXJlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJrChVQcmVwYXJlRXJhc3VyZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSCwoDa2V5GAMgASgMEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iLAoWUHJlcGFyZUVyYXN1cmVSZXNwb25zZRISCgpwYXJ0aXRpb25zGAEgAygNIqgBChNTdG9yZUVyYXN1cmVSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgsKA2tleRgDIAEoDBIWCglwYXJ0aXRpb24YBCABKA1IAIgBARIcChR0b21ic3RvbmVfcGFydGl0aW9ucxgFIAMoDRIMCgR0aW1lGAYgASgDEhEKCWlzX3VyZ2VudBgHIAEoCEIMCgpfcGFydGl0aW9uIhYKFFN0b3JlRXJhc3VyZVJlc3BvbnNlIk8KEUxpc3RQdXJnZXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgsKA2tleRgDIAEoDBIMCgRub2RlGAQgASgNInYKEkxpc3RQdXJnZXNSZXNwb25zZRIxCghyZXBsaWNhcxgBIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlcGxpY2FQdXJnZRItCgdzZW5kZXJzGAIgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuU2VuZGVyTG9nIocBCgxSZXBsaWNhUHVyZ2USEQoJcGFydGl0aW9uGAEgASgNEhcKCmVyYXNlX3RpbWUYAiABKANIAIgBARIaCg1wZW5kaW5nX3NpbmNlGAMgASgDSAGIAQESDgoGcmVhc29uGAQgASgJQg0KC19lcmFzZV90aW1lQhAKDl9wZW5kaW5nX3NpbmNlIi4KCVNlbmRlckxvZxINCgV0b3BpYxgBIAEoCRISCgpzdGFydF90aW1lGAIgASgDMsUCCg5FcmFzdXJlU2VydmljZRJrCg5QcmVwYXJlRXJhc3VyZRIoLm1pbGxyYWNlLnYxYWxwaGExLlByZXBhcmVFcmFzdXJlUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlByZXBhcmVFcmFzdXJlUmVzcG9uc2UiBODgGGYSZQoMU3RvcmVFcmFzdXJlEiYubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVFcmFzdXJlUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlRXJhc3VyZVJlc3BvbnNlIgTg4BhmEl8KCkxpc3RQdXJnZXMSJC5taWxscmFjZS52MWFscGhhMS5MaXN0UHVyZ2VzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RQdXJnZXNSZXNwb25zZSIE4OAYZmIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9lcmFzdXJlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSKXAQoVUHJlcGFyZUVyYXN1cmVSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgsKA2tleRgDIAEoDBIWCglwYXJ0aXRpb24YBCABKA1IAIgBARIqCgViYXRjaBgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLktleUJhdGNoQgwKCl9wYXJ0aXRpb24idwoWUHJlcGFyZUVyYXN1cmVSZXNwb25zZRISCgpwYXJ0aXRpb25zGAEgAygNEhIKBWZvdW5kGAIgASgISACIAQESKwoGcGxhY2VzGAMgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuS2V5UGxhY2VCCAoGX2ZvdW5kIhgKCEtleUJhdGNoEgwKBGtleXMYASADKAwiKgoIS2V5UGxhY2USCwoDa2V5GAEgASgNEhEKCXBhcnRpdGlvbhgCIAEoDSKFAgoTU3RvcmVFcmFzdXJlUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBILCgNrZXkYAyABKAwSFgoJcGFydGl0aW9uGAQgASgNSACIAQESHAoUdG9tYnN0b25lX3BhcnRpdGlvbnMYBSADKA0SDAoEdGltZRgGIAEoAxIRCglpc191cmdlbnQYByABKAgSKgoFYmF0Y2gYCCABKAsyGy5taWxscmFjZS52MWFscGhhMS5LZXlCYXRjaBIvCgp0b21ic3RvbmVzGAkgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuS2V5UGxhY2VCDAoKX3BhcnRpdGlvbiIWChRTdG9yZUVyYXN1cmVSZXNwb25zZSKEAQoORXJhc2FibGVDdXJzb3ISEAoIdG9waWNfaWQYASABKAQSDgoGc291cmNlGAIgASgNEhEKCXBhcnRpdGlvbhgDIAEoDRIRCglhZnRlcl9rZXkYBCABKAwSEAoIcG9zaXRpb24YBSABKAQSEAoDZW5kGAYgASgESACIAQFCBgoEX2VuZCJPChFMaXN0UHVyZ2VzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBILCgNrZXkYAyABKAwSDAoEbm9kZRgEIAEoDSJ2ChJMaXN0UHVyZ2VzUmVzcG9uc2USMQoIcmVwbGljYXMYASADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhUHVyZ2USLQoHc2VuZGVycxgCIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLlNlbmRlckxvZyKHAQoMUmVwbGljYVB1cmdlEhEKCXBhcnRpdGlvbhgBIAEoDRIXCgplcmFzZV90aW1lGAIgASgDSACIAQESGgoNcGVuZGluZ19zaW5jZRgDIAEoA0gBiAEBEg4KBnJlYXNvbhgEIAEoCUINCgtfZXJhc2VfdGltZUIQCg5fcGVuZGluZ19zaW5jZSIuCglTZW5kZXJMb2cSDQoFdG9waWMYASABKAkSEgoKc3RhcnRfdGltZRgCIAEoAzLFAgoORXJhc3VyZVNlcnZpY2USawoOUHJlcGFyZUVyYXN1cmUSKC5taWxscmFjZS52MWFscGhhMS5QcmVwYXJlRXJhc3VyZVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5QcmVwYXJlRXJhc3VyZVJlc3BvbnNlIgTg4BhmEmUKDFN0b3JlRXJhc3VyZRImLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlRXJhc3VyZVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5TdG9yZUVyYXN1cmVSZXNwb25zZSIE4OAYZhJfCgpMaXN0UHVyZ2VzEiQubWlsbHJhY2UudjFhbHBoYTEuTGlzdFB1cmdlc1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5MaXN0UHVyZ2VzUmVzcG9uc2UiBODgGGZiBnByb3RvMw", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.PrepareErasureRequest
@@ -38,6 +38,13 @@ export type PrepareErasureRequest = Message<"millrace.v1alpha1.PrepareErasureReq
    * @generated from field: optional uint32 partition = 4;
    */
   partition?: number | undefined;
+
+  /**
+   * Replaces `key`. Sent only from feature level 21 on.
+   *
+   * @generated from field: millrace.v1alpha1.KeyBatch batch = 5;
+   */
+  batch?: KeyBatch | undefined;
 };
 
 /**
@@ -52,11 +59,25 @@ export const PrepareErasureRequestSchema: GenMessage<PrepareErasureRequest> = /*
  */
 export type PrepareErasureResponse = Message<"millrace.v1alpha1.PrepareErasureResponse"> & {
   /**
-   * The partitions with records of the key.
+   * The partitions with records of `key`.
    *
    * @generated from field: repeated uint32 partitions = 1;
    */
   partitions: number[];
+
+  /**
+   * As in EraseResponse.
+   *
+   * @generated from field: optional bool found = 2;
+   */
+  found?: boolean | undefined;
+
+  /**
+   * The partitions with records of the keys of `batch`.
+   *
+   * @generated from field: repeated millrace.v1alpha1.KeyPlace places = 3;
+   */
+  places: KeyPlace[];
 };
 
 /**
@@ -65,6 +86,47 @@ export type PrepareErasureResponse = Message<"millrace.v1alpha1.PrepareErasureRe
  */
 export const PrepareErasureResponseSchema: GenMessage<PrepareErasureResponse> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_erasure, 1);
+
+/**
+ * @generated from message millrace.v1alpha1.KeyBatch
+ */
+export type KeyBatch = Message<"millrace.v1alpha1.KeyBatch"> & {
+  /**
+   * @generated from field: repeated bytes keys = 1;
+   */
+  keys: Uint8Array[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.KeyBatch.
+ * Use `create(KeyBatchSchema)` to create a new message.
+ */
+export const KeyBatchSchema: GenMessage<KeyBatch> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_erasure, 2);
+
+/**
+ * @generated from message millrace.v1alpha1.KeyPlace
+ */
+export type KeyPlace = Message<"millrace.v1alpha1.KeyPlace"> & {
+  /**
+   * The index of a key in its batch.
+   *
+   * @generated from field: uint32 key = 1;
+   */
+  key: number;
+
+  /**
+   * @generated from field: uint32 partition = 2;
+   */
+  partition: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.KeyPlace.
+ * Use `create(KeyPlaceSchema)` to create a new message.
+ */
+export const KeyPlaceSchema: GenMessage<KeyPlace> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_erasure, 3);
 
 /**
  * @generated from message millrace.v1alpha1.StoreErasureRequest
@@ -108,6 +170,18 @@ export type StoreErasureRequest = Message<"millrace.v1alpha1.StoreErasureRequest
    * @generated from field: bool is_urgent = 7;
    */
   isUrgent: boolean;
+
+  /**
+   * These replace `key` and `tombstone_partitions`. Sent only from feature level 21 on.
+   *
+   * @generated from field: millrace.v1alpha1.KeyBatch batch = 8;
+   */
+  batch?: KeyBatch | undefined;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.KeyPlace tombstones = 9;
+   */
+  tombstones: KeyPlace[];
 };
 
 /**
@@ -115,7 +189,7 @@ export type StoreErasureRequest = Message<"millrace.v1alpha1.StoreErasureRequest
  * Use `create(StoreErasureRequestSchema)` to create a new message.
  */
 export const StoreErasureRequestSchema: GenMessage<StoreErasureRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 2);
+  messageDesc(file_millrace_v1alpha1_erasure, 4);
 
 /**
  * @generated from message millrace.v1alpha1.StoreErasureResponse
@@ -128,7 +202,59 @@ export type StoreErasureResponse = Message<"millrace.v1alpha1.StoreErasureRespon
  * Use `create(StoreErasureResponseSchema)` to create a new message.
  */
 export const StoreErasureResponseSchema: GenMessage<StoreErasureResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 3);
+  messageDesc(file_millrace_v1alpha1_erasure, 5);
+
+/**
+ * The content of ListErasable's cursor. It has only replicated values, so any leader can continue from it.
+ *
+ * @generated from message millrace.v1alpha1.ErasableCursor
+ */
+export type ErasableCursor = Message<"millrace.v1alpha1.ErasableCursor"> & {
+  /**
+   * @generated from field: uint64 topic_id = 1;
+   */
+  topicId: bigint;
+
+  /**
+   * 0 is the waiting flows, 1 the scheduled records, 2 the log.
+   *
+   * @generated from field: uint32 source = 2;
+   */
+  source: number;
+
+  /**
+   * @generated from field: uint32 partition = 3;
+   */
+  partition: number;
+
+  /**
+   * In the flows: the last key that was returned.
+   *
+   * @generated from field: bytes after_key = 4;
+   */
+  afterKey: Uint8Array;
+
+  /**
+   * In the scheduled records: the last row that was searched. In the log: the next offset.
+   *
+   * @generated from field: uint64 position = 5;
+   */
+  position: bigint;
+
+  /**
+   * In the log: the high watermark when its search began.
+   *
+   * @generated from field: optional uint64 end = 6;
+   */
+  end?: bigint | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ErasableCursor.
+ * Use `create(ErasableCursorSchema)` to create a new message.
+ */
+export const ErasableCursorSchema: GenMessage<ErasableCursor> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_erasure, 6);
 
 /**
  * @generated from message millrace.v1alpha1.ListPurgesRequest
@@ -160,7 +286,7 @@ export type ListPurgesRequest = Message<"millrace.v1alpha1.ListPurgesRequest"> &
  * Use `create(ListPurgesRequestSchema)` to create a new message.
  */
 export const ListPurgesRequestSchema: GenMessage<ListPurgesRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 4);
+  messageDesc(file_millrace_v1alpha1_erasure, 7);
 
 /**
  * @generated from message millrace.v1alpha1.ListPurgesResponse
@@ -182,7 +308,7 @@ export type ListPurgesResponse = Message<"millrace.v1alpha1.ListPurgesResponse">
  * Use `create(ListPurgesResponseSchema)` to create a new message.
  */
 export const ListPurgesResponseSchema: GenMessage<ListPurgesResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 5);
+  messageDesc(file_millrace_v1alpha1_erasure, 8);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaPurge
@@ -218,7 +344,7 @@ export type ReplicaPurge = Message<"millrace.v1alpha1.ReplicaPurge"> & {
  * Use `create(ReplicaPurgeSchema)` to create a new message.
  */
 export const ReplicaPurgeSchema: GenMessage<ReplicaPurge> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 6);
+  messageDesc(file_millrace_v1alpha1_erasure, 9);
 
 /**
  * A replica of another topic whose log still has records that it has sent to this one.
@@ -244,10 +370,10 @@ export type SenderLog = Message<"millrace.v1alpha1.SenderLog"> & {
  * Use `create(SenderLogSchema)` to create a new message.
  */
 export const SenderLogSchema: GenMessage<SenderLog> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_erasure, 7);
+  messageDesc(file_millrace_v1alpha1_erasure, 10);
 
 /**
- * The calls between nodes that carry out LogService's Erase and DescribeErasure.
+ * The calls between nodes that carry out LogService's Erase, EraseKeys and DescribeErasure.
  *
  * @generated from service millrace.v1alpha1.ErasureService
  */

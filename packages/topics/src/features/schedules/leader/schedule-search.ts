@@ -2,13 +2,12 @@
 
 import type { Clock } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
-import { isSameKey } from '../../keys/partition-keys.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
 import { assertReadable } from './damaged-schedules.ts'
 import { readContents, type ScheduledContent } from './schedule-reader.ts'
 
-export type ScheduleFilter = { readonly prefix: string } | { readonly key: Uint8Array }
+export type ScheduleFilter = { readonly prefix: string } | { readonly hasKey: (key: Uint8Array) => boolean }
 
 export interface CancelledPortion {
   readonly cancelled: number
@@ -37,13 +36,13 @@ export async function findScheduled(
     replica,
     numbers,
     clock,
-    'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
+    'hasKey' in wanted ? Number.MAX_SAFE_INTEGER : 0,
   )
   assertReadable(replica, unreadable)
   const isLast = numbers.length === following.length && unreadable.length === 0
   return {
     found: contents.filter(({ schedule, data }) =>
-      'key' in wanted ? isSameKey(data.key, wanted.key) : schedule.id.startsWith(wanted.prefix),
+      'hasKey' in wanted ? data.key !== null && wanted.hasKey(data.key) : schedule.id.startsWith(wanted.prefix),
     ),
     next: isLast ? undefined : numbers.at(-1),
   }

@@ -1,0 +1,228 @@
+// @module-tag slow
+/** What `erase` reports, and erasures by a prefix: in the SDK, over HTTP and in the command. */
+import { PassThrough, Readable } from 'node:stream'
+import { type Broker, startBroker } from '@millrace/broker'
+import { bytes, type Client, connect, text } from '@millrace/client'
+import { MillraceError } from '@millrace/record'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { runProgram } from '../../packages/cli/src/program.ts'
+import { streamTerminal } from '../../packages/cli/src/terminal/terminal.ts'
+import { ErasureHost } from '../../packages/topics/src/features/erasure/erasure-host.ts'
+
+const HOUR_MS = 3_600_000
+
+let broker: Broker
+let client: Client
+
+beforeAll(async () => {
+  broker = await startBroker({ topics: { jobs: { partitions: 1 } } })
+  client = connect(broker)
+})
+afterAll(async () => {
+  await client.close()
+  await broker.close()
+})
+
+async function created(name: string, partitions = 3) {
+  await client.topics.create(name, { partitions, keys: true })
+  return client.topic(name, { value: text })
+}
+
+async function post(topic: string, query: string) {
+  const response = await fetch(`${broker.url}/v1/topics/${topic}/erase?${query}`, { method: 'POST' })
+  return { status: response.status, ...((await response.json()) as { readonly erased?: number }) }
+}
+
+async function command(args: readonly string[], input = '') {
+  using _ = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([input]) as never)
+  let output = ''
+  const out = new PassThrough().on('data', (chunk: Buffer) => {
+    output += chunk
+  })
+  const terminal = streamTerminal(out as never, out)
+  const exitCode = await runProgram(['erase', ...args, '--allow-gaps', '--url', broker.url], terminal)
+  await terminal.flush()
+  return { exitCode, output }
+}
+
+/** The keys of the records that are no tombstones. */
+async function keysIn(name: string) {
+  const keys = new Set<string | null>()
+  for await (const { records } of client.topic(name, { value: text }).read({ from: 'earliest' }))
+    for (const { key, isTombstone } of records) if (!isTombstone) keys.add(key)
+  return [...keys].sort()
+}
+
+const after = { topic: 'jobs', group: 'work', jobs: 1 }
+
+describe('erase', () => {
+  test('says whether it has found the key', async () => {
+    const people = await created('found')
+    await people.append({ key: 'ann', value: 'address' })
+    await people.schedule({ id: 'later', key: 'bob', value: 'reminder', delayMs: HOUR_MS })
+    await people.schedule({ id: 'flow', key: 'cy', value: 'report', after })
+    await people.stream('chat').append('hello')
+    await people.stream('chat').delete()
+    for (const found of [true, false]) {
+      for (const key of ['ann', 'bob', 'cy']) expect(await people.erase(key), key).toEqual({ found })
+      expect(await people.stream('chat').erase()).toEqual({ found })
+    }
+    expect(await post('found', 'key=an')).toMatchObject({ status: 202, found: false })
+    const { output } = await command(['found', 'anne', '--now', '--wait'])
+    expect(output).toContain('"anne" was not found')
+    expect(output).not.toContain('no replica has')
+  })
+
+  test('does not take the silence of an earlier node for a no', async () => {
+    const people = await created('mixed')
+    await people.append({ key: 'ann', value: 'address', partition: 1 })
+    await people.append({ key: 'bob', value: 'address', partition: 0 })
+    const { prepare } = ErasureHost.prototype
+    let earlier: ErasureHost | undefined
+    using _ = vi.spyOn(ErasureHost.prototype, 'prepare').mockImplementation(async function (
+      this: ErasureHost,
+      ...args
+    ) {
+      const prepared = await prepare.apply(this, args)
+      // The partition of the first erased key answers like an earlier node.
+      if (prepared.isFound) earlier ??= this
+      return this === earlier ? { ...prepared, isFound: undefined as never } : prepared
+    })
+    expect(await people.erase('ann')).toEqual({ found: undefined })
+    expect(await people.erase('bob')).toEqual({ found: true })
+    expect(await post('mixed', 'key=cy')).not.toHaveProperty('found')
+    expect((await command(['mixed', 'cy'])).output).not.toContain('not found')
+  })
+
+  test('takes a binary key and the empty key by all three ways', async () => {
+    await created('binary')
+    const topic = client.topic('binary', { key: bytes, value: text })
+    for (const key of [Buffer.of(0xfb, 0xff, 0), Buffer.of()]) {
+      const encoded = key.toString('base64')
+      const ways = [
+        () => topic.erase(key),
+        () => post('binary', `key=${encoded}&keyEncoding=base64`),
+        async () => JSON.parse((await command(['binary', encoded, '--key-encoding', 'base64', '--json'])).output),
+      ]
+      for (const erase of ways) {
+        await topic.append({ key, value: 'address' })
+        expect(await erase()).toMatchObject({ found: true })
+        expect((await topic.latest(key))?.isTombstone).toBe(true)
+      }
+      const status = await fetch(`${broker.url}/v1/topics/binary/erasure?key=${encoded}&keyEncoding=base64`)
+      expect(await status.json()).toHaveProperty('erasedAt')
+    }
+    expect(await post('binary', 'key=a!&keyEncoding=base64')).toMatchObject({ status: 400 })
+    expect(await post('binary', 'key=ab&keyEncoding=hex')).toMatchObject({ status: 400 })
+    expect(await command(['binary', 'a!', '--key-encoding', 'base64'])).toMatchObject({ exitCode: 2 })
+  })
+
+  test('of an unused key removes the copies of results, and keeps the own records of their topic', async () => {
+    const [invoices, people] = [await created('invoices'), await created('people')]
+    await client.appendAll([
+      invoices.record({ key: 'ann', value: 'invoice' }),
+      people.record({ key: 'ann', value: 'address' }),
+    ])
+    const { output } = await command(['people', 'ann', '--now', '--wait'])
+    const [, advice] = /may hold copies.*millrace erase (.*)/.exec(output)!
+    await command([...advice!.split(' '), '--now', '--wait'])
+    expect((await people.erasure('ann')).copies).toEqual([])
+    expect((await invoices.latest('ann'))?.value).toBe('invoice')
+  })
+
+  test('of a stream does not count its wait against appendTimeoutMs', async () => {
+    await created('queued', 1)
+    await using impatient = connect(broker, { appendTimeoutMs: 50 })
+    const { prepare } = ErasureHost.prototype
+    const resumed = Promise.withResolvers<void>()
+    using held = vi.spyOn(ErasureHost.prototype, 'prepare').mockImplementation(async function (
+      this: ErasureHost,
+      ...args
+    ) {
+      await resumed.promise
+      return prepare.apply(this, args)
+    })
+    const streams = Array.from({ length: 20 }, (_, i) => impatient.topic('queued', { value: text }).stream(`chat-${i}`))
+    const erased = Promise.allSettled(streams.map(stream => stream.erase()))
+    await expect.poll(() => held.mock.calls.length, { interval: 200 }).toBe(8)
+    resumed.resolve()
+    expect((await erased).filter(({ status }) => status === 'rejected')).toEqual([])
+  })
+})
+
+describe('eraseAll', () => {
+  test('reaches every kind of key, counts each once, and leaves the others', async () => {
+    const topic = await created('all')
+    const many = (kind: string) => Array.from({ length: 300 }, (_, i) => `c-4/${kind}-${i}`)
+    await topic.appendMany([...many('kept'), 'c-42'].map(key => ({ key, value: 'address', partition: 0 })))
+    await topic.append({ key: 'c-4/erased', value: 'address' })
+    await topic.erase('c-4/erased', { now: true })
+    await expect.poll(() => topic.erasure('c-4/erased')).toMatchObject({ state: 'done' })
+    await topic.appendMany([...many('kept'), 'c-4'].map(key => ({ key, value: 'again', partition: 2 })))
+    await Promise.all(
+      [...many('scheduled'), 'c-5'].map(key => topic.schedule({ id: key, key, value: 'later', delayMs: HOUR_MS })),
+    )
+    await Promise.all(['c-4/flow', 'c-6'].map(key => topic.schedule({ id: key, key, value: 'report', after })))
+    await topic.stream('c-4/deleted').append('secret')
+    await topic.stream('c-4/deleted').delete()
+    await topic.stream('c-4/expired').create({ ttlMs: 1_000 })
+    await topic.stream('c-4/expired').append('secret')
+    await broker.advanceTime(60_000)
+    const unflushed = topic.stream('c-4/pending').append('secret')
+
+    expect(await topic.eraseAll({ prefix: 'c-4/', now: true })).toBe(604)
+    await unflushed
+    await expect.poll(() => topic.erasure('c-4/pending')).toMatchObject({ state: 'done' })
+    expect(await keysIn('all')).toEqual(['c-4', 'c-42'])
+    expect(await Array.fromAsync(topic.schedules.list(), ({ key }) => key)).toEqual(['c-5'])
+    expect(await Array.fromAsync(client.flows.list('all', { state: 'waiting' }), ({ id }) => id)).toEqual(['c-6'])
+    expect((await topic.latest('c-4/flow'))?.isTombstone).toBe(true)
+    expect(await topic.eraseAll({ prefix: 'c-4/' })).toBe(0)
+  })
+
+  test('refuses an empty prefix by all three ways, and a topic without keys', async () => {
+    const topic = await created('empty')
+    for (const input of [{ prefix: '' }, { prefix: new Uint8Array() }, {}, undefined])
+      await expect(topic.eraseAll(input as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+    expect(await post('empty', 'prefix=')).toMatchObject({ status: 400 })
+    expect(await post('empty', 'prefix=a&key=a')).toMatchObject({ status: 400 })
+    expect(await command(['empty', '--prefix', '', '--yes'])).toMatchObject({ exitCode: 2 })
+    const refusal = { code: 'UNSUPPORTED', outcome: 'not_stored' }
+    await expect(client.topic('jobs', { value: text }).eraseAll({ prefix: 'a' })).rejects.toMatchObject(refusal)
+  })
+
+  test.for(['SDK', 'HTTP'])('repeats the steps whose leader was lost, by %s', async way => {
+    const topic = await created(`lost-${way}`)
+    await topic.appendMany(Array.from({ length: 200 }, (_, i) => ({ key: `c-${i}`, value: 'address' })))
+    const lost = new MillraceError('LEADERSHIP_LOST', 'the leader has changed')
+    const { store } = ErasureHost.prototype
+    using _list = vi.spyOn(ErasureHost.prototype, 'list').mockRejectedValueOnce(lost)
+    using _store = vi.spyOn(ErasureHost.prototype, 'store').mockImplementationOnce(async function (
+      this: ErasureHost,
+      ...args
+    ) {
+      await store.apply(this, args)
+      throw lost
+    })
+    expect(way === 'SDK' ? await topic.eraseAll({ prefix: 'c-' }) : (await post(topic.name, 'prefix=c-')).erased).toBe(
+      200,
+    )
+  })
+
+  test('in the command shows the count and some keys, and then asks', async () => {
+    const topic = await created('asked')
+    const keys = [...Array.from({ length: 20 }, (_, i) => `c-4/${i}`), 'c-42', 'd']
+    await topic.appendMany(keys.flatMap(key => [0, 1].map(partition => ({ key, value: 'address', partition }))))
+    for (const answer of ['', 'n\n']) {
+      const { exitCode, output } = await command(['asked', '--prefix', 'c-4'], answer)
+      expect(output).toMatch(/has 21 keys.*"c-4\/0".*….*"c-42".*cannot be undone/s)
+      expect(exitCode).toBe(2)
+    }
+    expect((await topic.latest('c-42'))?.isTombstone).toBe(false)
+    expect((await command(['asked', '--prefix', 'c-4/', '--now', '--wait'], 'yes\n')).output).toMatch(
+      /erased 20 keys\n$/,
+    )
+    expect(await keysIn('asked')).toEqual(['c-42', 'd'])
+    expect((await command(['asked', '--prefix', 'c', '--yes', '--json'])).output).toMatch(/"erased":1}\n$/)
+  })
+})
