@@ -178,6 +178,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     deadlines: 14,
     name: 16,
     gaps: 20,
+    keeps_locked: 21,
+    unlocked: 21,
+    fence_above: 21,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -192,6 +195,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     has_moved_on: 7,
     is_unused: 9,
     outcomes: 16,
+    locked_by_cancel: 21,
   },
   'millrace.v1alpha1.ConsumerGroupSettings': {
     attempts_max: 2,
@@ -527,6 +531,13 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     parked_ms: 5,
     key: 16,
     holds_key: 16,
+  },
+  'millrace.v1alpha1.LockingRecord': {
+    offset: 21,
+    fence: 21,
+    member: 21,
+    lock: 21,
+    cancelled_ms: 21,
   },
   'millrace.v1alpha1.LogStartEntry': {
     log_start_offset: 1,

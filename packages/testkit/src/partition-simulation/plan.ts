@@ -114,10 +114,18 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     const busy = random.chance(0.5) ? Array.from({ length: 2 * names.length }, () => names[0]!) : []
     const keys = [...names, ...busy, ...(random.chance(0.7) ? [null, null] : [])]
     const operations = ['frozen member', 'seek', 'taken back', 'removed open records'] as const
-    const faults = [...MEMBER_FAULTS, 'broken connection', 'broken connection', ...some(random, operations)] as const
+    const cancels = random.chance(0.3) ? (['cancelled record', 'cancelled record', 'cancelled record'] as const) : []
+    const faults = [
+      ...MEMBER_FAULTS,
+      'broken connection',
+      'broken connection',
+      ...some(random, operations),
+      ...cancels,
+    ] as const
     const failures = ['failed', 'failed', 'parked', 'returned'] as const
     return {
       partitions: 1,
+      ...(cancels.length > 0 && { level: FEATURE_LEVEL }),
       faults: LEADER_FAULTS,
       faultsEndMs: 30_000,
       faultPauseMs: 5_000,
@@ -183,6 +191,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       // A program that waits for a lost answer appends to a former partition later than it may.
       lostAnswersShare: isOrderly ? 0 : 0.05,
       skewMs: isOrderly ? 0 : 4_000,
+      ...(keys.length % 2 === 0 && { level: FEATURE_LEVEL }),
       faults: LEADER_FAULTS,
       faultsEndMs: 6_000,
       faultPauseMs: 3_000,

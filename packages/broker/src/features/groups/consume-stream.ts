@@ -489,6 +489,7 @@ function eventOf(message: Exclude<Message, { type: 'handOut' | 'waiting' }>): Co
   const value = create(HandOutPartSchema, { fence: BigInt(fence), offsets: encodeOffsets(offsets) })
   if (message.type === 'ended') value.endedAs = ENDED_AS[message.as]
   if (message.type === 'ended' && message.refusal !== undefined) value.refusal = errorDetail(message.refusal)
+  if (message.type === 'ended') value.awaitsReturn = message.awaitsReturn === true
   return { case: message.type, value }
 }
 

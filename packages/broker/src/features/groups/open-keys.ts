@@ -44,14 +44,14 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
     // Older nodes omit the timestamps; default to Infinity, so that this partition's records go first.
     const last = Number.POSITIVE_INFINITY
     const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
-    const { first, later, isOver } = await local.groups.host.openKeys(group, question)
-    return { keys: [...first], later: [...later], over: isOver, inOrder: true }
+    const { first, later, isOver, lastFence = 0 } = await local.groups.host.openKeys(group, question)
+    return { keys: [...first], later: [...later], over: isOver, inOrder: true, lastFence: BigInt(lastFence) }
   },
   join: ([answer]) => answer!,
 }
 
-function orderedAnswer({ keys, later, over }: OpenKeysResponse): KeyAnswer {
-  return { first: keys, later, isOver: over }
+function orderedAnswer({ keys, later, over, lastFence }: OpenKeysResponse): KeyAnswer {
+  return { first: keys, later, isOver: over, lastFence: Number(lastFence) }
 }
 
 /**

@@ -64,6 +64,8 @@ export class GroupChecks implements HandlerObserver {
   readonly #dropped = new Map<string, HeldRecord>()
   /** By lock: the fence of the last handler that started while its member held the record. */
   readonly #lastFence = new Map<number, number>()
+  /** Handlers that still run although their records were cancelled, with the time of that. */
+  readonly #cancelled = new Map<HeldRecord, { readonly member: Member; readonly sinceMs: number }>()
 
   constructor(world: World, partition: SimPartition, group: ConsumerGroupInfo, removed?: Removed) {
     this.#removed = removed
@@ -108,6 +110,7 @@ export class GroupChecks implements HandlerObserver {
       invariant(!this.state!.isSettled(offset), 'a settled record is not handled again', detail)
       invariant(lock === 0 || fence >= (this.#lastFence.get(lock) ?? 0), 'the fence of a key never falls', detail)
       this.#lastFence.set(lock, fence)
+      invariant(!this.#hasCancelledHandler(lock), 'a key waits for the handler of its cancelled record', detail)
     }
     this.#running.set(nameOf(member, offset), { member, record })
   }
@@ -127,6 +130,10 @@ export class GroupChecks implements HandlerObserver {
     this.#running.delete(nameOf(member, offset))
     const epoch = this.#sought.get(`${fence}/${offset}`)
     if (outcome === undefined && epoch !== undefined) this.#dropped.set(`${member.id} ${lock} ${epoch}`, record)
+  }
+
+  returned(record: HeldRecord): void {
+    this.#cancelled.delete(record)
   }
 
   /** To be called several times a second, where nothing but members and leaders holds records up. */
@@ -156,6 +163,16 @@ export class GroupChecks implements HandlerObserver {
     })
   }
 
+  /** Whether a handler of a cancelled record of the key runs in a member that the leader has no reason to give up. */
+  #hasCancelledHandler(lock: number): boolean {
+    for (const [record, { member, sinceMs }] of this.#cancelled) {
+      const wasRobbed = (this.robbedMs.get(member.id) ?? Number.NEGATIVE_INFINITY) > sinceMs - ROBBED_MS
+      const isTrusted = member.isAwake && member.brokenMs.until < sinceMs && !wasRobbed
+      if (lock !== 0 && record.lock === lock && isTrusted) return true
+    }
+    return false
+  }
+
   /** Earlier records of the key that are not settled, parked or removed. */
   #openBefore({ offset, lock }: HeldRecord): readonly number[] {
     const { state } = this
@@ -173,6 +190,7 @@ export class GroupChecks implements HandlerObserver {
     this.#succeeded.clear()
     this.#failed.clear()
     this.#parked.clear()
+    this.#cancelled.clear()
   }
 
   #changed(applied: AppliedChange, term: number): void {
@@ -181,6 +199,11 @@ export class GroupChecks implements HandlerObserver {
     if (change.seek !== undefined) {
       this.#beginAgain()
       for (const name of this.#held) this.#sought.set(name, change.epoch)
+    }
+    for (const { member, record } of this.#running.values()) {
+      if (!change.keepsLocked?.includes(record.offset) || !this.#held.has(`${record.fence}/${record.offset}`)) continue
+      this.#world.count('cancelled handlers')
+      this.#cancelled.set(record, { member, sinceMs: this.#world.nowMs })
     }
     for (const ended of effect.ended) this.#ended(ended, term)
     this.#checkTakenBack(applied)

@@ -83,6 +83,7 @@ function free({ nowMs, term, members, state, stored, running }: Situation): read
       seen.add(stored[offset]!.lock)
     }
   }
+  for (const { lock } of state.lockedByCancel.values()) seen.add(lock)
   seen.delete(0)
   const found: number[] = []
   for (let offset = 0; offset < stored.length; offset++) {

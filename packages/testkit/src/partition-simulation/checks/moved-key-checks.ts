@@ -9,13 +9,18 @@ import { changeOf } from './group-checks.ts'
 
 /** After this time all partitions know that one was moved by a seek, and entries from before are committed. */
 const TOLD_MS = 300
+/** From this feature level on, a partition raises its fences above those of the partitions that it has asked. */
+const RISING_FENCES_LEVEL = 21
 
 export class MovedKeyChecks {
   readonly #cluster: SimCluster
   readonly #group: number
   readonly #isOrderly: boolean
+  readonly #hasRisingFences: boolean
   /** The records of each key, in the order in which they were committed. */
   readonly #records = new Map<number, StoredRecord[]>()
+  /** The fence of each key's last hand-out. */
+  readonly #fences = new Map<number, number>()
   /** Until when others may not know that a partition was moved. Infinite: until it hands out a record. */
   readonly #untoldUntilMs = new Map<number, number>()
 
@@ -27,6 +32,7 @@ export class MovedKeyChecks {
     this.#cluster = cluster
     this.#group = group
     this.#isOrderly = isOrderly
+    this.#hasRisingFences = cluster.level >= RISING_FENCES_LEVEL
     cluster.onCommitted.push(committed => this.#committed(committed))
   }
 
@@ -42,8 +48,18 @@ export class MovedKeyChecks {
     if (applied === undefined) return
     if (applied.change.seek !== undefined || untilMs === Number.POSITIVE_INFINITY)
       this.#untoldUntilMs.set(partition.number, nowMs + TOLD_MS)
-    for (const { records: handedOut } of applied.effect.started)
-      for (const [offset, record] of handedOut) if (record.lock !== 0) this.#handedOut(record, offset, partition)
+    for (const { fence, records: handedOut } of applied.effect.started)
+      for (const [offset, record] of handedOut) {
+        if (record.lock === 0) continue
+        this.#handedOut(record, offset, partition)
+        if (this.#hasRisingFences) this.#checkFence(record.lock, fence)
+      }
+  }
+
+  #checkFence(lock: number, fence: number): void {
+    const before = this.#fences.get(lock) ?? 0
+    invariant(fence >= before, 'the fence of a key rises across its partitions', () => `${fence} after ${before}`)
+    this.#fences.set(lock, fence)
   }
 
   #handedOut({ lock, attempts, deaths }: OpenRecord, offset: number, partition: SimPartition): void {

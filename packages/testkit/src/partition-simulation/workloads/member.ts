@@ -27,6 +27,8 @@ export interface HandlerObserver {
   failed(member: Member, record: HeldRecord): void
   /** The handler has ended, or was told to stop. */
   stopped(member: Member, record: HeldRecord): void
+  /** The handler has ended, even if it was told to stop before. */
+  returned(record: HeldRecord): void
 }
 
 export interface MemberOptions {
@@ -109,13 +111,9 @@ export class Member implements StreamClient {
           })
         this.#held.add(fence, given)
       } else if (message.type === 'holds' || message.type === 'ended') {
-        const { fence, offsets } = message
-        const lost =
-          message.type === 'holds' ? this.#held.keepOnly(fence, new Set(offsets)) : this.#held.end(fence, offsets)
-        for (const record of lost) {
-          if (record.outcome === undefined) this.#observer.stopped(this, record)
-          else if (message.type === 'ended') this.#options.results?.answered(record, message.as)
-        }
+        this.#end(message)
+      } else if (message.type === 'recalled') {
+        this.#report(this.#held.giveBack(undefined, ({ offset }) => message.offsets.includes(offset)))
       }
       this.#work()
     })
@@ -165,6 +163,18 @@ export class Member implements StreamClient {
     this.#stream?.leave(saysSo)
   }
 
+  #end(message: Extract<MemberMessage, { type: 'holds' | 'ended' }>): void {
+    const { fence, offsets } = message
+    if (message.type === 'ended' && message.awaitsReturn)
+      this.#returnCancelled(fence, this.#held.awaitHandlers(fence, offsets))
+    const lost =
+      message.type === 'holds' ? this.#held.keepOnly(fence, new Set(offsets)) : this.#held.end(fence, offsets)
+    for (const record of lost) {
+      if (record.outcome === undefined) this.#observer.stopped(this, record)
+      else if (message.type === 'ended') this.#options.results?.answered(record, message.as)
+    }
+  }
+
   #whenAwake(run: () => void): void {
     if (!this.isUp) return
     if (this.blockedSinceMs === undefined) run()
@@ -204,15 +214,23 @@ export class Member implements StreamClient {
       ...this.#putOff(outcome),
     }))
     const jobs = settled.flatMap(record => this.#options.results?.sent(record) ?? [])
-    const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
-    const room = this.isOld ? WINDOW - this.#held.size : freeCapacity(this.#room, isBlocked)
     stream.say({
-      room: Math.max(0, room),
+      room: this.#capacity,
       settlements,
       jobs,
       begun: this.isOld ? [] : begun,
       saidMs: this.#world.nowMs,
     })
+  }
+
+  #returnCancelled(fence: number, offsets: readonly number[]): void {
+    const settlements = [{ fence, offsets, outcome: 'returned' } as const]
+    this.#stream?.say({ room: this.#capacity, settlements, jobs: [], begun: [], saidMs: this.#world.nowMs })
+  }
+
+  get #capacity(): number {
+    const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
+    return Math.max(0, this.isOld ? WINDOW - this.#held.size : freeCapacity(this.#room, isBlocked))
   }
 
   /** In a group without order, some records that are given back put off their keys. */
@@ -266,6 +284,8 @@ export class Member implements StreamClient {
     const hasResults =
       result === 'done' && record.state === 'running' && this.#options.results?.produce(record) === true
     const settled = this.#held.settle(record, result, hasResults ? { results: { bytes: 0, sets: [] } } : undefined)
+    this.#observer.returned(record)
+    if (this.#held.handlerEnded(record)) this.#returnCancelled(record.fence, [record.offset])
     if (settled === undefined) return
     if (result === 'done') this.#observer.succeeded(this, record)
     else if (result === 'failed') this.#observer.failed(this, record)

@@ -53,6 +53,8 @@ export class HeldRecords<R extends HeldRecord> {
   readonly #ready = new Fifo<R>()
   /** Records next in line for a handler, which are reported to the leader as started before their handlers run. */
   readonly #next = new Fifo<R>()
+  /** Cancelled records whose handlers still run, by offset. The leader keeps their keys locked meanwhile. */
+  readonly #cancelled = new Map<number, R>()
   readonly #fences = new Set<number>()
   /** Records, by fence, of the hand-outs that the leader has not confirmed since the last join. */
   #unconfirmed = new Map<number, R[]>()
@@ -297,6 +299,26 @@ export class HeldRecords<R extends HeldRecord> {
       fence,
       lost.map(({ offset }) => offset),
     )
+  }
+
+  /**
+   * Notes that the leader has cancelled these records, and waits for their handlers. Must be called before {@link end}.
+   * @returns the offsets for which no handler runs, which the caller must return to the leader now
+   */
+  awaitHandlers(fence: number, offsets: readonly number[]): readonly number[] {
+    for (const offset of offsets) {
+      const record = this.#records.get(offset)
+      if (record?.fence === fence && record.state === 'running') this.#cancelled.set(offset, record)
+    }
+    return offsets.filter(offset => this.#cancelled.get(offset)?.fence !== fence)
+  }
+
+  /**
+   * Notes that the handler of a revoked record has ended.
+   * @returns whether the leader waits for that, so that the caller must return the record now
+   */
+  handlerEnded(record: R): boolean {
+    return this.#cancelled.get(record.offset) === record && this.#cancelled.delete(record.offset)
   }
 
   /**

@@ -145,6 +145,8 @@ export class MemberPartition {
     if (settled !== undefined) this.link?.settle(this.partition, settled)
     // The record was just revoked, so record the outcome only locally.
     else record.outcome ??= outcome
+    if (settled === undefined && this.#held.handlerEnded(record))
+      this.link?.returnCancelled(this.partition, record.fence, [record.offset])
     if (settled === undefined || details?.putOffKey === undefined || record.lock !== 0) return
     this.#keyDelays.add(record)
     this.giveBack(undefined, other => other.hasKey(details.putOffKey!))
@@ -246,8 +248,11 @@ export class MemberPartition {
     for (const record of missing) record.abandon()
   }
 
-  #end({ fence, offsets, endedAs, refusal }: HandOutPart): void {
-    for (const record of this.#held.end(Number(fence), decodeOffsets(offsets))) {
+  #end({ endedAs, refusal, awaitsReturn, ...part }: HandOutPart): void {
+    const [fence, offsets] = [Number(part.fence), decodeOffsets(part.offsets)]
+    const idle = awaitsReturn ? this.#held.awaitHandlers(fence, offsets) : []
+    this.link?.returnCancelled(this.partition, fence, idle)
+    for (const record of this.#held.end(fence, offsets)) {
       record.isParked = endedAs === EndedAs.PARKED
       if (record.outcome === undefined || endedAs === EndedAs.TAKEN) record.lose()
       else if (endedAs === EndedAs.IN_DOUBT) record.endUnknown()

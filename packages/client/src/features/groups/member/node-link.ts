@@ -156,6 +156,13 @@ export class NodeLink {
     this.#sendSoon()
   }
 
+  /** Tells the node that no handler runs for these cancelled records, so that it unlocks their keys. */
+  returnCancelled(partition: number, fence: number, offsets: readonly number[]): void {
+    if (offsets.length === 0) return
+    this.#next.settlements.push(settlement(partition, fence, offsets, 'returned', { error: '' }))
+    this.#sendSoon()
+  }
+
   report(partition: number, record: HeldRecord, report: Report): void {
     this.#reports.add(partition, record, report)
   }

@@ -8,6 +8,8 @@ import { type ChangeEffect, type ConsumerGroupState, isOlder } from '../state/co
 /** A request to cancel a record, whatever its state. */
 export interface Cancellation {
   readonly offset: number
+  /** Whether the record never reached its member, so that no handler can be running. */
+  readonly isUnsent?: boolean
   /** Set when the cancellation is applied: true unless the record was already settled. */
   isCancelled: boolean
 }

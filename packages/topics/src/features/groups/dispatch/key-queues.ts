@@ -2,7 +2,8 @@
  * Per-key queues of an unordered consumer group. A dispatcher has them only while per-key limits are set, or after a
  * handler has postponed a key.
  *
- * A record that postpones its key counts against the key's concurrency until it is due, and so does a job in transit.
+ * A record that postpones its key counts against the key's concurrency until it is due, and so do a job in transit and
+ * a cancelled record whose handler may still run.
  *
  * A key has one *ticket* in a ready queue for each record that it could start now. Tickets only decide the order: the
  * limits are rechecked when one is used, so a stale ticket is harmless.

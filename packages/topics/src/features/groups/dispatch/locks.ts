@@ -5,7 +5,10 @@ import type { PendingOffsets } from './pending-offsets.ts'
 
 export interface Lock {
   readonly pending: PendingOffsets
-  /** Number of the key lock's records that wait for another attempt, or for the arrival of their results. */
+  /**
+   * Number of the key lock's records that wait for another attempt, for the arrival of their results, or for the end of
+   * their handler after a cancellation.
+   */
   waiting: number
   /** Number of this key lock's records that the member `holder` holds. */
   held: number

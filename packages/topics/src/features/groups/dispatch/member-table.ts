@@ -44,9 +44,11 @@ export type MemberMessage =
       readonly as: 'settled' | 'parked' | 'taken' | 'refused' | 'inDoubt'
       /** Why the job's results were refused, if they were. */
       readonly refusal?: MillraceError
+      /** Whether the records were cancelled, and lock their keys until the member returns them. */
+      readonly awaitsReturn?: true
     }
   /**
-   * Asks the member to return these records unless it has started them, because a delayed record now blocks their key.
+   * Asks the member to return these records unless it has started them, because a delayed or cancelled record now blocks their key.
    */
   | { readonly type: 'recalled'; readonly fence: number; readonly offsets: readonly number[] }
   /** Records are available, but the member has no credit on this node. */

@@ -687,7 +687,8 @@ test('another partition hears for which keys it has to wait', async () => {
   const [time] = (await at.replica.read(0, 1)).frames.map(({ header }) => header.timestamp)
   const ask = async (times: number, ...keys: readonly string[]): Promise<KeyAnswer> => {
     const question = { partition: 0, from: 1, keys: keys.map(hash), times: keys.map(() => times) }
-    const [answered] = await Promise.all([host.openKeys(GROUP, question), settle()])
+    const [{ lastFence, ...answered }] = await Promise.all([host.openKeys(GROUP, question), settle()])
+    expect(lastFence).toBe(at.replica.machine.consumers.lastFence)
     return answered
   }
   const first = [hash(moved)]

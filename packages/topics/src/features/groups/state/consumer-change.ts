@@ -93,6 +93,12 @@ export interface GroupChange {
   readonly releases?: readonly Release[]
   /** Offsets of records to cancel, whatever their state. */
   readonly cancels?: readonly number[]
+  /** The offsets among `cancels` whose keys stay locked if a member holds them, because its handlers may still run. */
+  readonly keepsLocked?: readonly number[]
+  /** Offsets of cancelled records whose keys are free again. */
+  readonly unlocks?: readonly number[]
+  /** Later fences of the partition exceed this one, which another partition has given to a key that has moved. */
+  readonly fenceAbove?: number
   /**
    * Ascending offset ranges that compaction has removed. The consumer group settles them as `cancelled`, except for
    * open or already settled records.

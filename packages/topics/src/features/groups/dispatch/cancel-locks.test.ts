@@ -1,0 +1,105 @@
+/** How long a cancelled record locks its key. */
+import { describe, expect, test } from 'vitest'
+import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
+import { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { decodeConsumers, encodeGroup } from '../state/consumers-checkpoint.ts'
+import { CANCEL_LOCK_MS } from './cancel-locks.ts'
+import { CLOSED_MS } from './member-deadlines.ts'
+
+const [KEY, OTHER_KEY] = [1, 2]
+const RETURNED = [{ fence: 1, offsets: [0], outcome: 'returned' }] as const
+
+/** Lets time pass in steps that do not count as a pause of the node, and returns what is handed out meanwhile. */
+function pass(group: OneMemberGroup, ms: number): number[] {
+  return Array.from({ length: ms / 1_000 }).flatMap(() => {
+    group.leader.noteActivity(MEMBER)
+    return group.take(100, 1_000)
+  })
+}
+
+describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)('with %j', settings => {
+  function groupWithHeldRecord(locksCancelled = true): OneMemberGroup {
+    const group = new OneMemberGroup({ ...settings, locksCancelled }, [KEY, KEY])
+    expect(group.take(1)).toEqual([0])
+    return group
+  }
+
+  function groupAfterCancel(): OneMemberGroup {
+    const group = groupWithHeldRecord()
+    group.leader.cancel({ offset: 0, isCancelled: false })
+    group.keys.push(OTHER_KEY)
+    expect([group.take(), group.state.isSettled(0)]).toEqual([[2], true])
+    return group
+  }
+
+  test('the key waits until the member settles the record under its fence', () => {
+    const group = groupAfterCancel()
+    group.leader.settle(MEMBER, [{ ...RETURNED[0], fence: 2 }])
+    expect(group.take()).toEqual([])
+    group.leader.settle(MEMBER, RETURNED)
+    expect([group.take(), group.state.lockedByCancel.size]).toEqual([[1], 0])
+  })
+
+  test('a new leader keeps the lock, asks the member again, and does not restart the time limit', () => {
+    const group = groupAfterCancel()
+    expect(pass(group, 30_000)).toEqual([])
+    group.elect()
+    expect(pass(group, CANCEL_LOCK_MS - 31_000)).toEqual([])
+    const messages = group.leader.takeMessages().map(({ message }) => message)
+    expect(messages).toContainEqual({ type: 'ended', fence: 1, offsets: [0], as: 'taken', awaitsReturn: true })
+    expect(pass(group, 1_000)).toEqual([1])
+  })
+
+  test('takeBack frees the key at once', () => {
+    const group = groupAfterCancel()
+    const [other, own] = [
+      { member: MEMBER + 1, taken: 0 },
+      { offsets: new Set([0]), taken: 0 },
+    ]
+    group.leader.takeBack(other)
+    expect(group.take()).toEqual([])
+    group.leader.takeBack(own)
+    expect([group.take(), other.taken, own.taken]).toEqual([[1], 0, 1])
+  })
+
+  test('the key is free once the member is lost', () => {
+    const group = groupAfterCancel()
+    group.settle([2])
+    group.leader.closed(MEMBER)
+    for (let ms = 0; ms < CLOSED_MS; ms += 1_000) group.take(0, 1_000)
+    expect([group.state.lockedByCancel.size, group.leader.isIdle]).toEqual([1, false])
+    group.take(0, 1_000)
+    expect([group.state.lockedByCancel.size, group.leader.isIdle]).toEqual([0, true])
+  })
+
+  test('a settlement that the cancellation overtakes frees the key', () => {
+    const group = groupWithHeldRecord()
+    group.settle([0])
+    group.leader.cancel({ offset: 0, isCancelled: false })
+    expect(group.take()).toEqual([1])
+  })
+
+  test('a record that never reached its member locks nothing, even if an erasure has cancelled it first', () => {
+    const group = groupAfterCancel()
+    group.leader.cancel({ offset: 0, isUnsent: true, isCancelled: false })
+    expect(group.take()).toEqual([1])
+  })
+
+  test('a seek frees the key', () => {
+    const group = groupAfterCancel()
+    group.leader.seek(0)
+    expect(group.take(1)).toEqual([0])
+  })
+
+  test('below the feature level the key is free at once', () => {
+    const group = groupWithHeldRecord(false)
+    group.leader.cancel({ offset: 0, isCancelled: false })
+    expect(group.take()).toEqual([1])
+  })
+
+  test('a checkpoint has the lock', () => {
+    const { state } = groupAfterCancel()
+    const { groups } = decodeConsumers([encodeGroup(1, state.snapshot())])
+    expect([...new ConsumerGroupState(groups[0]![1]).lockedByCancel]).toEqual([[0, state.lockedByCancel.get(0)]])
+  })
+})
