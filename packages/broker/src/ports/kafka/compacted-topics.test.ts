@@ -107,6 +107,31 @@ test('AlterConfigs returns a policy that it does not name to delete, and leaves 
   expect(await configOf('accounts')).toMatchObject({ keys: true })
 })
 
+test('a topic with keep latest shows as compact,delete, which changes nothing, while delete ends compaction', async () => {
+  const body = JSON.stringify({ name: 'prices', partitions: 1, keys: true, keep: 'latest' })
+  await fetch(`${broker.url}/v1/topics`, { method: 'POST', body })
+  const created = await configOf('prices')
+  expect(await policyOf('prices')).toMatchObject({ value: 'compact,delete', configSource: 1 })
+  const resource = { resourceType: 2, resourceName: 'prices' }
+  const { results } = await client.ask(APIS.describeConfigs, { resources: [{ ...resource, configurationKeys: null }] })
+  const change = async (name: string, configOperation: number, value: string) => {
+    const resources = [{ ...resource, configs: [{ name, configOperation, value }] }]
+    return (await client.ask(APIS.incrementalAlterConfigs, { resources })).responses[0]!.errorCode
+  }
+  const writtenBack = await client.ask(APIS.alterConfigs, {
+    resources: [{ ...resource, configs: results[0]!.configs }],
+  })
+  expect(writtenBack.responses).toMatchObject([{ errorCode: NONE }])
+  expect(await change('cleanup.policy', APPEND, 'compact')).toBe(NONE)
+  expect(await change('retention.ms', SET, '-1')).toBe(NONE)
+  expect(await change('max.compaction.lag.ms', SET, '1000')).toBe(INVALID_CONFIG)
+  expect(await configOf('prices')).toEqual(created)
+
+  expect(await change('cleanup.policy', SET, 'delete')).toBe(NONE)
+  expect(await configOf('prices')).toEqual({ ...created, keep: undefined })
+  expect(await policyOf('prices')).toMatchObject({ value: 'delete' })
+})
+
 test('a topic that keeps records until they are consumed is compacted only together with a limit', async () => {
   expect(await replace('jobs', 'cleanup.policy=compact')).toMatchObject({
     errorCode: INVALID_CONFIG,

@@ -11,16 +11,16 @@ export interface SettingChanges {
   readonly retentionMs?: bigint
   readonly retentionBytes?: bigint
   readonly cleanupPolicy?: NonNullable<TopicChanges['cleanupPolicy']>
-  readonly keep?: 'latest'
+  readonly keep?: NonNullable<TopicChanges['keep']>
   readonly tombstoneRetentionMs?: bigint
   readonly compactionLagMs?: bigint
 }
 
 /** The topic properties that determine whether a config value is acceptable. */
-export type Judged = Pick<TopicConfig, 'replication' | 'untilConsumed'> & Pick<TopicChanges, 'cleanupPolicy'>
+export type Judged = Pick<TopicConfig, 'replication' | 'untilConsumed'> & Pick<TopicChanges, 'cleanupPolicy' | 'keep'>
 export type Described = Pick<
   TopicConfig,
-  'replication' | 'retentionMs' | 'retentionBytes' | 'cleanupPolicy' | CompactionTime
+  'replication' | 'retentionMs' | 'retentionBytes' | 'cleanupPolicy' | 'keep' | CompactionTime
 >
 
 type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs'
@@ -82,6 +82,11 @@ function compactionTime(field: CompactionTime): KnownSetting {
 
 export const CLEANUP_POLICY = 'cleanup.policy'
 
+/** The policy that Kafka clients see. `keep: 'latest'` without a policy compacts, and retention applies too. */
+export function shownPolicy({ cleanupPolicy, keep }: Judged): NonNullable<TopicChanges['cleanupPolicy']> {
+  return cleanupPolicy ?? (keep === 'latest' ? 'compact,delete' : 'delete')
+}
+
 function judgePolicy(items: readonly string[]): Verdict {
   const cleanupPolicy = TOPIC_FIELDS.cleanupPolicy.choices.find(choice => choice === items.toSorted().join())
   return cleanupPolicy === undefined ? 'it has to be delete, compact, or both' : { cleanupPolicy }
@@ -91,8 +96,8 @@ function judgePolicy(items: readonly string[]): Verdict {
  * Rejects a finite max.compaction.lag.ms on compacted topics: users rely on it for timely deletion, which compaction
  * does not guarantee.
  */
-function judgeCompactionDeadline(ms: bigint, { cleanupPolicy = 'delete' }: Judged): Verdict {
-  if (ms === LONG_MAX || cleanupPolicy === 'delete') return NO_CHANGE
+function judgeCompactionDeadline(ms: bigint, topic: Judged): Verdict {
+  if (ms === LONG_MAX || shownPolicy(topic) === 'delete') return NO_CHANGE
   return 'compaction has no deadline'
 }
 
@@ -127,7 +132,7 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   'retention.bytes': retention('retentionBytes'),
   [CLEANUP_POLICY]: {
     ...setting(LIST, judgePolicy),
-    show: topic => topic.cleanupPolicy ?? 'delete',
+    show: shownPolicy,
     initial: 'delete',
   },
   'delete.retention.ms': compactionTime('tombstoneRetentionMs'),

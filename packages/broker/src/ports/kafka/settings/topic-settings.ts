@@ -11,6 +11,7 @@ import {
   KNOWN_SETTINGS,
   type KnownSetting,
   type SettingChanges,
+  shownPolicy,
 } from './known-settings.ts'
 import { itemsOf, LIST } from './setting-types.ts'
 
@@ -26,7 +27,7 @@ export interface NamedSetting {
  */
 export function changesOf(topic: string, config: Judged, settings: readonly NamedSetting[]): SettingChanges {
   // Process cleanup.policy first, since the validity of other values depends on it.
-  const last = new Map<string, string | null>([[CLEANUP_POLICY, config.cleanupPolicy ?? null]])
+  const last = new Map<string, string | null>([[CLEANUP_POLICY, shownPolicy(config)]])
   for (const { name, value } of settings) {
     knownSetting(topic, name)
     last.set(name, value)
@@ -40,8 +41,11 @@ export function changesOf(topic: string, config: Judged, settings: readonly Name
     Object.assign(changes, verdict)
   }
   const { cleanupPolicy = 'delete', ...limits } = changes
-  // Omit an unchanged cleanup policy: the catalogue leader may run an older version that lacks this setting.
-  if (cleanupPolicy === (config.cleanupPolicy ?? 'delete')) return limits
+  // Omit an unchanged cleanup policy: the catalogue leader may run an older version that lacks this setting, and a topic
+  // that only has `keep` would start to refuse streams and records without a key.
+  if (cleanupPolicy === shownPolicy(config)) return limits
+  // The catalogue ends compaction only together with a policy that it has stored.
+  if (cleanupPolicy === 'delete' && config.cleanupPolicy === undefined) return { ...limits, keep: 'all' }
   if (config.untilConsumed !== true || (limits.retentionMs ?? limits.retentionBytes) !== undefined) return changes
   const reason = 'the topic keeps records until they are consumed; name retention.ms as well to end that'
   throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${reason}`)
