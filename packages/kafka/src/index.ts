@@ -2,6 +2,7 @@ export { BatchError, type BatchFault } from './batch/batch-error.ts'
 export {
   compressBatch,
   encodeBatch,
+  encodeEmptyBatch,
   encodeMarker,
   type KafkaHeader,
   type KafkaRecord,

@@ -45,6 +45,9 @@ const IS_CONTROL = 0x20
 const COMMIT_KEY = Uint8Array.of(0, 0, 0, 1)
 /** Value of a Kafka commit marker: version 0, coordinator epoch 0. */
 const COMMIT_VALUE = new Uint8Array(6)
+/** The largest distance between the first and the last offset of a batch. */
+const OFFSET_DELTA_MAX = 0x7fff_ffff
+const NO_TIMESTAMP = -1
 const NO_HEADERS: readonly KafkaHeader[] = []
 
 export interface RecordBatch {
@@ -149,19 +152,25 @@ function readBytes(reader: Reader): Uint8Array | null {
 
 /** Encodes one or more records as an uncompressed Kafka batch. */
 export function encodeBatch(baseOffset: number, records: readonly KafkaRecord[]): Uint8Array {
-  return batchOf(baseOffset, records, 0)
+  return batchOf(baseOffset, records, records.at(-1)!.offsetDelta ?? records.length - 1)
+}
+
+/** Encodes a batch without records, which moves a consumer from `from` to `end`, as after Kafka's own compaction. */
+export function encodeEmptyBatch(from: number, end: number): Uint8Array {
+  const lastDelta = Math.min(end - 1 - from, OFFSET_DELTA_MAX)
+  return batchOf(end - 1 - lastDelta, [], lastDelta)
 }
 
 /**
- * Encodes a control batch that makes consumers skip all offsets up to `offset`. It is a transaction commit marker
- * without a producer, which all clients understand. An empty batch would not work: kafkajs refetches it indefinitely.
+ * Encodes a control batch that moves a consumer past `offset`: a commit marker without a producer. Clients that do not
+ * know control batches pass it on as a record.
  */
 export function encodeMarker(offset: number, timestamp: number): Uint8Array {
-  return batchOf(offset, [{ timestamp, key: COMMIT_KEY, value: COMMIT_VALUE, headers: NO_HEADERS }], IS_CONTROL)
+  return batchOf(offset, [{ timestamp, key: COMMIT_KEY, value: COMMIT_VALUE, headers: NO_HEADERS }], 0, IS_CONTROL)
 }
 
-function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes: number): Uint8Array {
-  const firstTimestamp = records[0]!.timestamp
+function batchOf(baseOffset: number, records: readonly KafkaRecord[], lastDelta: number, attributes = 0): Uint8Array {
+  const firstTimestamp = records[0]?.timestamp ?? NO_TIMESTAMP
   let lastTimestamp = firstTimestamp
   let length = HEAD_BYTES
   const lengths = records.map((record, i) => {
@@ -178,7 +187,7 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   // Placeholder for the CRC, which is filled in last.
   writer.int32(0)
   writer.int16(attributes)
-  writer.int32(records.at(-1)!.offsetDelta ?? records.length - 1)
+  writer.int32(lastDelta)
   writer.int64(firstTimestamp)
   writer.int64(lastTimestamp)
   // Producer id, epoch and sequence are all unset.
@@ -196,9 +205,8 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   return batch
 }
 
-/** @param plain a batch from {@link encodeBatch}, or a control batch, which is not compressed */
+/** @param plain a batch from {@link encodeBatch} */
 export async function compressBatch(plain: Uint8Array, compression: Compression, pause: Pause): Promise<Uint8Array> {
-  if ((plain[ATTRIBUTES_AT + 1]! & IS_CONTROL) !== 0) return Uint8Array.from(plain)
   return withPackedRecords(plain, compression, await pack(plain.subarray(HEAD_BYTES), compression, pause))
 }
 

@@ -6,7 +6,6 @@ import {
   BatchError,
   COMPRESSIONS,
   encodeBatch,
-  encodeMarker,
   KafkaError,
   type KafkaHeader,
   type KafkaRecord,
@@ -136,48 +135,35 @@ export interface SentBatch {
 }
 
 /**
- * Lazily converts a frame's records from an offset into Kafka batches, so that the caller can yield between them. A run
- * of stream control records becomes one Kafka transaction marker, which consumers skip. So does a gap at the end of the
- * frame.
+ * Lazily converts a frame's records from an offset into Kafka batches, so that the caller can yield between them. The
+ * control records of streams are left out, so that they show as gaps in the offsets, like compacted records.
  *
  * @throws MillraceError CORRUPT_BATCH
  */
 export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch, void> {
   const stored = new FrameRecords(frame)
-  let first = stored.indexFrom(from)
+  let baseOffset = 0
+  let nextOffset = 0
   let records: KafkaRecord[] = []
   let bytes = 0
-  for (let i = first; i < stored.count; i++) {
+  for (let i = stored.indexFrom(from); i < stored.count; i++) {
     const { set } = stored
+    if (set.isControl(i)) continue
     const offset = stored.offset(i)
-    const isLastOfKind = i + 1 === set.count || set.isControl(i + 1) !== set.isControl(i)
-    if (set.isControl(i)) {
-      bytes += RECORD_COST_BYTES
-      if (!isLastOfKind) continue
-      yield { bytes: encodeMarker(offset, set.createTime(i)), nextOffset: offset + 1, costBytes: bytes }
-      first = i + 1
-      bytes = 0
-      continue
-    }
+    if (records.length === 0) baseOffset = offset
+    nextOffset = offset + 1
     const key = set.key(i)
     const value = set.value(i)
     const headers = set.headers(i).map(sentHeader)
-    records.push({ offsetDelta: offset - stored.offset(first), timestamp: set.createTime(i), key, value, headers })
+    records.push({ offsetDelta: offset - baseOffset, timestamp: set.createTime(i), key, value, headers })
     bytes += RECORD_COST_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
     for (const header of headers) bytes += HEADER_COST_BYTES + (header.value?.length ?? 0)
-    if (bytes < PIECE_BYTES && !isLastOfKind) continue
-    yield {
-      bytes: encodeBatch(stored.offset(first), records),
-      nextOffset: offset + 1,
-      costBytes: bytes,
-    }
-    first = i + 1
+    if (bytes < PIECE_BYTES) continue
+    yield { bytes: encodeBatch(baseOffset, records), nextOffset, costBytes: bytes }
     records = []
     bytes = 0
   }
-  const { end } = stored
-  if (stored.indexOf(end - 1) < 0)
-    yield { bytes: encodeMarker(end - 1, frame.header.timestamp), nextOffset: end, costBytes: RECORD_COST_BYTES }
+  if (records.length > 0) yield { bytes: encodeBatch(baseOffset, records), nextOffset, costBytes: bytes }
 }
 
 function sentHeader({ name, value, isNull }: RecordHeader): KafkaHeader {

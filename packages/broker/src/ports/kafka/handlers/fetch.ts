@@ -11,14 +11,12 @@ import { KafkaRefusal } from '../kafka-error.ts'
 import { AnswerBatches } from '../records/answer-batches.ts'
 import { ITEM_COST_BYTES, WorkMeter } from '../work-meter.ts'
 import { NamedTopics } from './named-topics.ts'
-import { PartitionFetch, type Wanted } from './partition-fetch.ts'
+import { PartitionFetch, READ_BYTES_MIN, type Wanted } from './partition-fetch.ts'
 
 type Request = MessageOf<typeof APIS.fetch.request>
 
 /** Maximum record bytes per Fetch response; the client fetches again for more. */
 const ANSWER_BYTES_MAX = 4_194_304
-/** Minimum memory reserved for a read, which loads a whole frame however little is requested. */
-const READ_BYTES_MIN = 1_048_576
 /** Fetch version from which topics are identified by id instead of name. */
 const IDS_VERSION = 13
 /** How often a waiting Fetch checks that this node still leads and that the token is still valid. */
@@ -137,7 +135,7 @@ class Reads {
     for (const read of this.#open.values()) {
       // Skip records that arrived after memory was reserved: the Fetch reserves more before it reads again.
       if (wantedBytes === 0 && read.wantedBytes > 0) continue
-      this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
+      this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches, signal)
       const pause = this.#work.spend(ITEM_COST_BYTES / 8)
       if (pause !== undefined) await pause
     }
@@ -160,7 +158,11 @@ class Reads {
         for (const read of reads) read.fail(error)
       }
       if (this.#call.budget !== undefined) for (const read of reads) read.count(this.#call.node.context.counters)
-      responses.push({ topic: asked.topic, topicId: asked.topicId, partitions: reads.map(read => read.answer()) })
+      responses.push({
+        topic: asked.topic,
+        topicId: asked.topicId,
+        partitions: reads.map(read => read.answer(this.#call.version)),
+      })
       await this.#work.spend(ITEM_COST_BYTES * (1 + reads.length / 8))
     }
     return responses

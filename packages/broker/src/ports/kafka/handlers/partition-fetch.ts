@@ -1,5 +1,8 @@
-/** The read of one partition within a Fetch request. */
-import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
+/**
+ * The read of one partition within a Fetch request. Gaps and the control records of streams are skipped here, since some
+ * clients only move on by the offsets of records.
+ */
+import { type APIS, type DraftOf, encodeEmptyBatch, encodeMarker, KafkaError, type MessageOf } from '@millrace/kafka'
 import type { Partition } from '@millrace/topics'
 import type { BrokerCounters } from '../../../base/support/counters.ts'
 import { servesReads } from '../../../core/cluster/serves-reads.ts'
@@ -13,13 +16,29 @@ type TopicAnswer = NonNullable<DraftOf<typeof APIS.fetch.answer>['responses']>[n
 type PartitionAnswer = NonNullable<TopicAnswer['partitions']>[number]
 export type Wanted = Request['topics'][number]['partitions'][number]
 
+/** Memory that a Fetch reserves at least for a read, which loads a whole frame however little is requested. */
+export const READ_BYTES_MIN = 1_048_576
+/**
+ * Fetch version from which clients skip control batches. kafka-python 2.0 (version 4) and segmentio/kafka-go (up to 10)
+ * pass them on as records.
+ */
+const MARKER_VERSION = 11
 const NO_RECORDS = new Uint8Array(0)
+
+/**
+ * The last range of each partition in which a Fetch found no record. Clients below `MARKER_VERSION` ask for it again
+ * with every Fetch, until a record follows.
+ */
+const skippedRanges = new WeakMap<Partition, { readonly from: number; readonly end: number }>()
 
 export class PartitionFetch {
   readonly #wanted: Wanted
   #partition: Partition | undefined
   #parts: Uint8Array[] = []
+  /** The next offset to read. */
   #offset: number
+  /** The offset after the last record of the response. Only gaps lie between this and `#offset`. */
+  #sentOffset: number
   #error: KafkaError = KafkaError.NONE
   bytes = 0
   /** Whether more records exist than fit in the response, so that waiting is pointless. */
@@ -30,6 +49,7 @@ export class PartitionFetch {
     this.#wanted = wanted
     this.#partition = partition
     this.#offset = wanted.fetchOffset
+    this.#sentOffset = wanted.fetchOffset
   }
 
   /** Fails the partition's read, discarding the records read so far. */
@@ -49,7 +69,7 @@ export class PartitionFetch {
   /** Adds the fetched records and bytes to the node's counters. */
   count(counters: Pick<BrokerCounters, 'recordsRead' | 'bytesRead'>): void {
     if (this.isOver) return
-    counters.recordsRead += this.#offset - this.#wanted.fetchOffset
+    counters.recordsRead += this.#sentOffset - this.#wanted.fetchOffset
     counters.bytesRead += this.bytes
   }
 
@@ -74,7 +94,7 @@ export class PartitionFetch {
    * never get it
    * @returns the number of bytes added
    */
-  async more(bytesMax: number, isFirst: boolean, batches: AnswerBatches): Promise<number> {
+  async more(bytesMax: number, isFirst: boolean, batches: AnswerBatches, signal: AbortSignal): Promise<number> {
     const partition = this.#partition
     if (partition === undefined || this.isOver) return 0
     const before = this.bytes
@@ -88,12 +108,38 @@ export class PartitionFetch {
       const budget = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
       this.isFull = (budget <= 0 && !isFirst) || batches.isFull
       if (this.isFull) return 0
-      const { frames } = await partition.read(this.#offset, Math.max(1, budget))
-      this.isFull = !(await batches.offer(frames, this.#offset, batch => this.#add(batch, before + budget, isFirst)))
+      await this.#readToRecords(partition, budget, isFirst, batches, signal)
     } catch (error) {
       this.#error = fetchError(error)
     }
+    if (this.#offset > this.#wanted.fetchOffset) partition.groups.kafkaFetches.note(this.#offset)
     return this.bytes - before
+  }
+
+  /**
+   * Reads until it has found records or reached the present end. It ignores the Fetch's wait time: a client that stays at
+   * its offset would otherwise never get past a long gap.
+   */
+  async #readToRecords(
+    partition: Partition,
+    budget: number,
+    isFirst: boolean,
+    batches: AnswerBatches,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const before = this.bytes
+    const end = partition.highWatermark
+    const take = (batch: SentBatch): boolean => this.#add(batch, before + budget, isFirst)
+    const known = skippedRanges.get(partition)
+    if (known !== undefined && known.from <= this.#offset) this.#offset = Math.max(this.#offset, known.end)
+    for (let bytes = Math.max(1, budget); this.#offset < end && !signal.aborted; bytes = READ_BYTES_MIN) {
+      const { frames, nextOffset } = await partition.read(this.#offset, bytes)
+      this.isFull = !(await batches.offer(frames, this.#offset, take))
+      if (this.isFull) return
+      this.#offset = nextOffset
+      if (this.bytes > before) return
+      noteSkipped(partition, this.#sentOffset, nextOffset)
+    }
   }
 
   /** @returns false if adding the batch would exceed `bytesMax` */
@@ -102,11 +148,12 @@ export class PartitionFetch {
     this.#parts.push(bytes)
     this.bytes += bytes.length
     this.#offset = nextOffset
-    this.#partition?.groups.kafkaFetches.note(nextOffset)
+    this.#sentOffset = nextOffset
     return true
   }
 
-  answer(): PartitionAnswer {
+  /** @param version of the Fetch request */
+  answer(version: number): PartitionAnswer {
     const partition = this.#partition
     const isMoved = this.#error === KafkaError.NONE && !this.#isServed
     const highWatermark = partition?.highWatermark ?? -1
@@ -117,9 +164,31 @@ export class PartitionFetch {
       lastStableOffset: highWatermark,
       logStartOffset: partition?.logStartOffset ?? -1,
       abortedTransactions: [],
-      records: this.#parts.length > 1 ? Buffer.concat(this.#parts) : (this.#parts[0] ?? NO_RECORDS),
+      records: this.#records(version),
     }
   }
+
+  #records(version: number): Uint8Array {
+    const parts = [...this.#parts, ...this.#lastGap(version)]
+    return parts.length > 1 ? Buffer.concat(parts) : (parts[0] ?? NO_RECORDS)
+  }
+
+  /** The batch, if any, that moves the consumer over the gap at the end of what was read. */
+  #lastGap(version: number): readonly Uint8Array[] {
+    if (this.#offset === this.#sentOffset || this.isOver) return []
+    if (this.#parts.length > 0) return [encodeEmptyBatch(this.#sentOffset, this.#offset)]
+    // An empty batch must not come alone: kafka-python 2.0.2 fails on the first such answer, and librdkafka on the
+    // eleventh. A client that gets nothing stays at its offset, and gets the next record from there.
+    return version >= MARKER_VERSION ? [encodeMarker(this.#offset - 1, Date.now())] : []
+  }
+}
+
+/** Keeps the range that is nearest to the end of the partition, where consumers wait. */
+function noteSkipped(partition: Partition, from: number, end: number): void {
+  const known = skippedRanges.get(partition)
+  if (known === undefined || from > known.end) skippedRanges.set(partition, { from, end })
+  else if (end >= known.from)
+    skippedRanges.set(partition, { from: Math.min(from, known.from), end: Math.max(end, known.end) })
 }
 
 /** Fetch error codes that are passed through. The Java consumer treats unexpected codes as fatal. */
