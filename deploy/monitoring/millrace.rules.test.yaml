@@ -448,3 +448,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="MillraceCompactionFailing",instance="a"}', value: 1 }
           - { labels: '{alertname="MillraceErasureOverdue",instance="a"}', value: 1 }
+  - interval: 1m
+    name: an unread erasure alerts after a day, or after half of a shorter wait
+    input_series:
+      - { series: 'millrace_unread_erasure_age_seconds{job="millrace",instance="a",topic="t",group="old"}', values: '86000+60x20' }
+      - { series: 'millrace_unread_erasure_age_seconds{job="millrace",instance="a",topic="t",group="short"}', values: '1200+60x20' }
+      - { series: 'millrace_unread_erasure_left_seconds{job="millrace",instance="a",topic="t",group="short"}', values: '2400-60x20' }
+      - { series: 'millrace_unread_erasure_age_seconds{job="millrace",instance="a",topic="t",group="new"}', values: '0+60x20' }
+      - { series: 'millrace_unread_erasure_left_seconds{job="millrace",instance="a",topic="t",group="new"}', values: '600000-60x20' }
+    alert_rule_test:
+      - { alertname: MillraceErasureUnread, eval_time: 5m, exp_alerts: [] }
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="MillraceErasureUnread",group="old"}', value: 1 }
+          - { labels: '{alertname="MillraceErasureUnread",group="short"}', value: 1 }

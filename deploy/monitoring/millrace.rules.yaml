@@ -101,6 +101,17 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $value }} replicas on {{ $labels.instance }} have missed eraseWithinMs: millrace erase --status says why'
+      # Fires after a day, or when half of the tombstone's wait is over.
+      - alert: MillraceErasureUnread
+        expr: |
+          max without (instance, pod, node, zone) (
+            millrace_unread_erasure_age_seconds > 86400
+            or millrace_unread_erasure_age_seconds > millrace_unread_erasure_left_seconds
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has not handled an erasure for {{ $value | humanizeDuration }}'
+          description: Resume the group, retry its parked records, or delete it. Once the tombstone is gone, the group keeps its copy of the erased data.
       - alert: MillraceDiskFailing
         expr: increase(millrace_repaired_entries_total[1d]) > 0
         labels: { severity: ticket }

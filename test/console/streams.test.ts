@@ -107,6 +107,7 @@ describe.runIf(hasChromium)('streams in the console (needs Chromium)', () => {
     await client.topics.create('people', { keys: true })
     const people = client.topic('people', { value: text })
     await people.append({ key: 'ann', value: 'secret' })
+    await client.groups.ensure('people', 'crm', { start: 'earliest' })
     await using seen = await visit(browser, cluster, VIEWS.light)
     const { page } = seen
     await seen.open('#/topics/people?key=ann')
@@ -116,8 +117,10 @@ describe.runIf(hasChromium)('streams in the console (needs Chromium)', () => {
     await page.getByRole('button', { name: 'Erase the key' }).click()
     await page.getByRole('dialog').waitFor({ state: 'detached' })
     expect((await people.latest('ann'))?.isTombstone).toBe(true)
+    await page.getByText('tombstone of an erasure yet: crm').waitFor()
     await seen.open('#/topics/people/partitions')
     await page.getByText('folded below offset 2').waitFor()
+    await page.getByText('tombstone of an erasure yet: crm').waitFor()
     expect(seen.complaints).toEqual([])
   })
 

@@ -21,13 +21,19 @@ export interface ErasureStatus {
    * topic is hidden from the caller, or a node did not respond.
    */
   readonly copies: readonly string[]
+  /**
+   * The consumer groups that have yet to handle the tombstone, so that they may still have their own copies. `state`
+   * does not wait for them.
+   */
+  readonly groupsBehind: readonly string[]
 }
 
-export function erasureStatus({ eraseTime, pending, copies }: DescribeErasureResponse): ErasureStatus {
+export function erasureStatus({ eraseTime, pending, copies, groupsBehind }: DescribeErasureResponse): ErasureStatus {
   return {
     state: pending.length > 0 ? 'pending' : eraseTime === undefined ? 'none' : 'done',
     ...(eraseTime !== undefined && { erasedAt: Number(eraseTime) }),
     pending: pending.map(({ partition, node, reason }) => ({ partition, node, reason })),
     copies,
+    groupsBehind,
   }
 }

@@ -207,6 +207,13 @@ export const COMPACTION: readonly Mutant[] = [
     'continue',
   ),
   inErasure(
+    'group-misses-erasure',
+    'an erasing tombstone is removed before a consumer group has handled it',
+    `${FOLDER}/fold-decision.ts`,
+    'Math.min(below, offset), agedBelow)',
+    'below, agedBelow)',
+  ),
+  inErasure(
     'erased-stream-is-served',
     'the leader keeps an erased stream in its cache',
     'topics/features/streams/stream-leader.ts',

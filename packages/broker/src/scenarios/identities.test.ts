@@ -246,6 +246,17 @@ test.each([
   expect(hasRecord).toBe(true)
 })
 
+test('a topic names only those groups behind an erasure that the caller may see', async () => {
+  await http('/v1/topics', admin, { method: 'POST', body: '{"name":"people","partitions":1,"keys":true}' })
+  for (const name of ['crm', 'mail'])
+    await http('/v1/topics/people/groups', admin, { method: 'POST', body: JSON.stringify({ name }) })
+  await http('/v1/topics/people/erase?key=ann', admin, { method: 'POST' })
+  const token = await identity('crm', [[Permission.CONSUME, 'people/crm']])
+  expect(await (await http('/v1/topics/people', admin)).json()).toMatchObject({ groupsBehind: ['crm', 'mail'] })
+  expect(await (await http('/v1/topics/people', token)).json()).toMatchObject({ groupsBehind: ['crm'] })
+  await http('/v1/topics/people', admin, { method: 'DELETE' })
+})
+
 test('the log has administrative calls and refusals, and never a token or a record', async () => {
   await http('/v1/topics', admin, { method: 'POST', body: '{"name":"audited","partitions":1,"keys":true}' })
   await http('/v1/topics/audited/erase?key=secret-payload', admin, { method: 'POST' })

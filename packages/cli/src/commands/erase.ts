@@ -179,7 +179,7 @@ async function untilPurged(
 
 /** @param found undefined if nothing was erased now, or the nodes did not say */
 function statusLines(key: string, status: ErasureStatus, found: boolean | undefined): readonly string[] {
-  const { state, erasedAt, copies } = status
+  const { state, erasedAt, copies, groupsBehind } = status
   const erased =
     erasedAt === undefined ? 'has no erasure on record' : `was erased at ${new Date(erasedAt).toISOString()}`
   const bytes = {
@@ -193,6 +193,7 @@ function statusLines(key: string, status: ErasureStatus, found: boolean | undefi
   return [
     `the key ${JSON.stringify(key)} ${found === false ? missing + purging : erased + bytes[state]}`,
     ...pendingLines(status).map(line => `  ${line}`),
+    ...groupsBehind.map(group => `the group ${group} has not handled the tombstone yet`),
     ...copies.map(topic =>
       topic === ''
         ? 'the log of a hidden or unreachable topic may hold copies'

@@ -7,6 +7,7 @@ import { link } from '../base/link.ts'
 import type { Place } from '../base/place.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { EraseButton } from './erase-button.tsx'
+import { GroupsBehind } from './groups-behind.tsx'
 import { type FoundRecord, nameOf, valueText } from './record-text.ts'
 
 const SHOWN_BYTES = 80
@@ -25,14 +26,28 @@ export function NewestValue({ topic, recordKey, place, missing }: NewestValuePro
   if (data === undefined) return null
   const record = nameOf(data.partition, data.record!.offset)
   return (
-    <div class="head">
-      <span>
-        <a href={link(place.path, { ...Object.fromEntries(place.query), record })}>Newest value</a>:{' '}
-        <code>{valueText(data)}</code>
-      </span>
-      <EraseButton topic={topic} recordKey={recordKey} missing={missing} />
-    </div>
+    <>
+      <div class="head">
+        <span>
+          <a href={link(place.path, { ...Object.fromEntries(place.query), record })}>Newest value</a>:{' '}
+          <code>{valueText(data)}</code>
+        </span>
+        <EraseButton topic={topic} recordKey={recordKey} missing={missing} />
+      </div>
+      {missing === undefined && data.record!.value === undefined && <Erasure topic={topic} recordKey={recordKey} />}
+    </>
   )
+}
+
+function Erasure({ topic, recordKey }: Pick<NewestValueProps, 'topic' | 'recordKey'>): VNode {
+  const request = { topic, key: base64OfText(recordKey) }
+  const { data, error } = usePoll(
+    signal => call('LogService', 'describeErasure', request, signal),
+    `${topic} ${recordKey}`,
+  )
+  // A cluster from before erasing has no erasures.
+  if (error === undefined || error.code === 'UNSUPPORTED') return <GroupsBehind groups={data?.groupsBehind} />
+  return <p class="head warn">The state of its erasure is not known: {error.message}</p>
 }
 
 async function findNewest(topic: string, key: string, signal: AbortSignal): Promise<FoundRecord | undefined> {

@@ -1,4 +1,5 @@
 /** The Partitions tab: leaders, replicas and offsets. */
+
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
@@ -9,6 +10,7 @@ import { FormDialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
 import { type Missing, missingIn, useCaller } from '../parts/session.tsx'
 import { Field, Freshness } from '../parts/sheet.tsx'
+import { GroupsBehind } from '../records/groups-behind.tsx'
 
 const COLUMNS = [
   { title: 'Partition' },
@@ -35,22 +37,25 @@ interface Partition {
   }
 }
 
+interface DescribedTopic {
+  readonly partitions: readonly Partition[]
+  readonly groupsBehind?: readonly string[]
+}
+
 interface PartitionsViewProps {
   readonly topic: string
   readonly missing: Missing
 }
 
 export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
-  const polled = usePoll(
-    signal => route<{ readonly partitions: readonly Partition[] }>('GET', `topics/${pathOf(topic)}`, undefined, signal),
-    topic,
-  )
+  const polled = usePoll(signal => route<DescribedTopic>('GET', `topics/${pathOf(topic)}`, undefined, signal), topic)
   const [trimmed, setTrimmed] = useState<Partition>()
   const needs = missing('manage')
   const silent = useUnreachableNodes()
   return (
     <section class="sheet" aria-label="Partitions">
       <Freshness {...polled} />
+      <GroupsBehind groups={polled.data?.groupsBehind} />
       {polled.data !== undefined && (
         <div class="scroll">
           <table>

@@ -3,8 +3,7 @@
 import type { GroupHandle } from '@millrace/raft-node'
 import type { MillraceError } from '@millrace/record'
 import type { AppendBatch } from '../partition/partition.ts'
-import { ErasureHost } from './erasure/erasure-host.ts'
-import type { Purger } from './erasure/purger.ts'
+import { ErasureHost, type ErasureHostOptions } from './erasure/erasure-host.ts'
 import type { Partition } from './full-partition.ts'
 import type { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import type { PartitionGroups } from './groups/leader/partition-groups.ts'
@@ -15,11 +14,10 @@ import type { ResultsHost } from './results/leader/results-host.ts'
 import type { ScheduleHost } from './schedules/leader/schedule-host.ts'
 import type { Schedules } from './schedules/leader/schedules.ts'
 
-export interface HostedReplicaOptions extends PartitionReplicaOptions {
+export interface HostedReplicaOptions extends PartitionReplicaOptions, ErasureHostOptions {
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
   readonly results: Results
-  readonly purger: Purger
 }
 
 export class HostedReplica extends PartitionReplica implements Partition {
@@ -39,7 +37,7 @@ export class HostedReplica extends PartitionReplica implements Partition {
     this.groups = options.consumers.open(this)
     this.schedules = options.schedules.open(this, this.groups)
     this.results = options.results.open(this, this.groups)
-    this.erasures = new ErasureHost(this, options.purger)
+    this.erasures = new ErasureHost(this, options)
   }
 
   protected override catalogueRefusal(batch: AppendBatch): MillraceError | undefined {

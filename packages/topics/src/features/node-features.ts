@@ -201,6 +201,10 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       schedules,
       results,
       purger: this.purger,
+      consumedTopic: () => {
+        const info = this.#topicOf(replica)
+        return info && { config: info.config, groups: this.#options.machine.state.consumers.ofTopic(info.id) }
+      },
     })
     this.#indexKeys(replica)
     this.compaction.open(replica)

@@ -167,7 +167,7 @@ export function onAllNodes<M extends DescMethodUnary>(
     const asked = others(context, own, request).map(node => call.pass(node, request, { timeoutMs: OTHERS_MS }))
     const answers = await Promise.allSettled(asked)
     const known = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
-    return join(context, request, [own, ...known])
+    return join(context, request, [own, ...known], call)
   })
 }
 

@@ -14,7 +14,7 @@ import {
 import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { ScatterGatherMethod } from '../cluster/node-call.ts'
+import type { HandledCall, ScatterGatherMethod } from '../cluster/node-call.ts'
 import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
 
@@ -25,13 +25,27 @@ const CATCH_UP_MS = 1_000
 
 /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
 export const describeTopic: ScatterGatherMethod<Calls['describeTopic']> = {
-  handle: async (context, { name, mayLag }) => {
+  handle: async (context, { name, mayLag }, call) => {
     const mayBeBehind = !mayLag && !(await within(CATCH_UP_MS, context.topics.waitCatalogue()))
     const topic = topicMessage(context.topics, await findTopic(context, name))
-    return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current, mayBeBehind })
+    const { topics } = context
+    const unread = topic.partitions.flatMap(
+      ({ partition }) => topics.partition(name, partition)?.erasures.unread(topics.timeMs()) ?? [],
+    )
+    const groupsBehind = knownGroups(
+      call,
+      name,
+      unread.map(({ group }) => group),
+    )
+    return create(DescribeTopicResponseSchema, { topic, featureLevel: topics.level.current, mayBeBehind, groupsBehind })
   },
   others: (context, { topic }) => nodesWithRemotePartitions(context, [topic!]),
-  join: (context, _, [own, ...others]) => {
+  join: (context, { name }, [own, ...others], call) => {
+    own.groupsBehind = knownGroups(
+      call,
+      name,
+      [own, ...others].flatMap(({ groupsBehind }) => groupsBehind),
+    )
     addPartitions(
       context,
       [own.topic!],
@@ -68,6 +82,11 @@ export const listTopics: ScatterGatherMethod<Calls['listTopics']> = {
     )
     return own
   },
+}
+
+/** The distinct consumer groups among `groups` that the caller may see. */
+function knownGroups({ access }: HandledCall, topic: string, groups: readonly string[]): string[] {
+  return [...new Set(groups)].filter(group => access?.may(Permission.KNOW_TOPIC, topic, group) ?? true).sort()
 }
 
 /** Selects connected nodes that together cover all partitions without a local replica. */

@@ -128,5 +128,6 @@ export interface ScatterGatherMethod<M extends DescMethodUnary> {
     context: BrokerContext,
     request: RequestOf<M>,
     answers: readonly [own: AnswerOf<M>, ...others: AnswerOf<M>[]],
+    call: HandledCall,
   ) => MessageInitShape<M['output']>
 }

@@ -63,6 +63,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
     copies: [
       ...new Set(senders.map(({ topic }) => (access?.may(Permission.KNOW_TOPIC, topic) === false ? '' : topic))),
     ].sort(),
+    groupsBehind: [...new Set(all.flatMap(({ groupsBehind }) => groupsBehind))].sort(),
   }
 }
 
@@ -109,6 +110,7 @@ async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurg
   return create(ReplicaPurgeSchema, {
     partition,
     eraseTime: erasures.state.find(key)?.time,
+    groupsBehind: [...erasures.groupsBehind(key)],
     ...(pending && { pendingSince: BigInt(pending.sinceMs), reason: pending.reason }),
   })
 }

@@ -20,6 +20,7 @@ export class CompactionChecks {
   /** For each key, the offset below which a resolved call has erased its records. */
   readonly #confirmedBelow = new Map<string | undefined, number>()
   #tombstonesBelow = 0
+  #erasuresBelow = 0
 
   constructor(cluster: SimCluster, partition: SimPartition) {
     this.#cluster = cluster
@@ -182,6 +183,17 @@ export class CompactionChecks {
     )
   }
 
+  #checkRemovedErasures(): void {
+    const { records, state } = this.#partition
+    const { consumers, fold } = state
+    for (const record of records.slice(this.#erasuresBelow, fold.erasuresBelow)) {
+      if (!record.isErasure || this.#isErased(record, Number.POSITIVE_INFINITY)) continue
+      const isHandled = consumers.ids().every(id => consumers.get(id)!.isSettled(record.offset))
+      invariant(isHandled, 'an erasing tombstone waits for the groups', () => `${record.key} at ${record.offset}`)
+    }
+    this.#erasuresBelow = fold.erasuresBelow
+  }
+
   #watch(): void {
     const { world, settings } = this.#cluster
     const { replicas, state } = this.#partition
@@ -205,6 +217,7 @@ export class CompactionChecks {
         () => `node ${node}`,
       )
     }
+    this.#checkRemovedErasures()
     const { tombstonesBelow } = state.fold
     if (tombstonesBelow === this.#tombstonesBelow) return
     this.#tombstonesBelow = tombstonesBelow

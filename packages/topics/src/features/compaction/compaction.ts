@@ -201,6 +201,7 @@ export class Compaction {
       logStartOffset,
       highWatermark,
       erasures,
+      unreadTombstones: (nowMs: number) => replica.erasures.unread(nowMs),
       isFirstFileDamaged,
     }
     if (isPurgeDue(partition, config, time.wallMs()))

@@ -17,6 +17,7 @@ const segments = [10, 20, 30, 40].map(nextOffset => ({
 const partition = {
   rule: { ...NO_FOLD, end: 2, latestBelow: 2 },
   erasures: { size: 0, purge: create(PurgeRowSchema) },
+  unreadTombstones: () => [],
   isFirstFileDamaged: false,
   manifest,
   segments,
@@ -64,4 +65,15 @@ test('no tombstone ages during an unfinished purge', () => {
   const erasures = { ...partition.erasures, size: 1, purge: create(PurgeRowSchema, { offset: 40n }) }
   expect(nextFold({ ...partition, rule, erasures }, {}, 5_000)).toBeUndefined()
   expect(nextFold({ ...partition, rule, erasures }, { keep: 'latest' }, 5_000)).toEqual({ ...rule, latestBelow: 30 })
+})
+
+test('aged erasures are removed only below the first tombstone that a group has not handled', () => {
+  const rule = { ...partition.rule, erasuresAging: { below: 2, sinceMs: 0 } }
+  const next = (...offsets: number[]) =>
+    nextFold(
+      { ...partition, rule, unreadTombstones: () => offsets.map(offset => ({ offset })) },
+      { tombstoneRetentionMs: 1 },
+      5_000,
+    )
+  expect([next(), next(7), next(7, 1), next(0)].map(fold => fold?.erasuresBelow)).toEqual([2, 2, 1, undefined])
 })

@@ -2,13 +2,15 @@
  * Decides the next fold of a partition, on its leader. Pure.
  *
  * A tombstone begins to age only after the fold that has removed the older records of its key. Otherwise a reader could get an old
- * value just before one fold removes both.
+ * value just before one fold removes both. An erasing tombstone also waits for the consumer groups. Only the leader consults
+ * them, and replicas get the result in the rule.
  */
 
 import type { SegmentExtent } from '@millrace/log-store'
 import { TOPIC_FIELDS } from '@millrace/record'
 import type { TopicConfig } from '../../base/topic-config.ts'
 import type { ErasureState } from '../erasure/erasure-state.ts'
+import type { UnreadTombstone } from '../erasure/unread-tombstones.ts'
 import { keptBytes, type Manifest, satisfies } from './files/manifest.ts'
 import type { Aging, FoldRule } from './fold-state.ts'
 
@@ -20,6 +22,7 @@ export interface FoldedPartition {
   readonly logStartOffset: number
   readonly highWatermark: number
   readonly erasures: Pick<ErasureState, 'size' | 'purge'>
+  readonly unreadTombstones: (nowMs: number) => readonly Pick<UnreadTombstone, 'offset'>[]
   readonly isFirstFileDamaged: boolean
 }
 
@@ -91,7 +94,7 @@ function dueEnd(partition: FoldedPartition, beforeMs: number): number | undefine
 }
 
 function withAgedTombstones(
-  { rule, manifest, erasures }: FoldedPartition,
+  { rule, manifest, erasures, unreadTombstones }: FoldedPartition,
   { keep, tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback }: Settings,
   nowMs: number,
 ): FoldRule {
@@ -104,7 +107,9 @@ function withAgedTombstones(
     return [removedBelow, foldedBelow > removedBelow ? { below: foldedBelow, sinceMs: nowMs } : aging]
   }
   const purgedEnd = erasures.size > 0 ? Number(erasures.purge.offset) : 0
-  const [erasuresBelow, erasuresAging] = advance(rule.erasuresBelow, rule.erasuresAging, purgedEnd)
+  const [agedBelow, erasuresAging] = advance(rule.erasuresBelow, rule.erasuresAging, purgedEnd)
+  const unread = agedBelow > rule.erasuresBelow ? unreadTombstones(nowMs) : []
+  const erasuresBelow = unread.reduce((below, { offset }) => Math.min(below, offset), agedBelow)
   if (keep !== 'latest') return { ...rule, erasuresBelow, erasuresAging }
   const compactedEnd = manifest.files.some(({ tombstones }) => tombstones > 0) ? rule.latestBelow : 0
   const [tombstonesBelow, aging] = advance(rule.tombstonesBelow, rule.aging, compactedEnd)

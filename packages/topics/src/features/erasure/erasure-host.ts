@@ -5,13 +5,16 @@
 
 import { FrameRecords, keyHash, MillraceError } from '@millrace/record'
 import { confirmLeader } from '../../base/leader-entries.ts'
+import type { TopicConfig } from '../../base/topic-config.ts'
 import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
+import { firstOffset } from '../groups/leader/first-offset.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 import type { CancelledPortion } from '../schedules/leader/schedule-search.ts'
 import { type ErasableKeys, flowKeys, KEY_SOURCES, nameOf, type SearchPosition } from './erasable-keys.ts'
 import type { ErasureState } from './erasure-state.ts'
 import type { PendingPurge, Purger } from './purger.ts'
+import { firstUnread, type TombstoneReader, type UnreadTombstone } from './unread-tombstones.ts'
 
 export interface Erasure {
   readonly keys: readonly Uint8Array[]
@@ -23,6 +26,14 @@ export interface Erasure {
    * records that the caller has written since.
    */
   readonly signal?: AbortSignal
+}
+
+export interface ErasureHostOptions {
+  readonly purger: Purger
+  /** The settings and the consumer groups of the partition's topic; undefined if it was deleted. */
+  readonly consumedTopic: () =>
+    | { readonly config: TopicConfig; readonly groups: readonly ConsumerGroupInfo[] }
+    | undefined
 }
 
 export interface Prepared {
@@ -37,9 +48,11 @@ const READ_BYTES = 65_536
 export class ErasureHost {
   readonly #replica: HostedReplica
   readonly #purger: Purger
+  readonly #consumedTopic: ErasureHostOptions['consumedTopic']
 
-  constructor(replica: HostedReplica, purger: Purger) {
+  constructor(replica: HostedReplica, { purger, consumedTopic }: ErasureHostOptions) {
     this.#purger = purger
+    this.#consumedTopic = consumedTopic
     this.#replica = replica
   }
 
@@ -49,6 +62,24 @@ export class ErasureHost {
 
   get pending(): PendingPurge | undefined {
     return this.#purger.pending(this.#replica)
+  }
+
+  /** For each consumer group that is behind, the first erasing tombstone that waits for it. */
+  unread(nowMs: number): readonly UnreadTombstone[] {
+    const { erasures } = this.#replica.machine
+    const topic = erasures.size === 0 ? undefined : this.#consumedTopic()
+    if (topic === undefined) return []
+    return topic.groups.flatMap(
+      group => firstUnread(erasures.tombstones, this.#readerOf(group), topic.config, nowMs) ?? [],
+    )
+  }
+
+  /** The consumer groups that have yet to handle the key's erasing tombstone in this partition. */
+  groupsBehind(key: Uint8Array): readonly string[] {
+    const tombstone = this.state.find(key)
+    if (tombstone === undefined) return []
+    const { groups = [] } = this.#consumedTopic() ?? {}
+    return groups.flatMap(group => (this.#readerOf(group).isSettled(Number(tombstone.offset)) ? [] : group.name))
   }
 
   /**
@@ -121,6 +152,15 @@ export class ErasureHost {
     const tombstones = await Promise.all(erased.map(key => replica.appendErasure(key, timeMs)))
     await this.#cancelOpen(keys, Math.max(replica.compactedBelow, ...tombstones))
     await proposeCommand(replica, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
+  }
+
+  #readerOf(group: ConsumerGroupInfo): TombstoneReader {
+    const { name, id } = group
+    const { machine } = this.#replica
+    const state = machine.consumers.get(id)
+    // A group without state has never started here, and will begin at its first offset.
+    const firstUnsettled = state?.firstUnsettled ?? Math.max(firstOffset(group, this.#replica), machine.logStartOffset)
+    return { name, firstUnsettled, isSettled: offset => state?.isSettled(offset) ?? offset < firstUnsettled }
   }
 
   /** Looks the keys up in turn, since each look-up may hold a whole batch in memory. */

@@ -36,6 +36,7 @@ export class ErasureState implements StatePart {
   readonly #keys: RowTable<ErasureRow>
   /** A single-row table with the partition's latest purge. */
   readonly #purge: RowTable<PurgeRow>
+  #sorted: readonly ErasureRow[] | undefined
 
   /** @param entries from a checkpoint */
   constructor(entries: readonly StateEntry[]) {
@@ -52,6 +53,12 @@ export class ErasureState implements StatePart {
 
   get purge(): PurgeRow {
     return this.#purge.get('') ?? NO_PURGE
+  }
+
+  /** The newest erasing tombstone of each key, in the order of their offsets. */
+  get tombstones(): readonly ErasureRow[] {
+    this.#sorted ??= [...this.#keys.all.values()].sort((a, b) => (a.offset < b.offset ? -1 : 1))
+    return this.#sorted
   }
 
   find(key: Uint8Array | null): ErasureRow | undefined {
@@ -73,6 +80,7 @@ export class ErasureState implements StatePart {
     const { baseOffset } = frame.header
     const time = BigInt(readMark(frame.header).number)
     this.#keys.set(hashOf(key), create(ErasureRowSchema, { offset: BigInt(baseOffset), time }))
+    this.#sorted = undefined
     this.endOffset = baseOffset
     this.request(create(PurgeRequestSchema, { time }))
   }
@@ -93,6 +101,7 @@ export class ErasureState implements StatePart {
   /** Forgets the erasures below `offset`, whose tombstones have expired. */
   forgetBelow(offset: number): void {
     for (const [key, row] of this.#keys.all) if (row.offset < offset) this.#keys.delete(key)
+    if (this.#sorted?.length !== this.size) this.#sorted = undefined
     if (this.size === 0) this.endOffset = 0
   }
 

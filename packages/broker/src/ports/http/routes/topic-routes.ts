@@ -25,8 +25,8 @@ export async function listRoute({ call, query, response }: RouteCall): Promise<v
 
 export async function describeRoute({ call, topic: name, query, response }: RouteCall): Promise<void> {
   parseQuery(query, [])
-  const { topic } = await call(describeTopic, { name })
-  sendJson(response, 200, topicJson(topic!))
+  const { topic, groupsBehind } = await call(describeTopic, { name })
+  sendJson(response, 200, { ...topicJson(topic!), ...(groupsBehind.length > 0 && { groupsBehind }) })
 }
 
 /** 201 if the topic was created, 200 if it exists and `ifNotExists` is set. */
