@@ -110,6 +110,7 @@ function callsOf(own: string): Calls {
     ['FlowService/DescribeFlow', flow],
     ['FlowService/ListFlows', { topic: own }],
     ['FlowService/ReportJobs', { topic: own, partition: 1, fromTopic: own }, forNodes],
+    ['FlowService/FindOuterFlow', { topic: own, id: 'f' }, forNodes],
     ['FlowService/CloseJobs', { topic: own, partition: 1, closed: { topic: own } }, forNodes],
     ['FlowService/EndFlow', { ...flow, cancelJobs: true }],
     ['GroupService/DeleteGroup', group],

@@ -23,6 +23,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   'result-copies': 'copies of results',
   flows: 'flows',
   'flow-ids': 'ids of flows',
+  'fan-out': 'flows that jobs start',
   mixed: 'all clients at once',
   changes: 'changes',
   elections: 'elections',

@@ -34,6 +34,7 @@ export const SMALL_SIMULATIONS = [
   'result-copies',
   'flows',
   'flow-ids',
+  'fan-out',
   'mixed',
   'compaction',
   'erasure',

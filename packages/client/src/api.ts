@@ -57,7 +57,13 @@ export type { Report } from './features/groups/member/report-queue.ts'
 export type { EraseAllInput, EraseOptions, EraseResult } from './features/keys/erasure.ts'
 export type { Table, TableChange, TableOptions } from './features/keys/table.ts'
 export type { AppendedTo } from './features/results/append-all-request.ts'
-export type { AllJobsCondition, FlowCondition, FlowInput } from './features/results/flow.ts'
+export type {
+  AllJobsCondition,
+  FlowCondition,
+  FlowInput,
+  LastRecordInput,
+  ResultJobsCondition,
+} from './features/results/flow.ts'
 export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './features/results/flows.ts'
 export type { AckOptions, OutgoingInput, OutgoingRecord } from './features/results/outgoing-record.ts'
 export type { Scheduled, ScheduleInput } from './features/schedules/schedule-input.ts'

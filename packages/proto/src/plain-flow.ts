@@ -72,6 +72,8 @@ export interface Flow {
   /** When the flow's last record was scheduled, in Unix milliseconds. */
   readonly startTime: number | undefined
   readonly endTime: number | undefined
+  /** Inner flows that wait, at most ten for each partition. Only `flows.get` lists them. Absent if there are none. */
+  readonly innerFlows?: readonly { readonly topic: string; readonly id: string }[]
 }
 
 /** The counts of a flow when it finished. Its last record has them as JSON in the header {@link FLOW_HEADER}. */
@@ -109,6 +111,7 @@ export function plainFlow(flow: WireFlow): Omit<Flow, 'state'> & { readonly stat
     })),
     startTime: Number(flow.startTime) || undefined,
     endTime: Number(flow.endTime) || undefined,
+    ...(flow.innerFlows.length > 0 && { innerFlows: flow.innerFlows.map(({ topic, id }) => ({ topic, id })) }),
   }
 }
 

@@ -4,6 +4,7 @@ import { CHANGES } from './changes.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
+import { FAN_OUT } from './fan-out.ts'
 import { FLOW_IDS } from './flow-ids.ts'
 import { FLOWS } from './flows.ts'
 import { HOST } from './host.ts'
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_ENDS,
   ...FLOWS,
   ...FLOW_IDS,
+  ...FAN_OUT,
   ...RESULT_SIZES,
   ...CHANGES,
   ...MANY_ELECTIONS,

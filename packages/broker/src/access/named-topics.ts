@@ -8,6 +8,7 @@ import {
   AppendAllRequestSchema,
   AppendRequestSchema,
   ConsumeRequestSchema,
+  type FlowCondition,
   Permission,
   SettleRecordsRequestSchema,
   StartFlowRequestSchema,
@@ -28,7 +29,7 @@ export function checkNamedTopics(access: CallRights, request: Message): void {
     checkTargets(access, request.others)
   } else if (isMessage(request, StartFlowRequestSchema)) {
     checkFlowTopics(access, request.recordSet)
-    for (const { topic } of request.after) if (topic !== '') alsoRequire(access, Permission.KNOW_TOPIC, topic)
+    checkConditions(access, request.after)
   } else if (isMessage(request, AppendRequestSchema) && request.body.case === 'recordSet') {
     checkFlowTopics(access, request.body.value)
   }
@@ -61,10 +62,15 @@ export function alsoRequire(access: CallRights, need: Permission, topic: string,
 }
 
 function checkTargets(access: CallRights, targets: readonly AddressedRecords[]): void {
-  for (const { topic, recordSet } of targets) {
+  for (const { topic, recordSet, lastRecord } of targets) {
     alsoRequire(access, Permission.APPEND, topic)
     checkFlowTopics(access, recordSet)
+    checkConditions(access, lastRecord?.after ?? [])
   }
+}
+
+function checkConditions(access: CallRights, after: readonly FlowCondition[]): void {
+  for (const { topic } of after) if (topic !== '') alsoRequire(access, Permission.KNOW_TOPIC, topic)
 }
 
 function flowTopicsOf(recordSet: Uint8Array): ReadonlySet<string> {

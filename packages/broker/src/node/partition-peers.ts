@@ -7,7 +7,7 @@ import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { askKept } from '../features/compaction/read-kept.ts'
 import { askOpenKeys } from '../features/groups/open-keys.ts'
 import { askKeys } from '../features/keys/find-keys.ts'
-import { sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
+import { askOuterFlow, sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
 import { askUnfinished } from '../features/schedules/find-unfinished.ts'
 
 /**
@@ -23,6 +23,7 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
     transfer: request => sendTransfer(context(), request),
     reportJobs: request => sendJobsReport(context(), request),
     closeJobs: request => sendCloseJobs(context(), request),
+    findOuterFlow: flow => askOuterFlow(context(), flow),
     readKept: (node, request) => askKept(context(), node, request),
   }
 }

@@ -243,6 +243,18 @@ describe('flows', () => {
     await eventually(() => valuesOf('reports')).toEqual(['imported'])
   })
 
+  test('describe names the inner flows that wait, and cancel --jobs fails after a cancel without them', async () => {
+    await createTopic(1, 'nested')
+    await append('whole', 'nested', '--id', 'outer', '--after', 'mail:jobs=1')
+    await append('part', 'nested', '--id', 'file 1', '--after', 'store:jobs=1', '--part-of', 'nested/outer')
+    expect(await describeFlow('nested', 'outer')).toMatch(/^Waiting inner flows.*\n {2}nested 'file 1'$/m)
+    expect((await run('flows', 'cancel', 'nested', 'file 1')).exitCode).toBe(0)
+    expect(await run('flows', 'cancel', 'nested', 'file 1', '--jobs')).toMatchObject({
+      exitCode: 2,
+      stderr: expect.stringContaining('was cancelled without them'),
+    })
+  })
+
   test('with --on-parked count, a parked job shows as failed and is not missing', async () => {
     const [jobs, last] = [await createTopic(), await createTopic()]
     await run('groups', 'create', jobs, 'g', '--attempts', '1')

@@ -40,6 +40,7 @@ export function flowLines(flow: Flow, known: GroupsByTopic): readonly string[] {
     open.length === 0 ? [] : tableLines([...left('group'), ...right('partition', 'not ended', 'parked')], open),
     flow.state === 'waiting' ? after.flatMap(ruleLines) : [],
     missingLines(flow, known),
+    innerFlowLines(flow),
   ]
   return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
 }
@@ -58,6 +59,14 @@ function missingLines({ topic, id, state, after }: Flow, known: GroupsByTopic): 
       `Missing: the last record. millrace append ${topic} --id ${shellWord(id)} --after GROUP:jobs=N schedules it`,
     ]
   return state === 'waiting' ? after.flatMap(progress => missingJobs(progress, known)) : []
+}
+
+function innerFlowLines({ innerFlows = [] }: Flow): readonly string[] {
+  if (innerFlows.length === 0) return []
+  return [
+    'Waiting inner flows, at most ten for each partition. millrace flows cancel TOPIC ID ends one:',
+    ...innerFlows.map(({ topic, id }) => `  ${topic} ${shellWord(id)}`),
+  ]
 }
 
 function missingJobs(progress: FlowProgress, known: GroupsByTopic): readonly string[] {

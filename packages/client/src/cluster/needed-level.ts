@@ -13,6 +13,8 @@ export const SCHEDULE_RULES_LEVEL = 12
 export const FLOW_RULES_LEVEL = 16
 /** From this feature level on, nodes honour a schedule's partitioner and check key conditions across partitions. */
 export const KEY_PLACEMENT_LEVEL = 17
+/** Feature level required for a flow's last record among the results of a job. */
+export const FAN_OUT_LEVEL = 21
 
 /**
  * @param features plural name of the feature, for the error message

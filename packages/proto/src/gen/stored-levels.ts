@@ -17,6 +17,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     topic_id: 12,
     partition: 12,
     record_set: 12,
+    last_record: 21,
+    enclosing_flows: 21,
   },
   'millrace.v1alpha1.AdmitNodeCommand': {
     node: 1,
@@ -330,6 +332,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     rights: 16,
     key_hash: 16,
     partition: 17,
+    sender: 21,
+    outer: 21,
   },
   'millrace.v1alpha1.FlowState': {
     FLOW_STATE_UNSPECIFIED: 12,
@@ -497,6 +501,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     time: 16,
     waiting_flows: 16,
     finished_flows: 16,
+    waiting_ids: 21,
   },
   'millrace.v1alpha1.JobsRow': {
     jobs: 12,
@@ -506,6 +511,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     received: 16,
     cancelled_flows: 16,
     finished_flows: 16,
+  },
+  'millrace.v1alpha1.LastRecord': {
+    id: 21,
+    after: 21,
+    partition: 21,
   },
   'millrace.v1alpha1.LastTransfer': {
     number: 12,
@@ -582,6 +592,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     part: 12,
     job: 16,
     added: 16,
+    awaits_homes: 21,
   },
   'millrace.v1alpha1.OutcomeRange': {
     from: 16,
@@ -642,6 +653,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   },
   'millrace.v1alpha1.ReadmitAccountCommand': {
     name: 13,
+  },
+  'millrace.v1alpha1.ReceivedFlows': {
+    transfer: 21,
+    flows: 21,
   },
   'millrace.v1alpha1.RecordOutcome': {
     RECORD_OUTCOME_UNSPECIFIED: 16,
@@ -722,6 +737,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     forget_topic: 16,
     announce: 16,
     raise_sent: 16,
+    receive_flows: 21,
   },
   'millrace.v1alpha1.ResultsRow': {
     last_number: 12,

@@ -8,7 +8,7 @@ import { KeyLog } from './checks/key-log.ts'
 import { ResultLog } from './checks/result-log.ts'
 import type { FaultName } from './cluster/faults.ts'
 import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
-import { flowIdsPlan, flowsPlan, resultCopiesPlan, resultsPlan } from './result-plans.ts'
+import { fanOutPlan, flowIdsPlan, flowsPlan, resultCopiesPlan, resultsPlan } from './result-plans.ts'
 import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
 import { CompactedKeys } from './workloads/compacted-keys.ts'
@@ -38,6 +38,7 @@ export const FOCUSES = [
   'result-copies',
   'flows',
   'flow-ids',
+  'fan-out',
   'mixed',
   'compaction',
   'erasure',
@@ -376,6 +377,8 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
   flows: flowsPlan,
 
   'flow-ids': flowIdsPlan,
+
+  'fan-out': fanOutPlan,
 
   mixed(random) {
     const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])

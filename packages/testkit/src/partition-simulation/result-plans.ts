@@ -8,6 +8,7 @@ import type { FaultName } from './cluster/faults.ts'
 import type { FocusPlan } from './plan.ts'
 import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { AtomicAppends } from './workloads/atomic-appends.ts'
+import { FanOut } from './workloads/fan-out.ts'
 import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
@@ -125,6 +126,23 @@ export function flowIdsPlan(random: RandomStream): FocusPlan {
     faultsEndMs: 3 * FORGETTING_MS,
     faultPauseMs: 1_500,
     workloads: cluster => [new ReusedFlowId(cluster)],
+  }
+}
+
+export function fanOutPlan(random: RandomStream): FocusPlan {
+  return {
+    partitions: random.between(1, 3),
+    level: FEATURE_LEVEL,
+    commitMs: random.pick([10, 10, 80]),
+    lostAnswersShare: random.pick([0.02, 0.1]),
+    limits: [[RESULT_LIMITS, smallLimits(random)]],
+    faults: [...LEADER_FAULTS, 'stall', 'throttle', 'full disk'],
+    faultsEndMs: 3 * FAULTS_END_MS,
+    faultPauseMs: 1_500,
+    workloads: cluster => {
+      const results = new FanOut(cluster)
+      return [results, new Workers(cluster, { ...workersPlan(random, ['taken back', 'broken connection']), results })]
+    },
   }
 }
 

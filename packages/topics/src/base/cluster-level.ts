@@ -18,6 +18,7 @@ export interface NodeLevel {
 
 /** User-facing names of the stored fields that require a feature level. */
 const USER_NAMES: Readonly<Record<string, string>> = {
+  'AddressedRecords.last_record': 'last records among the results of a job',
   'CatalogueCommand.alter_consumer_group': 'consumer groups',
   'CatalogueCommand.alter_topic': 'changes of topics',
   'CatalogueCommand.create_consumer_group': 'consumer groups',

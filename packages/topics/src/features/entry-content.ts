@@ -38,6 +38,7 @@ const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], und
 const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, EntryContent>> = {
   decide: 'data',
   startFlow: 'data',
+  receiveFlows: 'data',
   restate: 'copies',
   delivered: 'control',
   forget: 'control',

@@ -8,6 +8,7 @@ import type {
   ReportJobsResponse,
   TransferRequest,
 } from '@millrace/proto'
+import type { FlowName } from '@millrace/record'
 import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
 import type { KeptRequest } from './compaction/replica/file-source.ts'
@@ -43,6 +44,8 @@ export interface PartitionPeers {
   reportJobs(request: ReportJobsRequest): Promise<ReportJobsResponse>
   /** Notifies a partition with jobs that their flows have ended. Served by `ResultsHost.closeJobs`. */
   closeJobs(request: CloseJobsRequest): Promise<CloseJobsResponse>
+  /** Asks a flow's home for its outer flow. Served by `FlowLeader.outerOf`. */
+  findOuterFlow(flow: FlowName): Promise<string | undefined>
   /** Reads kept files from another node. Served by `Compaction.readKept`. */
   readKept(node: number, request: KeptRequest): Promise<Uint8Array>
 }

@@ -28,6 +28,7 @@ export function noPeers(): TopicsOptions['peers'] {
     transfer: unreachable,
     reportJobs: unreachable,
     closeJobs: unreachable,
+    findOuterFlow: unreachable,
     readKept: unreachable,
   }
 }

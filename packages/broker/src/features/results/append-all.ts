@@ -76,7 +76,9 @@ function batchOf({ recordSet, expect, keyConditions }: AppendAllRequest): Append
   return checkPlainBatch({ payload: recordSet, expect, keyConditions })
 }
 
-function checkCall({ caller, number, openFrom }: AppendAllRequest): void {
+function checkCall({ caller, number, openFrom, others }: AppendAllRequest): void {
+  if (others.some(({ lastRecord }) => lastRecord !== undefined))
+    throw new MillraceError('INVALID_ARGUMENT', 'others.last_record: only the results of a job may have one')
   if (caller.length !== 16)
     throw new MillraceError('INVALID_ARGUMENT', `caller: must have 16 bytes, not ${caller.length}`)
   if (openFrom <= number && number - openFrom < LIMITS.openCallsMax && number <= Number.MAX_SAFE_INTEGER) return

@@ -2,12 +2,20 @@
  * Validates records before they enter an outbox. The target partition appends them later and must not be able to reject
  * them.
  */
-import { type AddressedRecords, PartitionCommandSchema } from '@millrace/proto'
-import { LIMITS, MillraceError } from '@millrace/record'
+import { create } from '@bufbuild/protobuf'
+import {
+  type AddressedRecords,
+  AddressedRecordsSchema,
+  type LastRecord,
+  LastRecordSchema,
+  PartitionCommandSchema,
+} from '@millrace/proto'
+import { checkRecordId, LIMITS, MillraceError } from '@millrace/record'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import { type BatchParts, checkBatch } from '../../core/append/partition-append.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { checkFlowRules, checkLastRecord } from './check-last-record.ts'
 
 /**
  * @throws MillraceError UNSUPPORTED or CHANGE_IN_PROGRESS while the feature level does not support results and flows
@@ -43,13 +51,13 @@ export class ResultsCheck {
     const size = results.reduce((sum, { recordSet }) => sum + recordSet.length, 0)
     const max = LIMITS.resultBytesMax
     if (size > max) {
-      const message = `bytes for other partitions: ${size} is above the limit of ${max} (resultBytesMax)`
+      const message = `bytes for other partitions: ${size} is above the limit of ${max} (resultBytesMax); append fewer records together, or let jobs that each append a page of them do it`
       throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit: 'resultBytesMax', size, max } })
     }
     const checked: AddressedRecords[] = []
     for (const records of results) {
-      const { $typeName, topic: name, partition } = records
-      checkPlainBatch({ payload: records.recordSet })
+      const { $typeName, topic: name, partition, lastRecord } = records
+      const batch = checkPlainBatch({ payload: records.recordSet })
       const topic = await this.#find(records)
       checkPartition(topic, partition)
       // Copy only known fields, since unknown ones would be stored, and copy the bytes, since a view would pin the
@@ -60,9 +68,31 @@ export class ResultsCheck {
         topicId: BigInt(topic.id),
         partition,
         recordSet: new Uint8Array(records.recordSet),
+        enclosingFlows: [],
+        ...(lastRecord && (await this.#checkLastRecord(topic, lastRecord, batch))),
       })
     }
     return checked
+  }
+
+  async #checkLastRecord(
+    topic: TopicInfo,
+    last: LastRecord,
+    batch: AppendBatch,
+  ): Promise<Pick<AddressedRecords, 'partition' | 'lastRecord'>> {
+    const context = this.#context
+    context.topics.level.assert(AddressedRecordsSchema.field.lastRecord)
+    checkRecordId(last.id)
+    if (last.after.some(({ awaitsAll, done }) => awaitsAll && done > 0n))
+      throw new MillraceError('INVALID_ARGUMENT', 'after.jobs: a result takes none, since its jobs count automatically')
+    // Normalise the id to its stored form: JSON can carry lone surrogates.
+    const id = last.id.toWellFormed()
+    const after = await checkLastRecord(context, { topic: topic.name, id, after: last.after }, batch)
+    await checkFlowRules(context, topic, after, last.partition)
+    return {
+      partition: context.topics.results.homeOf(topic.name, id),
+      lastRecord: create(LastRecordSchema, { id, after, partition: last.partition }),
+    }
   }
 
   #find({ topic, topicId, partition }: AddressedRecords): Promise<TopicInfo> {

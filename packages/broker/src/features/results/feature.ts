@@ -8,7 +8,7 @@ import { onPartitionLeaders } from '../../core/calls/routing.ts'
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { appendAll, withCaller } from './append-all.ts'
-import { asPage, describeFlow, endFlow, listFlows, shown, startFlow, withCancels } from './flow-calls.ts'
+import { asPage, describeFlow, endFlow, findOuterFlow, listFlows, shown, startFlow, withCancels } from './flow-calls.ts'
 import { closeJobs, describeOutbox, reportJobs, transfer } from './outbox-calls.ts'
 import { addResultMetrics } from './result-metrics.ts'
 
@@ -39,6 +39,7 @@ export const RESULTS: BrokerFeature<'results'> = {
     onThisNode(flows.endFlow, shown(withCancels(onPartitionLeaders(flows.endFlow, endFlow).run))),
     onPartitionLeaders(flows.reportJobs, reportJobs),
     onPartitionLeaders(flows.closeJobs, closeJobs),
+    onPartitionLeaders(flows.findOuterFlow, findOuterFlow),
   ],
   requestLimits: {
     lists: {
@@ -53,6 +54,10 @@ export const RESULTS: BrokerFeature<'results'> = {
       'JobsReport.sent': 10_000,
       'JobsReport.received': 10_000,
       'TransferRequest.added': LIMITS.recordsPerSetMax,
+      'TransferRequest.lastRecords': 1_000,
+      'LastRecord.after': LIMITS.flowConditionsMax,
+      'AddressedRecords.enclosingFlows': 16,
+      'JobsReport.waitingIds': 100,
       'EndFlowRequest.rights': 4_096,
       'ClosedFlows.flows': 1_000,
       'ClosedFlow.cancelGroups': 10_000,

@@ -9,17 +9,17 @@ import {
   FlowService,
   FlowState,
   Permission,
-  ScheduleSchema,
 } from '@millrace/proto'
-import { checkRecordId, MillraceError, recordSetFlows, validateGroupName } from '@millrace/record'
+import { checkRecordId, MillraceError } from '@millrace/record'
 import { compareIds, type TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { awaitFeatureLevel } from '../../core/catalogue/level-rise.ts'
-import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
+import { checkFlowRules, checkLastRecord, knownCondition } from './check-last-record.ts'
 import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
 import { forPartitions } from './outbox-calls.ts'
 
@@ -30,26 +30,9 @@ const PAGE_MAX = 1_000
 
 export const startFlow: PartitionMethod<Calls['startFlow']> = {
   split: async (context, request) => {
-    if (checkPlainBatch({ payload: request.recordSet }).count !== 1)
-      throw new MillraceError('INVALID_ARGUMENT', 'a flow has exactly one last record')
-    if (request.after.length === 0)
-      throw new MillraceError('INVALID_ARGUMENT', 'after: a flow has to wait for something')
-    const [outer] = recordSetFlows(request.recordSet) ?? []
-    if (outer?.topic === request.topic && outer.id === request.id && request.after.some(({ awaitsAll }) => awaitsAll))
-      throw new MillraceError('INVALID_ARGUMENT', `partOf: flow ${request.id} would wait for itself`)
-    for (const condition of request.after) await checkCondition(context, condition)
-    const split = await toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
-    // Check the feature level: an older leader would ignore these condition fields.
-    for (const field of ['awaitsAll', 'countsParked'] as const)
-      if (request.after.some(condition => condition[field]))
-        context.topics.level.assert(FlowConditionSchema.field[field])
-    if (request.lastPartition !== undefined) {
-      context.topics.level.assert(ScheduleSchema.field.partition)
-      checkPartition(
-        await findTopic(context, request.topic, BigInt(split.topic.id), request.lastPartition),
-        request.lastPartition,
-      )
-    }
+    const after = await checkLastRecord(context, request, checkPlainBatch({ payload: request.recordSet }))
+    const split = await toHome(context, { ...request, after }, request.topicId)
+    await checkFlowRules(context, split.topic, after, request.lastPartition)
     return split
   },
   handle: async (_context, partition, request, call) => ({
@@ -66,6 +49,16 @@ export const describeFlow: PartitionMethod<Calls['describeFlow']> = {
   handle: async (_context, partition, { id }) => {
     const flow = await partition.results.flows.describe(id)
     return flow === undefined ? {} : { flow }
+  },
+  join: ([answer]) => answer!,
+}
+
+export const findOuterFlow: PartitionMethod<Calls['findOuterFlow']> = {
+  isBackground: true,
+  split: (context, request) => toHome(context, request),
+  handle: async (_context, partition, { id }) => {
+    const outer = await partition.results.flows.outerOf(id)
+    return outer === undefined ? {} : { outer }
   },
   join: ([answer]) => answer!,
 }
@@ -97,7 +90,7 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 }
 
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
-  split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
+  split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(knownCondition) }),
   handle: async (context, partition, request, call) => {
     // Catch up with the catalogue first: the cancellation must reach all consumer groups and partitions that exist now.
     if (request.cancelJobs) await catchUp(context)
@@ -139,7 +132,11 @@ function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   // A flow's conditions name the topics and consumer groups that it waits for. After `startFlow` they are its creator's
   // choice, and all are shown. Before, they are inferred from its jobs, so hide topics that the caller may not see.
   const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
-  return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
+  return {
+    ...flow,
+    after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })),
+    innerFlows: flow.innerFlows.filter(({ topic }) => isKnown(topic)),
+  }
 }
 
 /**
@@ -171,22 +168,6 @@ async function cancelsOf(
     const topics = topic === '' ? new Set([...open.map(jobs => jobs.topic), ...consumedBy(group)]) : [topic]
     return Array.from(topics, name => create(FlowConditionSchema, { topic: name, group }))
   })
-}
-
-/** Copies a flow condition without unknown protobuf fields, which would otherwise be stored. */
-function known({ topic, group, done, awaitsAll, countsParked }: FlowCondition): FlowCondition {
-  return create(FlowConditionSchema, { topic, group, done, awaitsAll, countsParked })
-}
-
-/**
- * Requires a condition's topic to exist, or a typo would block the flow indefinitely. Its consumer group may be created
- * later.
- */
-async function checkCondition(context: BrokerContext, { topic, group, done }: FlowCondition): Promise<void> {
-  validateGroupName(group)
-  if (done > Number.MAX_SAFE_INTEGER)
-    throw new MillraceError('INVALID_ARGUMENT', `after.done: ${done} is above 2^53 - 1`)
-  if (topic !== '') await findTopic(context, topic)
 }
 
 async function toHome<R extends { readonly topic: string; readonly id: string }>(

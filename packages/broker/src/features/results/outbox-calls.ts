@@ -9,7 +9,7 @@ import {
   ResultService,
   type TransferRequest,
 } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import { type FlowName, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
@@ -33,9 +33,18 @@ export function sendCloseJobs(context: BrokerContext, request: CloseJobsRequest)
   return context.call(FlowService.method.closeJobs, request, { deadline: performance.now() + ANSWER_TIMEOUT_MS })
 }
 
+export async function askOuterFlow(context: BrokerContext, { topic, id }: FlowName): Promise<string | undefined> {
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS
+  return (await context.call(FlowService.method.findOuterFlow, { topic, id }, { deadline })).outer
+}
+
 export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
   isBackground: true,
-  split: (context, request) => toPartition(context, request, request.topicId),
+  split: async (context, request) => {
+    if (request.lastRecords.some(({ lastRecord }) => lastRecord === undefined))
+      throw new MillraceError('INVALID_ARGUMENT', 'last_records.last_record: is missing')
+    return await toPartition(context, request, request.topicId)
+  },
   handle: async (_context, partition, request, call) => ({
     last: await inTime(partition.results.receive(request), cutoffsOf(call)),
   }),

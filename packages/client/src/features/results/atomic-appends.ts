@@ -54,6 +54,11 @@ export class AtomicAppends {
   async appendAll(list: readonly OutgoingRecord[], signal: AbortSignal | undefined): Promise<AppendedTo[]> {
     const { directory, tracing } = this.#context
     const records = OutgoingRecord.unwrap('records', list, directory)
+    if (records.some(({ flow }) => flow !== undefined))
+      throw new MillraceError(
+        'INVALID_ARGUMENT',
+        'records: appendAll() takes no last record of a flow; use schedule(), or ack() in a handler',
+      )
     if (tracing === undefined || records.length === 0) return await this.#append(records, signal)
     const ended = Promise.withResolvers<AppendedTo[]>()
     ended.resolve(this.#append(traced(records, tracing, ended.promise), signal))

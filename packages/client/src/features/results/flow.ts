@@ -1,7 +1,7 @@
 /** The input types of flows, and their conversion to and from protocol messages. */
 import type { FlowCondition as WireCondition, Flow as WireFlow } from '@millrace/proto'
 import { type Flow, type OnParked, plainFlow } from '@millrace/proto/plain-flow'
-import { checkNumber, checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
+import { checkNumber, checkOptions, checkRecordId, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendInput } from '../../producer/append-input.ts'
 import { checkGroup } from '../groups/group-options.ts'
 
@@ -44,14 +44,51 @@ export interface FlowInput<T, K = string>
   readonly onParked?: OnParked | undefined
 }
 
+/** A condition of a last record in `ack({ append })`. It is met when the consumer group has finished all jobs of the flow. */
+export interface ResultJobsCondition extends ConditionBase {
+  readonly jobs?: undefined
+  readonly done?: undefined
+}
+
+/** The last record of a flow that a handler acknowledges together with the flow's jobs. Needs feature level 21. */
+export interface LastRecordInput<T, K = string> extends Omit<FlowInput<T, K>, 'after' | 'signal'> {
+  /** The record is released when all of these conditions are met. At most 16. */
+  readonly after: ResultJobsCondition | FlowCondition | readonly (ResultJobsCondition | FlowCondition)[]
+}
+
+export type WireFlowCondition = Omit<WireCondition, '$typeName' | '$unknown'>
+
+/** The members of {@link LastRecordInput}. `schedule()` also takes a `signal`. */
+export const LAST_RECORD_MEMBERS = [
+  'value',
+  'key',
+  'headers',
+  'contentType',
+  'id',
+  'after',
+  'onParked',
+  'partOf',
+] as const
+
+/** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
+export function checkFlowId(call: string, id: string | undefined): string {
+  if (id === undefined) {
+    const message = `id: ${call} with after needs one, by which the jobs name their flow in partOf`
+    throw new MillraceError('INVALID_ARGUMENT', message)
+  }
+  checkRecordId(id)
+  return id
+}
+
 export function isFlowInput<T, K>(input: Pick<FlowInput<T, K>, 'value'>): input is FlowInput<T, K> {
   return (input as Partial<FlowInput<T, K>> | null | undefined)?.after !== undefined
 }
 
-export function wireConditions({
-  after,
-  onParked,
-}: Pick<FlowInput<unknown>, 'after' | 'onParked'>): Omit<WireCondition, '$typeName' | '$unknown'>[] {
+/** @param isResult whether the last record is a result of a job, whose flow counts its jobs automatically */
+export function wireConditions(
+  { after, onParked }: Pick<FlowInput<unknown> | LastRecordInput<unknown>, 'after' | 'onParked'>,
+  isResult: boolean,
+): WireFlowCondition[] {
   const byDefault = countsParked(onParked) ?? false
   const conditions = [after].flat()
   if (conditions.length === 0 || conditions.length > LIMITS.flowConditionsMax) {
@@ -62,13 +99,19 @@ export function wireConditions({
     checkOptions('after', condition, ['topic', 'group', 'jobs', 'done', 'onParked'])
     const { topic, group, jobs, done } = condition ?? {}
     if (topic !== undefined) validateTopicName(topic)
-    const awaitsAll = jobs !== undefined
-    if (awaitsAll === (done !== undefined))
+    if (isResult && jobs !== undefined) {
+      const message = 'after.jobs: record() takes none. Leave it out: the jobs in the same ack() count automatically'
+      throw new MillraceError('INVALID_ARGUMENT', message)
+    }
+    const awaitsAll = done === undefined
+    if (!isResult && awaitsAll === (jobs === undefined))
       throw new MillraceError('INVALID_ARGUMENT', 'after: needs either jobs or done')
     return {
       topic: topic ?? '',
       group: checkGroup(group),
-      done: BigInt(checkNumber('offset', awaitsAll ? jobs : done, awaitsAll ? 'after.jobs' : 'after.done')),
+      done: BigInt(
+        checkNumber('offset', awaitsAll ? (isResult ? 0 : jobs) : done, awaitsAll ? 'after.jobs' : 'after.done'),
+      ),
       awaitsAll,
       countsParked: countsParked(condition.onParked) ?? byDefault,
     }

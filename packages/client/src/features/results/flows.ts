@@ -22,7 +22,7 @@ import { encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
 import { defaultPartitioner, releasePartition } from '../../producer/route.ts'
-import { type FlowInput, flowOf, wireConditions } from './flow.ts'
+import { checkFlowId, type FlowInput, flowOf, LAST_RECORD_MEMBERS, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
 export interface ListFlowsOptions extends CallOptions {
@@ -47,7 +47,7 @@ export interface EndedFlow extends Flow {
 }
 
 const PAGE_FLOWS = 500
-const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'after', 'onParked', 'partOf', 'signal'] as const
+const MEMBERS = [...LAST_RECORD_MEMBERS, 'signal'] as const
 
 /**
  * Inspects and ends flows. Every call is retried for up to `appendTimeoutMs`, and throws UNSUPPORTED if the cluster is
@@ -101,8 +101,9 @@ export class Flows {
    * Cancels a flow, so that its last record is never released. A flow that has already ended is unchanged.
    *
    * @returns undefined if the flow is unknown
-   * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT; APPEND_TIMEOUT with outcome `unknown` if a partition with
-   * jobs does not respond, in which case the cluster keeps cancelling them
+   * @throws MillraceError UNKNOWN_TOPIC; INVALID_ARGUMENT, also with `jobs` if the flow was cancelled without them, or
+   * has finished before them; APPEND_TIMEOUT with outcome `unknown` if a partition with jobs does not respond, in which
+   * case the cluster keeps cancelling them
    */
   async cancel(flow: FlowName, options: CancelFlowOptions = {}): Promise<EndedFlow | undefined> {
     checkOptions('flows.cancel()', options, ['jobs', 'signal'])
@@ -141,11 +142,9 @@ export async function startFlow<T, K>(
 ): Promise<Flow> {
   checkOptions('schedule() with after', input, MEMBERS, passedMembers(input))
   const { topic } = target
-  const { id, key, value, headers, contentType, partOf, signal } = input
-  if (id === undefined)
-    throw invalid('id: schedule() with after needs one, by which the jobs name their flow in partOf')
-  checkRecordId(id)
-  const after = wireConditions(input)
+  const { key, value, headers, contentType, partOf, signal } = input
+  const id = checkFlowId('schedule()', input.id)
+  const after = wireConditions(input, false)
   const record = encodeInput({ key, value, headers, contentType, partOf }, target.codecs)
   const send = (added: readonly RecordHeader[]): Promise<StartFlowResponse> => {
     const set = new RecordSetBuilder()

@@ -1,9 +1,12 @@
 /** Holds the records of `delivery.ack({ append })` until they are assigned to partitions and encoded. */
 import { MillraceError } from '@millrace/record'
+import { FAN_OUT_LEVEL } from '../../cluster/needed-level.ts'
 import { bytesOf, hasCondition, OutgoingRecord, type RoutedRecord, traced } from './outgoing-record.ts'
 import { type AddressedSet, checkLimit, setBytes, type TopicViews } from './record-placement.ts'
 import type { ResultsContext } from './results-context.ts'
 import { topicsOf } from './target-topics.ts'
+
+const USE_PAGES = 'acknowledge a few jobs instead, each of which acknowledges a page of the records'
 
 export class JobResults {
   /** Approximate memory used by the records. */
@@ -41,9 +44,15 @@ export class JobResults {
     const { targets, calls } = this.#context
     const topics = topicsOf(this.#records)
     const views = targets.known(topics)
-    if (views !== undefined) return this.#encode(views)
+    const flowTopics = topicsOf(this.#records.filter(({ flow }) => flow !== undefined))
+    if (views !== undefined && flowTopics.every(topic => views.get(topic)!.featureLevel >= FAN_OUT_LEVEL))
+      return this.#encode(views)
     const what = `results for ${topics.join(', ')}`
-    const found = calls.make({ what }, ({ signal }) => targets.find(topics, 'results of jobs', signal))
+    const found = calls.make({ what }, async ({ signal }) => {
+      // An older node would append a last record immediately.
+      for (const topic of flowTopics) await targets.atLevel(topic, FAN_OUT_LEVEL, 'last records in ack()', signal)
+      return await targets.find(topics, 'results of jobs', signal)
+    })
     return found.then(views => this.#encode(views))
   }
 
@@ -56,13 +65,19 @@ export class JobResults {
 
   #encode(views: TopicViews): readonly AddressedSet[] {
     const { placement } = this.#context
-    const records = this.#records
+    const { records = [], lastRecords = [] } = Object.groupBy(this.#records, ({ flow }) =>
+      flow ? 'lastRecords' : 'records',
+    )
     this.#records = []
     this.#views = views
     const shares = placement.place(records, views)
-    checkLimit('partitions with results', shares.length, 'resultPartitionsMax')
-    const sets = placement.encode(records, shares)
-    checkLimit('bytes of results', setBytes(sets), 'resultBytesMax')
+    const what = lastRecords.length === 0 ? 'partitions with results' : 'partitions with results, and last records'
+    checkLimit(what, shares.length + lastRecords.length, 'resultPartitionsMax', USE_PAGES)
+    const sets = [
+      ...lastRecords.map(last => placement.encodeLastRecord(last, views)),
+      ...placement.encode(records, shares),
+    ]
+    checkLimit('bytes of results', setBytes(sets), 'resultBytesMax', USE_PAGES)
     return sets
   }
 }

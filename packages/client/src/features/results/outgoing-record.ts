@@ -13,6 +13,13 @@ import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
 import type { Route } from '../../producer/route.ts'
 import { owned } from '../../producer/unrouted-records.ts'
+import {
+  checkFlowId,
+  LAST_RECORD_MEMBERS,
+  type LastRecordInput,
+  type WireFlowCondition,
+  wireConditions,
+} from './flow.ts'
 
 /** The input of `topic.record()`. `expect` is allowed only for records passed to `client.appendAll()`. */
 export type OutgoingInput<T, K = string> = Omit<AppendInput<T, K>, 'id' | 'signal'>
@@ -22,6 +29,8 @@ export interface RoutedRecord {
   readonly topic: string
   readonly record: RecordInput
   readonly route: Route
+  /** Set for the last record of a flow. */
+  readonly flow?: { readonly id: string; readonly after: WireFlowCondition[] }
 }
 
 const MEMBERS = ['value', 'key', 'headers', 'partition', 'partOf', 'contentType', 'createTime', 'expect'] as const
@@ -60,7 +69,7 @@ export class OutgoingRecord {
 export interface AckOptions {
   /**
    * The job's results, created with `topic.record()`. They are appended exactly once, if and only if this
-   * acknowledgement commits.
+   * acknowledgement commits. A record with `after` is the last record of a flow, whose jobs may be among the results.
    */
   readonly append?: readonly OutgoingRecord[] | undefined
 }
@@ -69,9 +78,13 @@ export interface AckOptions {
  * Validates and encodes the input of `topic.record()`.
  * @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE
  */
-export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingInput<T, K>): RoutedRecord {
+export function routedRecord<T, K>(
+  target: AppendTarget<T, K>,
+  input: OutgoingInput<T, K> | LastRecordInput<T, K>,
+): RoutedRecord {
   if (typeof input !== 'object' || input === null)
     throw invalid(`record() takes an object such as { key, value }, not ${String(input)}`)
+  if (isLastRecordInput(input)) return lastRecord(target, input)
   if (Reflect.get(input, 'id') !== undefined)
     throw invalid('record() takes no id: records that are appended together are stored once without one')
   refuseScheduling('record()', input, ', or append a job that calls it')
@@ -79,6 +92,19 @@ export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingIn
   const record = owned(encodeInput(input, target.codecs))
   checkRecordParts(record)
   return { topic: target.topic, record, route: routeOf(target, input, input.expect && [record]) }
+}
+
+function isLastRecordInput<T, K>(input: OutgoingInput<T, K> | LastRecordInput<T, K>): input is LastRecordInput<T, K> {
+  return Reflect.get(input, 'after') !== undefined
+}
+
+function lastRecord<T, K>(target: AppendTarget<T, K>, input: LastRecordInput<T, K>): RoutedRecord {
+  checkOptions('record() with after', input, LAST_RECORD_MEMBERS, passedMembers(input))
+  const { id, key, value, headers, contentType, partOf } = input
+  const flow = { id: checkFlowId('record()', id), after: wireConditions(input, true) }
+  const record = owned(encodeInput({ key, value, headers, contentType, partOf }, target.codecs))
+  checkRecordParts(record)
+  return { topic: target.topic, record, route: routeOf(target, {}), flow }
 }
 
 /** Approximate memory used by the records. */

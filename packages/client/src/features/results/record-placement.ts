@@ -2,7 +2,7 @@
 import { LIMITS, MillraceError, RecordSetBuilder, routingBytes } from '@millrace/record'
 import type { TopicView } from '../../cluster/cluster-directory.ts'
 import { addAll, type Compression } from '../../producer/append-batch.ts'
-import { chosenPartition } from '../../producer/route.ts'
+import { chosenPartition, releasePartition } from '../../producer/route.ts'
 import type { RoutedRecord } from './outgoing-record.ts'
 
 /** The records of an atomic append that go to one partition. */
@@ -19,6 +19,7 @@ export interface AddressedSet {
   readonly topicId: bigint
   readonly partition: number
   readonly recordSet: Uint8Array
+  readonly lastRecord?: NonNullable<RoutedRecord['flow']> & { readonly partition: number | undefined }
 }
 
 export type TopicViews = ReadonlyMap<string, TopicView>
@@ -78,6 +79,13 @@ export class RecordPlacement {
     }
   }
 
+  /** Encodes the last record of a flow. The node directs it to the flow's home. */
+  encodeLastRecord(routed: RoutedRecord, views: TopicViews): AddressedSet {
+    const view = views.get(routed.topic)!
+    const [set] = this.encode([routed], [{ view, partition: 0, indexes: [0] }])
+    return { ...set!, lastRecord: { ...routed.flow!, partition: releasePartition(routed.record, routed.route, view) } }
+  }
+
   #nextTurn({ name, partitions }: TopicView): number {
     const turn = (this.#turns.get(name) ?? Math.floor(Math.random() * partitions)) % partitions
     this.#turns.set(name, turn + 1)
@@ -86,10 +94,15 @@ export class RecordPlacement {
 }
 
 /** @throws RECORD_TOO_LARGE if `size` exceeds the limit */
-export function checkLimit(what: string, size: number, limit: 'resultPartitionsMax' | 'resultBytesMax'): void {
+export function checkLimit(
+  what: string,
+  size: number,
+  limit: 'resultPartitionsMax' | 'resultBytesMax',
+  remedy = 'append fewer records together',
+): void {
   const max = LIMITS[limit]
   if (size <= max) return
-  const message = `${what}: ${size} is above the limit of ${max} (${limit}); append fewer records together`
+  const message = `${what}: ${size} is above the limit of ${max} (${limit}); ${remedy}`
   throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit, size, max } })
 }
 

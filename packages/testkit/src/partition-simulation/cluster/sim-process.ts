@@ -199,6 +199,12 @@ export class SimProcess {
         })),
       closeJobs: request =>
         peers.callUnreliably(request.topic, request.partition, to => to.results.closeJobs(request.closed!)),
+      findOuterFlow: ({ topic, id }) =>
+        peers.callUnreliably(
+          topic,
+          this.features.results.homeOf(topic, id),
+          async to => await to.results.flows.outerOf(id),
+        ),
       readKept: (node, request) => {
         if (!this.isUp) return new Promise(() => undefined)
         world.count('reads of kept files by peers')

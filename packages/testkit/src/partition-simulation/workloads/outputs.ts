@@ -18,7 +18,7 @@ const KEYS = ['p', 'q', 'r']
 
 export function addressed({ topic, topicId, partition, batch }: Output): AddressedRecords {
   const $typeName = 'millrace.v1alpha1.AddressedRecords'
-  return { $typeName, topic, topicId: BigInt(topicId), partition, recordSet: batch.payload }
+  return { $typeName, topic, topicId: BigInt(topicId), partition, recordSet: batch.payload, enclosingFlows: [] }
 }
 
 export class Outputs {

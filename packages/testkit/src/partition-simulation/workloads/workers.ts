@@ -44,7 +44,7 @@ export interface WorkersPlan {
   /** Absent: the group has the order `key`, and no limits. */
   readonly keyLimits?: Pick<ConsumerGroupInfo, 'order' | 'keyConcurrency' | 'keyRatePerSecond'>
   /** Absent: handlers have no results. */
-  readonly results?: Acknowledgements
+  readonly results?: Pick<Acknowledgements, 'at'>
   /** Between two visits of the operator, at most. */
   readonly operatorMs?: number
   /** Whether, while there are faults, a parked record is released only when another partition hands out its key. */

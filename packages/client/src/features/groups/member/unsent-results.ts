@@ -36,7 +36,7 @@ export class UnsentResults {
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       const { partition, record, sets } = next
       if (record.state !== 'over') {
-        for (const { topic, recordSet } of sets) bytes += topic.length + recordSet.length + SET_OVERHEAD_BYTES
+        for (const set of sets) bytes += bytesOf(set)
         if (taken.length === SETTLEMENTS_MAX || (taken.length > 0 && bytes > MESSAGE_BYTES_MAX)) break
         taken.push(
           create(SettledRecordsSchema, {
@@ -52,4 +52,11 @@ export class UnsentResults {
     }
     return taken
   }
+}
+
+function bytesOf({ topic, recordSet, lastRecord }: AddressedSet): number {
+  const bytes = topic.length + recordSet.length + SET_OVERHEAD_BYTES
+  if (lastRecord === undefined) return bytes
+  const names = lastRecord.after.reduce((sum, { topic, group }) => sum + topic.length + group.length, 0)
+  return bytes + LIMITS.recordIdBytesMax + names + lastRecord.after.length * SET_OVERHEAD_BYTES
 }

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/partition_commands.proto.
  */
 export const file_millrace_v1alpha1_partition_commands: GenFile = /*@__PURE__*/
-  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIpQFChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABInCgRmb2xkGB4gASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRm9sZEgAEjgKDXJlcXVlc3RfcHVyZ2UYHyABKAsyHy5taWxscmFjZS52MWFscGhhMS5QdXJnZVJlcXVlc3RIAEIJCgdjb21tYW5kIooCCgRGb2xkEg0KBXN0YXJ0GAEgASgEEgsKA2VuZBgCIAEoBBIYChB0b21ic3RvbmVzX2JlbG93GAMgASgEEhMKC2FnaW5nX2JlbG93GAQgASgEEhMKC2FnaW5nX3NpbmNlGAUgASgDEgwKBHNlZWQYBiADKAcSGQoMbGF0ZXN0X2JlbG93GAcgASgESACIAQESFAoMcHVyZ2VkX2JlbG93GAggASgEEhYKDmVyYXN1cmVzX2JlbG93GAkgASgEEhwKFGVyYXN1cmVzX2FnaW5nX2JlbG93GAogASgEEhwKFGVyYXN1cmVzX2FnaW5nX3NpbmNlGAsgASgDQg8KDV9sYXRlc3RfYmVsb3ciLwoMUHVyZ2VSZXF1ZXN0EgwKBHRpbWUYASABKAMSEQoJaXNfdXJnZW50GAIgASgIIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCL8BQoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIABIxCgpyYWlzZV9zZW50GA4gASgLMhsubWlsbHJhY2UudjFhbHBoYTEuU2VudEpvYnNIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciIXCgdSb3dLZXlzEgwKBGtleXMYASADKAkihAEKC1dhaXRpbmdGbG93EgoKAmlkGAEgASgJEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQipwIKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAYgAygJEi4KCG5vdGlmaWVkGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgIIAEoCRIPCgdzdW1tYXJ5GAkgASgJIkAKDUZvcmdvdHRlbkpvYnMSLwoFZmxvd3MYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5GbG93IjwKDUZvcmdvdHRlbkZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoIYXBwZW5kZWQYAyABKAQiVAoMUmVzdGF0ZWRSb3dzEgwKBGZyb20YASABKAkSEAoDZW5kGAIgASgJSACIAQESDAoEa2V5cxgDIAMoCRIOCgZ2YWx1ZXMYBCADKAxCBgoEX2VuZCJ9CglKb2JTb3VyY2USDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg0KBWluZGV4GAQgASgEEi0KBnJlcG9ydBgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQiaAoKSm9iUmVwb3J0cxIsCgZzb3VyY2UYASABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USLAoFZmxvd3MYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0IlkKD0ZvcmdvdHRlbkNvdW50cxIzCgdzb3VyY2VzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuU291cmNlEhEKCXRvcGljX2lkcxgCIAMoBCJMCg9Gb3Jnb3R0ZW5Tb3VyY2USLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEgsKA2lkcxgCIAMoCSIsCglGbG93VG9waWMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQicAoNQW5ub3VuY2VkSm9icxIOCgZzb3VyY2UYASABKAQSDgoGbnVtYmVyGAIgASgEEhIKCnNvdXJjZV9rZXkYAyABKAkSKwoFYWRkZWQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiSwoIU2VudEpvYnMSEgoKdGFyZ2V0X2tleRgBIAEoCRIrCgVmbG93cxgCIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9ic2IGcHJvdG8z", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
+  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIpQFChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABInCgRmb2xkGB4gASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRm9sZEgAEjgKDXJlcXVlc3RfcHVyZ2UYHyABKAsyHy5taWxscmFjZS52MWFscGhhMS5QdXJnZVJlcXVlc3RIAEIJCgdjb21tYW5kIooCCgRGb2xkEg0KBXN0YXJ0GAEgASgEEgsKA2VuZBgCIAEoBBIYChB0b21ic3RvbmVzX2JlbG93GAMgASgEEhMKC2FnaW5nX2JlbG93GAQgASgEEhMKC2FnaW5nX3NpbmNlGAUgASgDEgwKBHNlZWQYBiADKAcSGQoMbGF0ZXN0X2JlbG93GAcgASgESACIAQESFAoMcHVyZ2VkX2JlbG93GAggASgEEhYKDmVyYXN1cmVzX2JlbG93GAkgASgEEhwKFGVyYXN1cmVzX2FnaW5nX2JlbG93GAogASgEEhwKFGVyYXN1cmVzX2FnaW5nX3NpbmNlGAsgASgDQg8KDV9sYXRlc3RfYmVsb3ciLwoMUHVyZ2VSZXF1ZXN0EgwKBHRpbWUYASABKAMSEQoJaXNfdXJnZW50GAIgASgIIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCK3BgoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIABIxCgpyYWlzZV9zZW50GA4gASgLMhsubWlsbHJhY2UudjFhbHBoYTEuU2VudEpvYnNIABI5Cg1yZWNlaXZlX2Zsb3dzGA8gASgLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVjZWl2ZWRGbG93c0gAQgkKB2NvbW1hbmQicgoIRGVjaXNpb24SDgoGY2FsbGVyGAEgASgMEg4KBm51bWJlchgCIAEoBBIRCglvcGVuX2Zyb20YAyABKAQSMwoGb3RoZXJzGAQgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcyI7CgpEZWxpdmVyaWVzEi0KB3RhcmdldHMYASADKAsyHC5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyZWQiXwoJRGVsaXZlcmVkEhAKCHRvcGljX2lkGAEgASgEEhEKCXBhcnRpdGlvbhgCIAEoDRItCgRsYXN0GAMgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGFzdFRyYW5zZmVyIhcKB1Jvd0tleXMSDAoEa2V5cxgBIAMoCSKEAQoLV2FpdGluZ0Zsb3cSCgoCaWQYASABKAkSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSFgoJcGFydGl0aW9uGAQgASgNSACIAQFCDAoKX3BhcnRpdGlvbiJyCg1SZWNlaXZlZEZsb3dzEjIKCHRyYW5zZmVyGAEgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VkSm9icxItCgVmbG93cxgCIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdGbG93IjQKCEZsb3dFbmRzEigKBGVuZHMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5GbG93RW5kIqcCCgdGbG93RW5kEgoKAmlkGAEgASgJEhMKC3N0YXJ0X2luZGV4GAIgASgEEjMKBnRhcmdldBgDIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSLAoGY291bnRzGAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEjEKB2NhbmNlbHMYBSADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEg4KBnJpZ2h0cxgGIAMoCRIuCghub3RpZmllZBgHIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYlNvdXJjZRIUCgxjYW5jZWxsZWRfYnkYCCABKAkSDwoHc3VtbWFyeRgJIAEoCSJACg1Gb3Jnb3R0ZW5Kb2JzEi8KBWZsb3dzGAEgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuRmxvdyI8Cg1Gb3Jnb3R0ZW5GbG93Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEhAKCGFwcGVuZGVkGAMgASgEIlQKDFJlc3RhdGVkUm93cxIMCgRmcm9tGAEgASgJEhAKA2VuZBgCIAEoCUgAiAEBEgwKBGtleXMYAyADKAkSDgoGdmFsdWVzGAQgAygMQgYKBF9lbmQifQoJSm9iU291cmNlEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRINCgVpbmRleBgEIAEoBBItCgZyZXBvcnQYBSABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0ImgKCkpvYlJlcG9ydHMSLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEiwKBWZsb3dzGAIgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuSm9ic1JlcG9ydCJZCg9Gb3Jnb3R0ZW5Db3VudHMSMwoHc291cmNlcxgBIAMoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlblNvdXJjZRIRCgl0b3BpY19pZHMYAiADKAQiTAoPRm9yZ290dGVuU291cmNlEiwKBnNvdXJjZRgBIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYlNvdXJjZRILCgNpZHMYAiADKAkiLAoJRmxvd1RvcGljEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEInAKDUFubm91bmNlZEpvYnMSDgoGc291cmNlGAEgASgEEg4KBm51bWJlchgCIAEoBBISCgpzb3VyY2Vfa2V5GAMgASgJEisKBWFkZGVkGAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzIksKCFNlbnRKb2JzEhIKCnRhcmdldF9rZXkYASABKAkSKwoFZmxvd3MYAiADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnNiBnByb3RvMw", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
 
 /**
  * The payload of a partition's `command` frames, from feature level 6 on. An empty command only consumes the producer's
@@ -535,6 +535,12 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
      */
     value: SentJobs;
     case: "raiseSent";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ReceivedFlows receive_flows = 15;
+     */
+    value: ReceivedFlows;
+    case: "receiveFlows";
   } | { case: undefined; value?: undefined };
 };
 
@@ -685,6 +691,30 @@ export const WaitingFlowSchema: GenMessage<WaitingFlow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 15);
 
 /**
+ * A transfer of last records, in the home of their flows.
+ *
+ * @generated from message millrace.v1alpha1.ReceivedFlows
+ */
+export type ReceivedFlows = Message<"millrace.v1alpha1.ReceivedFlows"> & {
+  /**
+   * @generated from field: millrace.v1alpha1.AnnouncedJobs transfer = 1;
+   */
+  transfer?: AnnouncedJobs | undefined;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.WaitingFlow flows = 2;
+   */
+  flows: WaitingFlow[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReceivedFlows.
+ * Use `create(ReceivedFlowsSchema)` to create a new message.
+ */
+export const ReceivedFlowsSchema: GenMessage<ReceivedFlows> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 16);
+
+/**
  * @generated from message millrace.v1alpha1.FlowEnds
  */
 export type FlowEnds = Message<"millrace.v1alpha1.FlowEnds"> & {
@@ -699,7 +729,7 @@ export type FlowEnds = Message<"millrace.v1alpha1.FlowEnds"> & {
  * Use `create(FlowEndsSchema)` to create a new message.
  */
 export const FlowEndsSchema: GenMessage<FlowEnds> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 16);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 17);
 
 /**
  * Ends a flow, unless it has ended or been replaced since the entry at `start_index`.
@@ -774,7 +804,7 @@ export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
  * Use `create(FlowEndSchema)` to create a new message.
  */
 export const FlowEndSchema: GenMessage<FlowEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 17);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 18);
 
 /**
  * A partition need not count the jobs of these flows any more.
@@ -793,7 +823,7 @@ export type ForgottenJobs = Message<"millrace.v1alpha1.ForgottenJobs"> & {
  * Use `create(ForgottenJobsSchema)` to create a new message.
  */
 export const ForgottenJobsSchema: GenMessage<ForgottenJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 18);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 19);
 
 /**
  * @generated from message millrace.v1alpha1.ForgottenFlow
@@ -822,7 +852,7 @@ export type ForgottenFlow = Message<"millrace.v1alpha1.ForgottenFlow"> & {
  * Use `create(ForgottenFlowSchema)` to create a new message.
  */
 export const ForgottenFlowSchema: GenMessage<ForgottenFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 19);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 20);
 
 /**
  * All rows with keys in [from, end).
@@ -858,7 +888,7 @@ export type RestatedRows = Message<"millrace.v1alpha1.RestatedRows"> & {
  * Use `create(RestatedRowsSchema)` to create a new message.
  */
 export const RestatedRowsSchema: GenMessage<RestatedRows> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 20);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 21);
 
 /**
  * A partition that has jobs of a flow.
@@ -901,7 +931,7 @@ export type JobSource = Message<"millrace.v1alpha1.JobSource"> & {
  * Use `create(JobSourceSchema)` to create a new message.
  */
 export const JobSourceSchema: GenMessage<JobSource> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 21);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 22);
 
 /**
  * @generated from message millrace.v1alpha1.JobReports
@@ -923,7 +953,7 @@ export type JobReports = Message<"millrace.v1alpha1.JobReports"> & {
  * Use `create(JobReportsSchema)` to create a new message.
  */
 export const JobReportsSchema: GenMessage<JobReports> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 22);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 23);
 
 /**
  * @generated from message millrace.v1alpha1.ForgottenCounts
@@ -947,7 +977,7 @@ export type ForgottenCounts = Message<"millrace.v1alpha1.ForgottenCounts"> & {
  * Use `create(ForgottenCountsSchema)` to create a new message.
  */
 export const ForgottenCountsSchema: GenMessage<ForgottenCounts> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 23);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 24);
 
 /**
  * Drops a source's report for each flow, unless the report is newer than `source.index`.
@@ -971,7 +1001,7 @@ export type ForgottenSource = Message<"millrace.v1alpha1.ForgottenSource"> & {
  * Use `create(ForgottenSourceSchema)` to create a new message.
  */
 export const ForgottenSourceSchema: GenMessage<ForgottenSource> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 24);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 25);
 
 /**
  * Binds a topic name in jobs' `partOf` to a topic id.
@@ -995,7 +1025,7 @@ export type FlowTopic = Message<"millrace.v1alpha1.FlowTopic"> & {
  * Use `create(FlowTopicSchema)` to create a new message.
  */
 export const FlowTopicSchema: GenMessage<FlowTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 25);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 26);
 
 /**
  * Announces the child jobs in a transfer. Applies only if the next entry is that transfer. The fields are those of
@@ -1030,7 +1060,7 @@ export type AnnouncedJobs = Message<"millrace.v1alpha1.AnnouncedJobs"> & {
  * Use `create(AnnouncedJobsSchema)` to create a new message.
  */
 export const AnnouncedJobsSchema: GenMessage<AnnouncedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 26);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 27);
 
 /**
  * The child jobs that a target has received from this partition, by flow.
@@ -1054,5 +1084,5 @@ export type SentJobs = Message<"millrace.v1alpha1.SentJobs"> & {
  * Use `create(SentJobsSchema)` to create a new message.
  */
 export const SentJobsSchema: GenMessage<SentJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 27);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 28);
 

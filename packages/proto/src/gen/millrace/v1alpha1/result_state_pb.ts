@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/result_state.proto.
  */
 export const file_millrace_v1alpha1_result_state: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIloKEEFkZHJlc3NlZFJlY29yZHMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEhIKCnJlY29yZF9zZXQYBCABKAwiRQoMTGFzdFRyYW5zZmVyEg4KBm51bWJlchgBIAEoBBISCgplbmRfb2Zmc2V0GAIgASgEEhEKCXRpbWVzdGFtcBgDIAEoAyJmCg1GbG93Q29uZGl0aW9uEg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEgwKBGRvbmUYAyABKAQSEgoKYXdhaXRzX2FsbBgEIAEoCBIVCg1jb3VudHNfcGFya2VkGAUgASgIIoEBCglKb2JDb3VudHMSEAoIYXBwZW5kZWQYASABKAQSDAoEZG9uZRgCIAEoBBIPCgdkcm9wcGVkGAMgASgEEhEKCWNhbmNlbGxlZBgEIAEoBBIPCgdyZW1vdmVkGAUgASgEEg4KBnBhcmtlZBgGIAEoBBIPCgdtaXNzaW5nGAcgASgEIooCCgpKb2JzUmVwb3J0EgoKAmlkGAEgASgJEhAKCGFwcGVuZGVkGAIgASgEEiwKBmdyb3VwcxgDIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwSm9icxIqCgRzZW50GAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEi4KCHJlY2VpdmVkGAUgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEhcKD2NhbmNlbGxlZF9mbG93cxgGIAEoBBIMCgR0aW1lGAcgASgDEhUKDXdhaXRpbmdfZmxvd3MYCCABKAQSFgoOZmluaXNoZWRfZmxvd3MYCSABKAQiXAoJR3JvdXBKb2JzEg0KBWdyb3VwGAEgASgJEiwKBmNvdW50cxgCIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cxISCgppc19kZWxldGVkGAMgASgIIiYKCUFkZGVkSm9icxILCgNrZXkYASABKAkSDAoEam9icxgCIAEoBCJcCgtDbG9zZWRGbG93cxINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIsCgVmbG93cxgDIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkNsb3NlZEZsb3ciUwoKQ2xvc2VkRmxvdxIKCgJpZBgBIAEoCRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJEg4KBnJpZ2h0cxgDIAMoCRISCgp1bnRpbF90aW1lGAQgASgDKnIKCUZsb3dTdGF0ZRIaChZGTE9XX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSRkxPV19TVEFURV9XQUlUSU5HEAESFwoTRkxPV19TVEFURV9GSU5JU0hFRBACEhgKFEZMT1dfU1RBVEVfQ0FOQ0VMTEVEEANiBnByb3RvMw");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIqcBChBBZGRyZXNzZWRSZWNvcmRzEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRISCgpyZWNvcmRfc2V0GAQgASgMEjIKC2xhc3RfcmVjb3JkGAUgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuTGFzdFJlY29yZBIXCg9lbmNsb3NpbmdfZmxvd3MYBiADKAkibwoKTGFzdFJlY29yZBIKCgJpZBgBIAEoCRIvCgVhZnRlchgCIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SFgoJcGFydGl0aW9uGAMgASgNSACIAQFCDAoKX3BhcnRpdGlvbiJFCgxMYXN0VHJhbnNmZXISDgoGbnVtYmVyGAEgASgEEhIKCmVuZF9vZmZzZXQYAiABKAQSEQoJdGltZXN0YW1wGAMgASgDImYKDUZsb3dDb25kaXRpb24SDQoFdG9waWMYASABKAkSDQoFZ3JvdXAYAiABKAkSDAoEZG9uZRgDIAEoBBISCgphd2FpdHNfYWxsGAQgASgIEhUKDWNvdW50c19wYXJrZWQYBSABKAgigQEKCUpvYkNvdW50cxIQCghhcHBlbmRlZBgBIAEoBBIMCgRkb25lGAIgASgEEg8KB2Ryb3BwZWQYAyABKAQSEQoJY2FuY2VsbGVkGAQgASgEEg8KB3JlbW92ZWQYBSABKAQSDgoGcGFya2VkGAYgASgEEg8KB21pc3NpbmcYByABKAQinwIKCkpvYnNSZXBvcnQSCgoCaWQYASABKAkSEAoIYXBwZW5kZWQYAiABKAQSLAoGZ3JvdXBzGAMgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuR3JvdXBKb2JzEioKBHNlbnQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSLgoIcmVjZWl2ZWQYBSADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSFwoPY2FuY2VsbGVkX2Zsb3dzGAYgASgEEgwKBHRpbWUYByABKAMSFQoNd2FpdGluZ19mbG93cxgIIAEoBBIWCg5maW5pc2hlZF9mbG93cxgJIAEoBBITCgt3YWl0aW5nX2lkcxgKIAMoCSJcCglHcm91cEpvYnMSDQoFZ3JvdXAYASABKAkSLAoGY291bnRzGAIgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEhIKCmlzX2RlbGV0ZWQYAyABKAgiJgoJQWRkZWRKb2JzEgsKA2tleRgBIAEoCRIMCgRqb2JzGAIgASgEIlwKC0Nsb3NlZEZsb3dzEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEiwKBWZsb3dzGAMgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuQ2xvc2VkRmxvdyJTCgpDbG9zZWRGbG93EgoKAmlkGAEgASgJEhUKDWNhbmNlbF9ncm91cHMYAiADKAkSDgoGcmlnaHRzGAMgAygJEhIKCnVudGlsX3RpbWUYBCABKAMqcgoJRmxvd1N0YXRlEhoKFkZMT1dfU1RBVEVfVU5TUEVDSUZJRUQQABIWChJGTE9XX1NUQVRFX1dBSVRJTkcQARIXChNGTE9XX1NUQVRFX0ZJTklTSEVEEAISGAoURkxPV19TVEFURV9DQU5DRUxMRUQQA2IGcHJvdG8z");
 
 /**
  * Records for one partition. They are appended there together, as one batch.
@@ -41,6 +41,21 @@ export type AddressedRecords = Message<"millrace.v1alpha1.AddressedRecords"> & {
    * @generated from field: bytes record_set = 4;
    */
   recordSet: Uint8Array;
+
+  /**
+   * Makes the only record of `record_set` the last record of a flow. Allowed only in the results of a job. The node sets
+   * `partition` to the flow's home.
+   *
+   * @generated from field: millrace.v1alpha1.LastRecord last_record = 5;
+   */
+  lastRecord?: LastRecord | undefined;
+
+  /**
+   * The flows that enclose the job's own, and that these records name, as in AddedJobs.key. Set by the job's leader.
+   *
+   * @generated from field: repeated string enclosing_flows = 6;
+   */
+  enclosingFlows: string[];
 };
 
 /**
@@ -49,6 +64,39 @@ export type AddressedRecords = Message<"millrace.v1alpha1.AddressedRecords"> & {
  */
 export const AddressedRecordsSchema: GenMessage<AddressedRecords> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 0);
+
+/**
+ * Starts a flow as a result of a job.
+ *
+ * @generated from message millrace.v1alpha1.LastRecord
+ */
+export type LastRecord = Message<"millrace.v1alpha1.LastRecord"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * 1 to 16 conditions. One with `awaits_all` has `done` 0, because the jobs among the results count automatically.
+   *
+   * @generated from field: repeated millrace.v1alpha1.FlowCondition after = 2;
+   */
+  after: FlowCondition[];
+
+  /**
+   * The partition in which the record is released. If absent, the record's key decides.
+   *
+   * @generated from field: optional uint32 partition = 3;
+   */
+  partition?: number | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LastRecord.
+ * Use `create(LastRecordSchema)` to create a new message.
+ */
+export const LastRecordSchema: GenMessage<LastRecord> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 1);
 
 /**
  * The last transfer that a partition has appended for another one.
@@ -81,7 +129,7 @@ export type LastTransfer = Message<"millrace.v1alpha1.LastTransfer"> & {
  * Use `create(LastTransferSchema)` to create a new message.
  */
 export const LastTransferSchema: GenMessage<LastTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 1);
+  messageDesc(file_millrace_v1alpha1_result_state, 2);
 
 /**
  * A condition of a flow: a consumer group must have ended a given number of its jobs.
@@ -127,7 +175,7 @@ export type FlowCondition = Message<"millrace.v1alpha1.FlowCondition"> & {
  * Use `create(FlowConditionSchema)` to create a new message.
  */
 export const FlowConditionSchema: GenMessage<FlowCondition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 2);
+  messageDesc(file_millrace_v1alpha1_result_state, 3);
 
 /**
  * A flow's job counts for one consumer group. Each ended job counts once, under its first outcome.
@@ -186,7 +234,7 @@ export type JobCounts = Message<"millrace.v1alpha1.JobCounts"> & {
  * Use `create(JobCountsSchema)` to create a new message.
  */
 export const JobCountsSchema: GenMessage<JobCounts> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 3);
+  messageDesc(file_millrace_v1alpha1_result_state, 4);
 
 /**
  * The totals of one flow in one partition of its jobs.
@@ -217,7 +265,7 @@ export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
   sent: AddedJobs[];
 
   /**
-   * The child jobs among `appended`, by source partition.
+   * The child jobs among `appended` and among the inner flows, by source partition.
    *
    * @generated from field: repeated millrace.v1alpha1.AddedJobs received = 5;
    */
@@ -248,6 +296,13 @@ export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
    * @generated from field: uint64 finished_flows = 9;
    */
   finishedFlows: bigint;
+
+  /**
+   * Ids of the first ten inner flows that wait. Their topic is that of the reporting partition.
+   *
+   * @generated from field: repeated string waiting_ids = 10;
+   */
+  waitingIds: string[];
 };
 
 /**
@@ -255,7 +310,7 @@ export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
  * Use `create(JobsReportSchema)` to create a new message.
  */
 export const JobsReportSchema: GenMessage<JobsReport> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 4);
+  messageDesc(file_millrace_v1alpha1_result_state, 5);
 
 /**
  * @generated from message millrace.v1alpha1.GroupJobs
@@ -284,7 +339,7 @@ export type GroupJobs = Message<"millrace.v1alpha1.GroupJobs"> & {
  * Use `create(GroupJobsSchema)` to create a new message.
  */
 export const GroupJobsSchema: GenMessage<GroupJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 5);
+  messageDesc(file_millrace_v1alpha1_result_state, 6);
 
 /**
  * A count of child jobs, for one partition or flow.
@@ -310,7 +365,7 @@ export type AddedJobs = Message<"millrace.v1alpha1.AddedJobs"> & {
  * Use `create(AddedJobsSchema)` to create a new message.
  */
 export const AddedJobsSchema: GenMessage<AddedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 6);
+  messageDesc(file_millrace_v1alpha1_result_state, 7);
 
 /**
  * Ended flows of one topic.
@@ -339,7 +394,7 @@ export type ClosedFlows = Message<"millrace.v1alpha1.ClosedFlows"> & {
  * Use `create(ClosedFlowsSchema)` to create a new message.
  */
 export const ClosedFlowsSchema: GenMessage<ClosedFlows> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 7);
+  messageDesc(file_millrace_v1alpha1_result_state, 8);
 
 /**
  * @generated from message millrace.v1alpha1.ClosedFlow
@@ -377,7 +432,7 @@ export type ClosedFlow = Message<"millrace.v1alpha1.ClosedFlow"> & {
  * Use `create(ClosedFlowSchema)` to create a new message.
  */
 export const ClosedFlowSchema: GenMessage<ClosedFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 8);
+  messageDesc(file_millrace_v1alpha1_result_state, 9);
 
 /**
  * @generated from enum millrace.v1alpha1.FlowState

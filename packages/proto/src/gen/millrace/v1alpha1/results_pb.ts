@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/results.proto.
  */
 export const file_millrace_v1alpha1_results: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9yZXN1bHRzLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLDAgoQQXBwZW5kQWxsUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIRCglwYXJ0aXRpb24YAyABKA0SEgoKcmVjb3JkX3NldBgEIAEoDBIuCgZleHBlY3QYBSABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhI3Cg5rZXlfY29uZGl0aW9ucxgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhIzCgZvdGhlcnMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEg4KBmNhbGxlchgIIAEoDBIOCgZudW1iZXIYCSABKAQSEQoJb3Blbl9mcm9tGAogASgEEhYKDnJldHJ5X2FmdGVyX21zGAsgASgNIkIKEUFwcGVuZEFsbFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiZAoVRGVzY3JpYmVPdXRib3hSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgAiAEBEhYKDndpdGhfcmVjZWl2ZXJzGAMgASgIQgwKCl9wYXJ0aXRpb24iXQoWRGVzY3JpYmVPdXRib3hSZXNwb25zZRIwCgd0YXJnZXRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuT3V0Ym94VGFyZ2V0EhEKCXJlY2VpdmVycxgCIAMoBCKMAQoMT3V0Ym94VGFyZ2V0EhYKDmZyb21fcGFydGl0aW9uGAEgASgNEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIPCgdyZWNvcmRzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhMKC29sZGVzdF90aW1lGAYgASgDEg0KBWVycm9yGAcgASgJIskBCg9UcmFuc2ZlclJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg4KBnNvdXJjZRgEIAEoBBINCgVhZnRlchgFIAEoBBIOCgZudW1iZXIYBiABKAQSEgoKcmVjb3JkX3NldBgHIAEoDBIrCgVhZGRlZBgIIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxISCgpzb3VyY2Vfa2V5GAkgASgJIkEKEFRyYW5zZmVyUmVzcG9uc2USLQoEbGFzdBgBIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciKkAQoERmxvdxINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIrCgVzdGF0ZRgDIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIuCgVhZnRlchgEIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dQcm9ncmVzcxISCgpzdGFydF90aW1lGAUgASgDEhAKCGVuZF90aW1lGAYgASgDIqEBCgxGbG93UHJvZ3Jlc3MSMwoJY29uZGl0aW9uGAEgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIsCgZjb3VudHMYAiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSLgoEb3BlbhgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkpvYnMiXwoNUGFydGl0aW9uSm9icxINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzIrQBChBTdGFydEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgoKAmlkGAMgASgJEi8KBWFmdGVyGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAUgASgMEhsKDmxhc3RfcGFydGl0aW9uGAYgASgNSACIAQFCEQoPX2xhc3RfcGFydGl0aW9uIjoKEVN0YXJ0Rmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93IjAKE0Rlc2NyaWJlRmxvd1JlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkiPQoURGVzY3JpYmVGbG93UmVzcG9uc2USJQoEZmxvdxgBIAEoCzIXLm1pbGxyYWNlLnYxYWxwaGExLkZsb3cipQEKEExpc3RGbG93c1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEiwKBnN0YXRlcxgDIAMoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIQCghhZnRlcl9pZBgEIAEoCRIMCgRzaXplGAUgASgNEhYKCXBhcnRpdGlvbhgGIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iSQoRTGlzdEZsb3dzUmVzcG9uc2USJgoFZmxvd3MYASADKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93EgwKBG1vcmUYAiABKAgikwEKDkVuZEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEg4KBmZpbmlzaBgDIAEoCBITCgtjYW5jZWxfam9icxgEIAEoCBIxCgdjYW5jZWxzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIOCgZyaWdodHMYBiADKAkiRwoPRW5kRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93Eg0KBWVuZGVkGAIgASgIIswBChFSZXBvcnRKb2JzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEgoKZnJvbV90b3BpYxgDIAEoCRIWCg5mcm9tX3BhcnRpdGlvbhgEIAEoDRIsCgVmbG93cxgFIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQSFQoNZnJvbV90b3BpY19pZBgGIAEoBBISCgpmcm9tX2luZGV4GAcgASgEEhAKCHRvcGljX2lkGAggASgEIkIKElJlcG9ydEpvYnNSZXNwb25zZRIsCgVmbG93cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNBbnN3ZXIiYwoKSm9ic0Fuc3dlchIrCgVzdGF0ZRgBIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJEhEKCWlzX3N0b3JlZBgDIAEoCCJ2ChBDbG9zZUpvYnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRIuCgZjbG9zZWQYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93cyIzChFDbG9zZUpvYnNSZXNwb25zZRINCgVpbmRleBgBIAEoBBIPCgdwZW5kaW5nGAIgAygJMrUCCg1SZXN1bHRTZXJ2aWNlElwKCUFwcGVuZEFsbBIjLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZEFsbFJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRBbGxSZXNwb25zZSIE4OAYARJrCg5EZXNjcmliZU91dGJveBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVzcG9uc2UiBODgGGQSWQoIVHJhbnNmZXISIi5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlc3BvbnNlIgTg4BhmMscECgtGbG93U2VydmljZRJcCglTdGFydEZsb3cSIy5taWxscmFjZS52MWFscGhhMS5TdGFydEZsb3dSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRGbG93UmVzcG9uc2UiBODgGAESZQoMRGVzY3JpYmVGbG93EiYubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVGbG93UmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlRmxvd1Jlc3BvbnNlIgTg4BhkElwKCUxpc3RGbG93cxIjLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RGbG93c1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5MaXN0Rmxvd3NSZXNwb25zZSIE4OAYZBJWCgdFbmRGbG93EiEubWlsbHJhY2UudjFhbHBoYTEuRW5kRmxvd1JlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5FbmRGbG93UmVzcG9uc2UiBODgGAESXwoKUmVwb3J0Sm9icxIkLm1pbGxyYWNlLnYxYWxwaGExLlJlcG9ydEpvYnNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVwb3J0Sm9ic1Jlc3BvbnNlIgTg4BhmElwKCUNsb3NlSm9icxIjLm1pbGxyYWNlLnYxYWxwaGExLkNsb3NlSm9ic1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5DbG9zZUpvYnNSZXNwb25zZSIE4OAYZmIGcHJvdG8z", [file_millrace_v1alpha1_log, file_millrace_v1alpha1_permissions, file_millrace_v1alpha1_result_state]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9yZXN1bHRzLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLDAgoQQXBwZW5kQWxsUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIRCglwYXJ0aXRpb24YAyABKA0SEgoKcmVjb3JkX3NldBgEIAEoDBIuCgZleHBlY3QYBSABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhI3Cg5rZXlfY29uZGl0aW9ucxgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhIzCgZvdGhlcnMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEg4KBmNhbGxlchgIIAEoDBIOCgZudW1iZXIYCSABKAQSEQoJb3Blbl9mcm9tGAogASgEEhYKDnJldHJ5X2FmdGVyX21zGAsgASgNIkIKEUFwcGVuZEFsbFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiZAoVRGVzY3JpYmVPdXRib3hSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgAiAEBEhYKDndpdGhfcmVjZWl2ZXJzGAMgASgIQgwKCl9wYXJ0aXRpb24iXQoWRGVzY3JpYmVPdXRib3hSZXNwb25zZRIwCgd0YXJnZXRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuT3V0Ym94VGFyZ2V0EhEKCXJlY2VpdmVycxgCIAMoBCKMAQoMT3V0Ym94VGFyZ2V0EhYKDmZyb21fcGFydGl0aW9uGAEgASgNEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIPCgdyZWNvcmRzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhMKC29sZGVzdF90aW1lGAYgASgDEg0KBWVycm9yGAcgASgJIoQCCg9UcmFuc2ZlclJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg4KBnNvdXJjZRgEIAEoBBINCgVhZnRlchgFIAEoBBIOCgZudW1iZXIYBiABKAQSEgoKcmVjb3JkX3NldBgHIAEoDBIrCgVhZGRlZBgIIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxISCgpzb3VyY2Vfa2V5GAkgASgJEjkKDGxhc3RfcmVjb3JkcxgKIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiQQoQVHJhbnNmZXJSZXNwb25zZRItCgRsYXN0GAEgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGFzdFRyYW5zZmVyItcBCgRGbG93Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEisKBXN0YXRlGAMgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuRmxvd1N0YXRlEi4KBWFmdGVyGAQgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuRmxvd1Byb2dyZXNzEhIKCnN0YXJ0X3RpbWUYBSABKAMSEAoIZW5kX3RpbWUYBiABKAMSMQoLaW5uZXJfZmxvd3MYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Jbm5lckZsb3ciJgoJSW5uZXJGbG93Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJIqEBCgxGbG93UHJvZ3Jlc3MSMwoJY29uZGl0aW9uGAEgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIsCgZjb3VudHMYAiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSLgoEb3BlbhgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkpvYnMiXwoNUGFydGl0aW9uSm9icxINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzIrQBChBTdGFydEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgoKAmlkGAMgASgJEi8KBWFmdGVyGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAUgASgMEhsKDmxhc3RfcGFydGl0aW9uGAYgASgNSACIAQFCEQoPX2xhc3RfcGFydGl0aW9uIjoKEVN0YXJ0Rmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93IjAKE0Rlc2NyaWJlRmxvd1JlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkiPQoURGVzY3JpYmVGbG93UmVzcG9uc2USJQoEZmxvdxgBIAEoCzIXLm1pbGxyYWNlLnYxYWxwaGExLkZsb3cipQEKEExpc3RGbG93c1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEiwKBnN0YXRlcxgDIAMoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIQCghhZnRlcl9pZBgEIAEoCRIMCgRzaXplGAUgASgNEhYKCXBhcnRpdGlvbhgGIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iSQoRTGlzdEZsb3dzUmVzcG9uc2USJgoFZmxvd3MYASADKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93EgwKBG1vcmUYAiABKAgikwEKDkVuZEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEg4KBmZpbmlzaBgDIAEoCBITCgtjYW5jZWxfam9icxgEIAEoCBIxCgdjYW5jZWxzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIOCgZyaWdodHMYBiADKAkiRwoPRW5kRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93Eg0KBWVuZGVkGAIgASgIIswBChFSZXBvcnRKb2JzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEgoKZnJvbV90b3BpYxgDIAEoCRIWCg5mcm9tX3BhcnRpdGlvbhgEIAEoDRIsCgVmbG93cxgFIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQSFQoNZnJvbV90b3BpY19pZBgGIAEoBBISCgpmcm9tX2luZGV4GAcgASgEEhAKCHRvcGljX2lkGAggASgEIkIKElJlcG9ydEpvYnNSZXNwb25zZRIsCgVmbG93cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNBbnN3ZXIiYwoKSm9ic0Fuc3dlchIrCgVzdGF0ZRgBIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJEhEKCWlzX3N0b3JlZBgDIAEoCCJ2ChBDbG9zZUpvYnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRIuCgZjbG9zZWQYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93cyIzChFDbG9zZUpvYnNSZXNwb25zZRINCgVpbmRleBgBIAEoBBIPCgdwZW5kaW5nGAIgAygJIjEKFEZpbmRPdXRlckZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJIjUKFUZpbmRPdXRlckZsb3dSZXNwb25zZRISCgVvdXRlchgBIAEoCUgAiAEBQggKBl9vdXRlcjK1AgoNUmVzdWx0U2VydmljZRJcCglBcHBlbmRBbGwSIy5taWxscmFjZS52MWFscGhhMS5BcHBlbmRBbGxSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kQWxsUmVzcG9uc2UiBODgGAESawoORGVzY3JpYmVPdXRib3gSKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU91dGJveFJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU91dGJveFJlc3BvbnNlIgTg4BhkElkKCFRyYW5zZmVyEiIubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJSZXNwb25zZSIE4OAYZjKxBQoLRmxvd1NlcnZpY2USXAoJU3RhcnRGbG93EiMubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRGbG93UmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLlN0YXJ0Rmxvd1Jlc3BvbnNlIgTg4BgBEmUKDERlc2NyaWJlRmxvdxImLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlRmxvd1JlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUZsb3dSZXNwb25zZSIE4OAYZBJcCglMaXN0Rmxvd3MSIy5taWxscmFjZS52MWFscGhhMS5MaXN0Rmxvd3NSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuTGlzdEZsb3dzUmVzcG9uc2UiBODgGGQSVgoHRW5kRmxvdxIhLm1pbGxyYWNlLnYxYWxwaGExLkVuZEZsb3dSZXF1ZXN0GiIubWlsbHJhY2UudjFhbHBoYTEuRW5kRmxvd1Jlc3BvbnNlIgTg4BgBEl8KClJlcG9ydEpvYnMSJC5taWxscmFjZS52MWFscGhhMS5SZXBvcnRKb2JzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlcG9ydEpvYnNSZXNwb25zZSIE4OAYZhJcCglDbG9zZUpvYnMSIy5taWxscmFjZS52MWFscGhhMS5DbG9zZUpvYnNSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuQ2xvc2VKb2JzUmVzcG9uc2UiBODgGGYSaAoNRmluZE91dGVyRmxvdxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRPdXRlckZsb3dSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZE91dGVyRmxvd1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_log, file_millrace_v1alpha1_permissions, file_millrace_v1alpha1_result_state]);
 
 /**
  * The first fields address the partition that decides the outcome, and mean the same as in AppendRequest.
@@ -277,11 +277,18 @@ export type TransferRequest = Message<"millrace.v1alpha1.TransferRequest"> & {
   added: AddedJobs[];
 
   /**
-   * The sender, as in AddedJobs.key. Only with `added`.
+   * The sender, as in AddedJobs.key. Only with `added` or `last_records`.
    *
    * @generated from field: string source_key = 9;
    */
   sourceKey: string;
+
+  /**
+   * Instead of `record_set`: last records of flows whose home is this partition. Needs feature level 21.
+   *
+   * @generated from field: repeated millrace.v1alpha1.AddressedRecords last_records = 10;
+   */
+  lastRecords: AddressedRecords[];
 };
 
 /**
@@ -348,6 +355,13 @@ export type Flow = Message<"millrace.v1alpha1.Flow"> & {
    * @generated from field: int64 end_time = 6;
    */
   endTime: bigint;
+
+  /**
+   * Inner flows that wait, at most ten for each partition. Only DescribeFlow lists them, and only until the flow ends.
+   *
+   * @generated from field: repeated millrace.v1alpha1.InnerFlow inner_flows = 7;
+   */
+  innerFlows: InnerFlow[];
 };
 
 /**
@@ -356,6 +370,28 @@ export type Flow = Message<"millrace.v1alpha1.Flow"> & {
  */
 export const FlowSchema: GenMessage<Flow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_results, 7);
+
+/**
+ * @generated from message millrace.v1alpha1.InnerFlow
+ */
+export type InnerFlow = Message<"millrace.v1alpha1.InnerFlow"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.InnerFlow.
+ * Use `create(InnerFlowSchema)` to create a new message.
+ */
+export const InnerFlowSchema: GenMessage<InnerFlow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_results, 8);
 
 /**
  * @generated from message millrace.v1alpha1.FlowProgress
@@ -384,7 +420,7 @@ export type FlowProgress = Message<"millrace.v1alpha1.FlowProgress"> & {
  * Use `create(FlowProgressSchema)` to create a new message.
  */
 export const FlowProgressSchema: GenMessage<FlowProgress> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 8);
+  messageDesc(file_millrace_v1alpha1_results, 9);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionJobs
@@ -411,7 +447,7 @@ export type PartitionJobs = Message<"millrace.v1alpha1.PartitionJobs"> & {
  * Use `create(PartitionJobsSchema)` to create a new message.
  */
 export const PartitionJobsSchema: GenMessage<PartitionJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 9);
+  messageDesc(file_millrace_v1alpha1_results, 10);
 
 /**
  * @generated from message millrace.v1alpha1.StartFlowRequest
@@ -461,7 +497,7 @@ export type StartFlowRequest = Message<"millrace.v1alpha1.StartFlowRequest"> & {
  * Use `create(StartFlowRequestSchema)` to create a new message.
  */
 export const StartFlowRequestSchema: GenMessage<StartFlowRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 10);
+  messageDesc(file_millrace_v1alpha1_results, 11);
 
 /**
  * @generated from message millrace.v1alpha1.StartFlowResponse
@@ -478,7 +514,7 @@ export type StartFlowResponse = Message<"millrace.v1alpha1.StartFlowResponse"> &
  * Use `create(StartFlowResponseSchema)` to create a new message.
  */
 export const StartFlowResponseSchema: GenMessage<StartFlowResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 11);
+  messageDesc(file_millrace_v1alpha1_results, 12);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeFlowRequest
@@ -500,7 +536,7 @@ export type DescribeFlowRequest = Message<"millrace.v1alpha1.DescribeFlowRequest
  * Use `create(DescribeFlowRequestSchema)` to create a new message.
  */
 export const DescribeFlowRequestSchema: GenMessage<DescribeFlowRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 12);
+  messageDesc(file_millrace_v1alpha1_results, 13);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeFlowResponse
@@ -519,7 +555,7 @@ export type DescribeFlowResponse = Message<"millrace.v1alpha1.DescribeFlowRespon
  * Use `create(DescribeFlowResponseSchema)` to create a new message.
  */
 export const DescribeFlowResponseSchema: GenMessage<DescribeFlowResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 13);
+  messageDesc(file_millrace_v1alpha1_results, 14);
 
 /**
  * @generated from message millrace.v1alpha1.ListFlowsRequest
@@ -571,7 +607,7 @@ export type ListFlowsRequest = Message<"millrace.v1alpha1.ListFlowsRequest"> & {
  * Use `create(ListFlowsRequestSchema)` to create a new message.
  */
 export const ListFlowsRequestSchema: GenMessage<ListFlowsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 14);
+  messageDesc(file_millrace_v1alpha1_results, 15);
 
 /**
  * @generated from message millrace.v1alpha1.ListFlowsResponse
@@ -595,7 +631,7 @@ export type ListFlowsResponse = Message<"millrace.v1alpha1.ListFlowsResponse"> &
  * Use `create(ListFlowsResponseSchema)` to create a new message.
  */
 export const ListFlowsResponseSchema: GenMessage<ListFlowsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 15);
+  messageDesc(file_millrace_v1alpha1_results, 16);
 
 /**
  * @generated from message millrace.v1alpha1.EndFlowRequest
@@ -646,7 +682,7 @@ export type EndFlowRequest = Message<"millrace.v1alpha1.EndFlowRequest"> & {
  * Use `create(EndFlowRequestSchema)` to create a new message.
  */
 export const EndFlowRequestSchema: GenMessage<EndFlowRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 16);
+  messageDesc(file_millrace_v1alpha1_results, 17);
 
 /**
  * @generated from message millrace.v1alpha1.EndFlowResponse
@@ -672,7 +708,7 @@ export type EndFlowResponse = Message<"millrace.v1alpha1.EndFlowResponse"> & {
  * Use `create(EndFlowResponseSchema)` to create a new message.
  */
 export const EndFlowResponseSchema: GenMessage<EndFlowResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 17);
+  messageDesc(file_millrace_v1alpha1_results, 18);
 
 /**
  * @generated from message millrace.v1alpha1.ReportJobsRequest
@@ -734,7 +770,7 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
  * Use `create(ReportJobsRequestSchema)` to create a new message.
  */
 export const ReportJobsRequestSchema: GenMessage<ReportJobsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 18);
+  messageDesc(file_millrace_v1alpha1_results, 19);
 
 /**
  * @generated from message millrace.v1alpha1.ReportJobsResponse
@@ -753,7 +789,7 @@ export type ReportJobsResponse = Message<"millrace.v1alpha1.ReportJobsResponse">
  * Use `create(ReportJobsResponseSchema)` to create a new message.
  */
 export const ReportJobsResponseSchema: GenMessage<ReportJobsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 19);
+  messageDesc(file_millrace_v1alpha1_results, 20);
 
 /**
  * @generated from message millrace.v1alpha1.JobsAnswer
@@ -785,7 +821,7 @@ export type JobsAnswer = Message<"millrace.v1alpha1.JobsAnswer"> & {
  * Use `create(JobsAnswerSchema)` to create a new message.
  */
 export const JobsAnswerSchema: GenMessage<JobsAnswer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 20);
+  messageDesc(file_millrace_v1alpha1_results, 21);
 
 /**
  * @generated from message millrace.v1alpha1.CloseJobsRequest
@@ -819,7 +855,7 @@ export type CloseJobsRequest = Message<"millrace.v1alpha1.CloseJobsRequest"> & {
  * Use `create(CloseJobsRequestSchema)` to create a new message.
  */
 export const CloseJobsRequestSchema: GenMessage<CloseJobsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 21);
+  messageDesc(file_millrace_v1alpha1_results, 22);
 
 /**
  * @generated from message millrace.v1alpha1.CloseJobsResponse
@@ -845,7 +881,48 @@ export type CloseJobsResponse = Message<"millrace.v1alpha1.CloseJobsResponse"> &
  * Use `create(CloseJobsResponseSchema)` to create a new message.
  */
 export const CloseJobsResponseSchema: GenMessage<CloseJobsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 22);
+  messageDesc(file_millrace_v1alpha1_results, 23);
+
+/**
+ * @generated from message millrace.v1alpha1.FindOuterFlowRequest
+ */
+export type FindOuterFlowRequest = Message<"millrace.v1alpha1.FindOuterFlowRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindOuterFlowRequest.
+ * Use `create(FindOuterFlowRequestSchema)` to create a new message.
+ */
+export const FindOuterFlowRequestSchema: GenMessage<FindOuterFlowRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_results, 24);
+
+/**
+ * @generated from message millrace.v1alpha1.FindOuterFlowResponse
+ */
+export type FindOuterFlowResponse = Message<"millrace.v1alpha1.FindOuterFlowResponse"> & {
+  /**
+   * The outer flow, as in AddedJobs.key. Empty if the flow has none; absent if its last record is not scheduled.
+   *
+   * @generated from field: optional string outer = 1;
+   */
+  outer?: string | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindOuterFlowResponse.
+ * Use `create(FindOuterFlowResponseSchema)` to create a new message.
+ */
+export const FindOuterFlowResponseSchema: GenMessage<FindOuterFlowResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_results, 25);
 
 /**
  * Atomic appends across partitions. Needs feature level 12.
@@ -921,7 +998,8 @@ export const FlowService: GenService<{
     output: typeof ListFlowsResponseSchema;
   },
   /**
-   * Ends a flow without waiting for its jobs. An ended flow stays unchanged.
+   * Ends a flow without waiting for its jobs. An ended flow stays unchanged, and `cancel_jobs` fails with
+   * INVALID_ARGUMENT if it has left jobs that nothing cancels.
    *
    * @generated from rpc millrace.v1alpha1.FlowService.EndFlow
    */
@@ -949,6 +1027,16 @@ export const FlowService: GenService<{
     methodKind: "unary";
     input: typeof CloseJobsRequestSchema;
     output: typeof CloseJobsResponseSchema;
+  },
+  /**
+   * Node-to-node: asks a flow's home for its outer flow. Needs feature level 21.
+   *
+   * @generated from rpc millrace.v1alpha1.FlowService.FindOuterFlow
+   */
+  findOuterFlow: {
+    methodKind: "unary";
+    input: typeof FindOuterFlowRequestSchema;
+    output: typeof FindOuterFlowResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_millrace_v1alpha1_results, 1);

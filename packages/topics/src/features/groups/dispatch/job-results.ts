@@ -6,6 +6,7 @@ import type { AddressedRecords } from '@millrace/proto'
 import { Fifo, MillraceError } from '@millrace/record'
 import { type HandOutEnd, jobKey } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { NO_LOCK } from '../state/consumer-limits.ts'
 import { JobsInTransit } from '../state/jobs-in-transit.ts'
 import type { MemberMessage } from './member-table.ts'
 
@@ -20,6 +21,14 @@ export interface JobResults {
   readonly refusal?: MillraceError | undefined
 }
 
+type Results = JobResults['results']
+
+/** An acknowledgement that cannot be queued yet. `scoped` is set once its flows are known, to null if it is dropped. */
+interface Unscoped {
+  readonly job: JobResults
+  scoped: Results | null | undefined
+}
+
 /** The partition's outbox, as the leader of a consumer group sees it. */
 export interface GroupOutbox {
   hasCapacityFor(results: readonly AddressedRecords[], group: number): boolean
@@ -28,6 +37,14 @@ export interface GroupOutbox {
   /** Whether an acknowledgement with results took effect; undefined if unknown. */
   hasCounted(fence: number, offset: number): boolean | undefined
   inTransit(): JobsInTransit
+  /**
+   * Completes results with what their entry must say about flows.
+   *
+   * @param isWanted whether the job is still in its hand-out
+   * @param decided is called later, once, if the answer needs I/O; with undefined if the results are not wanted any more
+   * @returns undefined if the answer needs I/O
+   */
+  scope(job: JobResults, isWanted: () => boolean, decided: (results: Results | undefined) => void): Results | undefined
   /** Maximum bytes of results per entry and in the queue. */
   readonly limits: { readonly entryBytes: number; readonly queuedBytes: number }
 }
@@ -40,6 +57,7 @@ export const NO_OUTBOX: GroupOutbox = {
   hasSpace: () => true,
   hasCounted: () => false,
   inTransit: () => NO_JOBS,
+  scope: ({ results }) => results,
   limits: { entryBytes: 0, queuedBytes: 0 },
 }
 
@@ -57,6 +75,9 @@ export class QueuedResults {
   readonly #outbox: GroupOutbox
   #queue = new Fifo<JobResults>()
   #bytes = 0
+  /** By key lock, the acknowledgements that wait for `GroupOutbox.scope`, or behind one that does. */
+  readonly #unscoped = new Map<number | string, Fifo<Unscoped>>()
+  #unscopedBytes = 0
   /** The fences of queued and in-flight acknowledgements, by job key. */
   readonly #open = new Map<string, number>()
   readonly #refusals = new Map<string, MillraceError>()
@@ -73,8 +94,9 @@ export class QueuedResults {
 
   /** The error for new results while too many are already waiting for outbox capacity. */
   get refusal(): MillraceError | undefined {
-    if (this.#bytes < this.#outbox.limits.queuedBytes) return undefined
-    return new MillraceError('THROTTLED', `${this.#bytes} bytes of results are queued for the partition's full outbox`)
+    const bytes = this.#bytes + this.#unscopedBytes
+    if (bytes < this.#outbox.limits.queuedBytes) return undefined
+    return new MillraceError('THROTTLED', `${bytes} bytes of results are queued for the partition's full outbox`)
   }
 
   /**
@@ -96,7 +118,7 @@ export class QueuedResults {
   /** Drops the results at the head of the queue whose records have left their hand-outs. */
   dropStale(): void {
     for (let job = this.#queue.first; job !== undefined; job = this.#queue.first) {
-      if (this.#state.handOuts.get(job.fence)?.records.has(job.offset) === true) return
+      if (this.#isHeld(job)) return
       this.applied([this.#shift()])
     }
   }
@@ -111,10 +133,30 @@ export class QueuedResults {
     return new Set(Array.from(this.#open.values(), fence => this.#state.handOuts.get(fence)?.member))
   }
 
+  /** Queues an acknowledgement once its flows are known. Meanwhile only those of the same key wait behind it. */
   add(job: JobResults): void {
-    this.#open.set(jobKey(job.fence, job.offset), job.fence)
-    this.#queue.push(job)
-    this.#bytes += resultBytes(job.results)
+    const { fence, offset } = job
+    this.#open.set(jobKey(fence, offset), fence)
+    const lock = this.#state.handOuts.get(fence)?.records.lockOf(offset) ?? NO_LOCK
+    const lane = lock === NO_LOCK ? jobKey(fence, offset) : lock
+    const unscoped: Unscoped = { job, scoped: undefined }
+    unscoped.scoped = this.#outbox.scope(
+      job,
+      () => this.#isHeld(job),
+      results => {
+        unscoped.scoped = results ?? null
+        this.#queueScoped(lane)
+      },
+    )
+    const earlier = this.#unscoped.get(lane)
+    if (earlier === undefined && unscoped.scoped !== undefined) {
+      this.#push({ ...job, results: unscoped.scoped })
+      return
+    }
+    const waiting = earlier ?? new Fifo<Unscoped>()
+    waiting.push(unscoped)
+    this.#unscoped.set(lane, waiting)
+    this.#unscopedBytes += resultBytes(job.results)
   }
 
   /** Dequeues the acknowledgements for the next entry. */
@@ -136,8 +178,8 @@ export class QueuedResults {
     const later = this.#queue
     this.#queue = new Fifo()
     this.#bytes = 0
-    for (const job of jobs) this.add(job)
-    while (later.length > 0) this.add(later.shift()!)
+    for (const job of jobs) this.#push(job)
+    while (later.length > 0) this.#push(later.shift()!)
   }
 
   applied(jobs: readonly JobResults[]): void {
@@ -176,6 +218,26 @@ export class QueuedResults {
       return !this.#refusals.delete(key)
     })
     return offsets.length === 0 ? refused : [{ ...message, offsets }, ...refused]
+  }
+
+  #isHeld({ fence, offset }: JobResults): boolean {
+    return this.#state.handOuts.get(fence)?.records.has(offset) === true
+  }
+
+  #queueScoped(lane: number | string): void {
+    const waiting = this.#unscoped.get(lane)
+    while (waiting?.first?.scoped !== undefined) {
+      const { job, scoped } = waiting.shift()!
+      this.#unscopedBytes -= resultBytes(job.results)
+      if (scoped) this.#push({ ...job, results: scoped })
+      else this.applied([job])
+    }
+    if (waiting?.length === 0) this.#unscoped.delete(lane)
+  }
+
+  #push(job: JobResults): void {
+    this.#queue.push(job)
+    this.#bytes += resultBytes(job.results)
   }
 
   #shift(): JobResults {

@@ -51,6 +51,7 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
       groupOf: () => GROUP,
       places: () => undefined,
       partitions: () => 1,
+      findOuterFlow: async () => undefined,
       openKeys: () => Promise.reject(new Error('the topic has one partition')),
       hasSpace: () => true,
       done: () => undefined,

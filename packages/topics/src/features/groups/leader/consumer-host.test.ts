@@ -61,6 +61,7 @@ function newHost(): ConsumerHost {
     groupOf: () => info,
     places: () => places,
     partitions: () => 1,
+    findOuterFlow: async () => undefined,
     openKeys: async (_, question) => {
       questions.push(question)
       if (answer === undefined) throw new MillraceError('NO_LEADER', 'no leader')

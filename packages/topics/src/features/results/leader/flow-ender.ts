@@ -72,8 +72,24 @@ export class FlowEnder {
     ])
   }
 
+  /**
+   * Cancels those of the flows whose outer flow is cancelled.
+   * @throws MillraceError if a proposal fails
+   */
+  async cancelWithOuterFlows(ids: readonly string[]): Promise<void> {
+    for (const id of ids) {
+      const end = this.#endWithOuterFlow(id)
+      if (end !== undefined) await this.#propose([end])
+    }
+  }
+
   totalsOf(id: string, flow: FlowRow | undefined): FlowTotals {
-    return new FlowTotals(flow?.after ?? [], this.#reports.sourcesOf(id), this.#term.options.machine.state)
+    return new FlowTotals(
+      flow?.after ?? [],
+      this.#reports.sourcesOf(id),
+      this.#term.options.machine.state,
+      flow?.sender,
+    )
   }
 
   /**
@@ -116,13 +132,19 @@ export class FlowEnder {
     }
     if (!this.#mayCancel) return
     for (const id of takeFrom(this.#toCancel)) {
-      const flow = waiting.get(id)
-      const cancel = flow && this.#outerCancelOf(flow)
+      const end = this.#endWithOuterFlow(id)
       // The inner flow may have been replaced meanwhile, or may no longer belong to the cancelled outer flow.
-      if (flow === undefined || cancel === undefined) this.#due.add(id)
-      else
-        yield { ...this.#endOf(id, flow, false), ...this.#cancelOf(id, flow, cancel.rights), cancelledBy: cancel.key }
+      if (end === undefined) this.#due.add(id)
+      else yield end
     }
+  }
+
+  /** @returns undefined unless the flow waits, and the cancellation of its outer flow propagates to it */
+  #endWithOuterFlow(id: string): FlowEnd | undefined {
+    const flow = this.#term.tables.flows.waiting.get(id)
+    const cancel = flow && this.#outerCancelOf(flow)
+    if (flow === undefined || cancel === undefined) return undefined
+    return { ...this.#endOf(id, flow, false), ...this.#cancelOf(id, flow, cancel.rights), cancelledBy: cancel.key }
   }
 
   /** @returns undefined unless the flow has an outer flow whose cancellation propagates to it */

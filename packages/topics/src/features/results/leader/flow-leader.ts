@@ -6,17 +6,21 @@ import {
   type EndFlowRequest,
   EndFlowRequestSchema,
   type Flow,
+  type FlowCondition,
   type FlowRow,
   FlowSchema,
   FlowState,
+  InnerFlowSchema,
   type JobsAnswer,
   type ListFlowsRequest,
   type ReportJobsRequest,
   type WaitingFlow,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
+import type { EndRequest } from '../../../base/memory-account.ts'
+import { endedOf } from '../state/flow-counts.ts'
 import { flowKey } from '../state/flow-names.ts'
-import { compareIds, flowBytes, hasOtherKey } from '../state/flow-table.ts'
+import { compareIds, flowBytes, hasOtherKey, outerKeyOf } from '../state/flow-table.ts'
 import { hasKey, outerFlowOf } from '../state/last-record.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
@@ -84,27 +88,50 @@ export class FlowLeader {
     const stale = outer && staleTopicsRefusal(term)
     const refusal = stale ?? term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
-    const { flows, outbox } = term.tables
-    // A flow's last record enters even a full outbox, so the bytes above the outbox limit count against the memory
-    // limit for flows.
-    const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
     const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
-    if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
-      throw new MillraceError('SCHEDULE_FULL', `${term.name} has reached its memory limit for waiting flows`)
-    // A flow that already has jobs may use the memory reserve. Refusing it would keep it from ending, and from freeing
-    // the memory of its jobs.
-    const mayUseReserve = this.reports.has(id)
-    const endRequest = term.replica.takeMemory({
-      bytes: growth,
-      what: 'new flows',
-      code: 'SCHEDULE_FULL',
-      mayUseReserve,
-    })
+    const endRequest = this.takeMemory(growth, this.reports.has(id))
     await term.propose({ case: 'startFlow', value: { id, after, recordSet, partition } }).finally(endRequest)
     this.ender.check([id])
     // Check again: a concurrent call may have started the flow with another key.
     this.#assertKey(id, recordSet)
     return await this.#confirmStart(id, recordSet)
+  }
+
+  /**
+   * Reserves memory for last records that are about to be proposed.
+   *
+   * @param haveJobs such flows may use the memory reserve. Refusing them would keep them from ending, and from freeing
+   * the memory of their jobs
+   * @throws MillraceError SCHEDULE_FULL
+   */
+  takeMemory(growth: number, haveJobs: boolean): EndRequest {
+    const { tables, replica, name } = this.#term
+    // A flow's last record enters even a full outbox, so the bytes above the outbox limit count against the memory
+    // limit for flows.
+    const bytes = tables.flows.bytes + Math.max(0, tables.outbox.bytes - RESULT_LIMITS.outboxBytes)
+    if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
+      throw new MillraceError('SCHEDULE_FULL', `${name} has reached its memory limit for waiting flows`)
+    return replica.takeMemory({ bytes: growth, what: 'new flows', code: 'SCHEDULE_FULL', mayUseReserve: haveJobs })
+  }
+
+  /**
+   * Must be called after a transfer of last records. Resolves when the sender may send their jobs: if an outer flow was
+   * cancelled meanwhile, that is once the partitions know that these jobs are cancelled too.
+   *
+   * @throws MillraceError if a proposal fails
+   */
+  async arrived(ids: readonly string[]): Promise<void> {
+    this.ender.check(ids)
+    await this.ender.cancelWithOuterFlows(ids)
+    const { table } = this.#term.tables.flows.counts
+    await Promise.all(ids.filter(id => table.get(id)?.cancelledBy).map(id => this.closer.closed(id)))
+  }
+
+  /** @returns as `FindOuterFlowResponse.outer` */
+  async outerOf(id: string): Promise<string | undefined> {
+    await this.#term.confirm()
+    const flow = this.#row(id)
+    return flow && outerKeyOf(flow)
   }
 
   /**
@@ -127,7 +154,14 @@ export class FlowLeader {
   /** @returns undefined if the flow is unknown */
   async describe(id: string): Promise<Flow | undefined> {
     await this.#term.confirm()
-    return this.#describe(id)
+    const flow = this.#describe(id)
+    if (flow === undefined || flow.endTime > 0n) return flow
+    const { state } = this.#term.options.machine
+    const innerFlows = this.reports
+      .sourcesOf(id)
+      .filter(({ topicId }) => !wasDeleted(state, topicId))
+      .flatMap(({ topic, report }) => report?.waitingIds.map(id => create(InnerFlowSchema, { topic, id })) ?? [])
+    return { ...flow, innerFlows: innerFlows.sort((a, b) => compareIds(flowKey(a), flowKey(b))) }
   }
 
   /** @returns up to `size` + 1 flows; the extra one shows that more follow */
@@ -154,7 +188,7 @@ export class FlowLeader {
    * Ends a flow without waiting for its jobs. If they are cancelled, resolves once no partition hands them out any
    * more.
    *
-   * @throws MillraceError INVALID_ARGUMENT, or a proposal error
+   * @throws MillraceError INVALID_ARGUMENT, also if the flow has ended and left jobs running; or a proposal error
    */
   async end(request: EndFlowRequest): Promise<{ flow: Flow | undefined; ended: boolean }> {
     const { id, finish, cancelJobs } = request
@@ -167,7 +201,9 @@ export class FlowLeader {
           flow: this.#describe(id),
           ended: hasProposed && flow?.state === (finish ? FlowState.FINISHED : FlowState.CANCELLED),
         }
-        if (cancelJobs && flow !== undefined && flow.cancels.length > 0) await this.closer.closed(id)
+        if (!cancelJobs || flow === undefined) return answer
+        if (flow.cancels.length > 0) await this.closer.closed(id)
+        else if (request.cancels.length + request.rights.length > 0) this.#assertNoJobsLeft(id, flow)
         return answer
       }
       if (finish && flow === undefined)
@@ -231,6 +267,18 @@ export class FlowLeader {
   #awaitsInnerFlow(id: string): boolean {
     const { state } = this.#term.options.machine
     return this.reports.sourcesOf(id).some(({ topicId, report }) => report?.waitingFlows && !wasDeleted(state, topicId))
+  }
+
+  /** Partitions forget the jobs of an ended flow, so nothing can cancel them afterwards. */
+  #assertNoJobsLeft(id: string, { state, after, counts }: FlowRow): void {
+    const hasJobsLeft = ({ done }: FlowCondition, i: number): boolean =>
+      endedOf(counts[i]) < done || endedOf(counts[i]) < counts[i]!.appended + counts[i]!.missing
+    if (state === FlowState.FINISHED && !after.some(hasJobsLeft)) return
+    const { topic } = this.#term.replica
+    const why =
+      state === FlowState.FINISHED ? 'has finished before all of them had ended' : 'was cancelled without them'
+    const message = `the jobs of flow ${id} of ${topic} cannot be cancelled any more, because the flow ${why}; pause their consumer group, or cancel them one by one`
+    throw new MillraceError('INVALID_ARGUMENT', message, { details: { flowTopic: topic, flowId: id } })
   }
 
   #assertKey(id: string, recordSet: Uint8Array): void {

@@ -6,6 +6,9 @@
  * appended by clients are reported, no reported job is open, and each partition has received what the others have sent.
  * Transfers keep their order, so the children of each ended job are then reported too, and so have ended. A child that
  * is reported before its parent does not count as one of the n.
+ *
+ * A flow whose last record is a result has no n. Its first jobs are children of that job, so it waits for the report of
+ * the job's partition instead.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -40,8 +43,11 @@ export class FlowTotals {
   readonly #after: readonly FlowCondition[]
   readonly #sources: readonly Reported[]
   readonly #catalogue: CatalogueState
+  readonly #sender: string
 
-  constructor(after: readonly FlowCondition[], sources: readonly JobSource[], catalogue: CatalogueState) {
+  /** @param sender see `FlowRow.sender` */
+  constructor(after: readonly FlowCondition[], sources: readonly JobSource[], catalogue: CatalogueState, sender = '') {
+    this.#sender = sender
     this.#after = after
     this.#sources = sources.filter((source): source is Reported => source.report !== undefined)
     this.#catalogue = catalogue
@@ -81,7 +87,18 @@ export class FlowTotals {
     if (!condition.awaitsAll) return sum(shares, ({ counts }) => endedFor(condition, counts)) >= condition.done
     if (shares.some(({ counts }) => endedFor(condition, counts) < counts.appended)) return false
     const named = shares.filter(({ source }) => this.#names(condition, source))
-    return sum(named, callersJobs) >= condition.done && this.#unreceived() === 0n
+    return sum(named, callersJobs) >= condition.done && this.#unreceived() === 0n && this.#hasSenderReported
+  }
+
+  /** The sender's report precedes the last record, but a restore drops all reports. */
+  get #hasSenderReported(): boolean {
+    const sender = this.#sender
+    return sender === '' || this.#sources.some(source => targetKey(source) === sender) || this.#isDeleted(sender)
+  }
+
+  /** @param key names a partition, as in `AddedJobs.key` */
+  #isDeleted(key: string): boolean {
+    return wasDeleted(this.#catalogue, Number.parseInt(key, 10))
   }
 
   /** Counts the child jobs that were sent but that their target partitions have not reported yet. */
@@ -89,10 +106,9 @@ export class FlowTotals {
     const received = new Map<string, bigint>()
     for (const source of this.#sources)
       for (const { key, jobs } of source.report.received) received.set(`${key} ${targetKey(source)}`, jobs)
-    const isDeleted = (key: string): boolean => wasDeleted(this.#catalogue, Number.parseInt(key, 10))
     return sum(this.#sources, source => {
       const from = targetKey(source)
-      const sent = isDeleted(from) ? [] : source.report.sent.filter(({ key }) => !isDeleted(key))
+      const sent = this.#isDeleted(from) ? [] : source.report.sent.filter(({ key }) => !this.#isDeleted(key))
       return sum(sent, ({ key, jobs }) => excess(jobs, received.get(`${from} ${key}`) ?? 0n))
     })
   }
@@ -101,8 +117,10 @@ export class FlowTotals {
     const { topic, group, awaitsAll, done } = condition
     // A flow condition that waits for all jobs in all topics also counts those that other consumer groups end, in
     // topics that no condition covers. If it has a minimum number of jobs, it does so only once its own group consumes
-    // some topic of the flow.
-    const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
+    // some topic of the flow. A flow whose last record is a result may never give its group a job, so it does so once
+    // that group exists.
+    const isOptional = (): boolean => done === 0n && (this.#sender === '' || this.#exists(group))
+    const countsOthers = awaitsAll && (this.#sources.some(source => this.#names(condition, source)) || isOptional())
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)
       if (!isNamed && (topic !== '' || (awaitsAll && !this.awaitsAnyGroup(source)))) return []
@@ -136,6 +154,11 @@ export class FlowTotals {
       ...this.#catalogue.consumers.ofTopic(Number(topicId)).map(({ name }) => removed.get(name) ?? 0),
     )
     return groups.filter(({ group }) => removed.get(group)! <= least)
+  }
+
+  #exists(group: string): boolean {
+    for (const { name } of this.#catalogue.consumers.list()) if (name === group) return true
+    return false
   }
 
   /** Whether a flow condition names the partition's topic or one of its consumer groups. */

@@ -14,7 +14,8 @@ function transfersOf(...sets: Uint8Array[]) {
   for (const [i, recordSet] of sets.entries())
     items.push({ number: i + 1, records: create(AddressedRecordsSchema, { recordSet }), count: 1, of: undefined })
   const all = []
-  for (let next = nextTransfer(items, 0); next !== undefined; next = nextTransfer(items, next.number)) all.push(next)
+  const after = (number: number) => nextTransfer(items, number, () => false)
+  for (let next = after(0); next !== undefined; next = after(next.number)) all.push(next)
   return all
 }
 
@@ -27,8 +28,8 @@ test('merges small items with everything that their records have', () => {
   ]
   const [merged, ...others] = transfersOf(...sets)
   expect(others).toEqual([])
-  expect(recordInputs(merged!.recordSet)).toEqual(sets.flatMap(recordInputs))
-  expect(recordInputs(merged!.recordSet).map(record => record.partOf)).toEqual([undefined, partOf, undefined])
+  expect(recordInputs(merged!.recordSet!)).toEqual(sets.flatMap(recordInputs))
+  expect(recordInputs(merged!.recordSet!).map(record => record.partOf)).toEqual([undefined, partOf, undefined])
 })
 
 const damaged = set({ value: 'abc' })

@@ -10,25 +10,45 @@ import {
   type FlowEnds,
   type FlowTopic,
   type ForgottenJobs,
+  LastTransferSchema,
+  type ReceivedFlows,
   type WaitingFlow,
 } from '@millrace/proto'
 import { type FlowName, type Frame, type FrameHeader, framePayload } from '@millrace/record'
 import type { PartitionConsumers } from '../../groups/state/partition-consumers.ts'
-import { flowKey, flowOfKey, flowsIn } from './flow-names.ts'
-import type { JobsOfFlow } from './jobs-of-flow.ts'
+import { flowKey, flowOfKey, flowsIn, jobsByFlow } from './flow-names.ts'
 import { outerFlowOf, withSummary } from './last-record.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { targetKey } from './outbox.ts'
 import { JOB_ENDS_LEVEL } from './result-levels.ts'
 import type { ResultTables } from './result-tables.ts'
 
-export function startFlow(tables: ResultTables, flow: WaitingFlow, header: FrameHeader): void {
-  const replaced = tables.flows.waiting.get(flow.id)
-  if (!tables.flows.start(flow, header)) return
-  for (const { recordSet } of replaced === undefined ? [flow] : [replaced, flow]) {
+/**
+ * Where a result is involved, a last record that is replaced or discarded counts as cancelled in its outer flow. That
+ * flow may have counted it as sent, and would otherwise wait indefinitely.
+ *
+ * @param sender the partition of the job whose result the last record is; empty for a record that a client schedules
+ */
+export function startFlow(tables: ResultTables, flow: WaitingFlow, header: FrameHeader, sender = ''): void {
+  const changed = (recordSet: Uint8Array, isCancelled: boolean): void => {
     const outer = countingFlow(tables, recordSet, header)
-    if (outer !== undefined) tables.jobs.innerFlowChanged(outer, header.timestamp)
+    if (outer !== undefined)
+      tables.jobs.innerFlowChanged(outer, header.timestamp, isCancelled ? 'cancelledFlows' : undefined)
   }
+  const replaced = tables.flows.waiting.get(flow.id)
+  if (tables.flows.start(flow, header, sender)) {
+    if (replaced !== undefined) changed(replaced.recordSet, sender !== '' || replaced.sender !== '')
+    changed(flow.recordSet, false)
+  } else if (sender !== '') changed(flow.recordSet, true)
+}
+
+/** Applies a transfer of last records. Each inner flow among them is a child job that its outer flow has received. */
+export function receiveFlows(tables: ResultTables, { transfer, flows }: ReceivedFlows, header: FrameHeader): void {
+  const { source, number, sourceKey } = transfer!
+  const last = { number, endOffset: BigInt(header.baseOffset), timestamp: BigInt(header.timestamp) }
+  tables.sources.set(String(source), create(LastTransferSchema, last))
+  for (const flow of flows) startFlow(tables, flow, header, sourceKey)
+  receiveJobs(tables, transfer!, header.timestamp)
 }
 
 /** An inner flow's last record is sent as a child job, so the outer flow keeps waiting while it is in transit. */
@@ -41,7 +61,7 @@ export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: Frame
       name && jobs.innerFlowChanged(name, timestamp, target === undefined ? 'cancelledFlows' : 'finishedFlows')
     if (target === undefined) return
     const records = { ...target, recordSet: withSummary(recordSet, summary) }
-    outbox.add(records, timestamp, { added: sendJobs(tables, outer, records, timestamp) })
+    outbox.add(records, timestamp, { added: sendJobs(tables, outer ? [outer.key] : [], records, timestamp) })
   })
 }
 
@@ -69,21 +89,24 @@ export function storeJobs({ jobs, cancelled }: ResultTables, frame: Frame): void
 }
 
 /**
- * Counts the results that are child jobs of the flow that produced them.
+ * Counts the records that name one of these flows as its child jobs.
  * @returns undefined if there are none
  */
 export function sendJobs(
   { jobs }: ResultTables,
-  flow: JobsOfFlow | undefined,
-  results: AddressedRecords,
+  flows: readonly string[],
+  records: AddressedRecords,
   timeMs: number,
-): AddedJobs | undefined {
-  if (flow === undefined) return undefined
-  const { length } = flowsIn(results.recordSet).filter(name => name?.id === flow.id && name.topic === flow.topic)
-  if (length === 0) return undefined
-  const added = create(AddedJobsSchema, { key: flow.key, jobs: BigInt(length) })
-  jobs.added(flow, 'sent', { ...added, key: targetKey(results) }, timeMs)
-  return added
+): readonly AddedJobs[] | undefined {
+  if (flows.length === 0) return undefined
+  const children = [...jobsByFlow(records.recordSet)].filter(([key]) => flows.includes(key))
+  if (children.length === 0) return undefined
+  return children.map(([key, count]) => {
+    const flow = jobs.touch(flowOfKey(key), timeMs)
+    const added = create(AddedJobsSchema, { key: flow.key, jobs: BigInt(count) })
+    jobs.added(flow, 'sent', { ...added, key: targetKey(records) }, timeMs)
+    return added
+  })
 }
 
 /** Counts the child jobs in an outbox transfer as received. Call it after {@link storeJobs} for the same transfer. */

@@ -117,8 +117,10 @@ function stillParked(earlier: JobCounts, later: JobCounts): bigint {
 function bytesOf(sources: readonly JobSource[]): number {
   const { jobSource, groupOfSource, addedJobs } = MEMORY_SIZES
   let bytes = sources.length * jobSource
-  for (const { report } of sources)
-    if (report !== undefined)
-      bytes += report.groups.length * groupOfSource + (report.sent.length + report.received.length) * addedJobs
+  for (const { report } of sources) {
+    if (report === undefined) continue
+    bytes += report.groups.length * groupOfSource + (report.sent.length + report.received.length) * addedJobs
+    for (const id of report.waitingIds) bytes += addedJobs + id.length
+  }
   return bytes
 }

@@ -128,6 +128,13 @@ export class FlowJobs {
     }
   }
 
+  /** Notes activity of a flow, which makes its report due. The partition tracks the flow from now on. */
+  touch(name: FlowName, timeMs: number): JobsOfFlow {
+    const flow = this.#open(name, timeMs)
+    this.#changed(flow, timeMs)
+    return flow
+  }
+
   /**
    * Records that an inner flow of `outer` has started or stopped waiting here.
    * @param end absent unless the inner flow has ended

@@ -14,7 +14,7 @@ import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from
 import { FlowCounts } from './flow-counts.ts'
 import { flowKey } from './flow-names.ts'
 import { keyHashOf, outerFlowOf, withoutOuterFlow } from './last-record.ts'
-import { JOB_ENDS_LEVEL } from './result-levels.ts'
+import { FAN_OUT_LEVEL, JOB_ENDS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 
 type Entry = Pick<FrameHeader, 'index' | 'timestamp' | 'level'>
@@ -118,9 +118,10 @@ export class FlowTable {
 
   /**
    * Starts a flow, or replaces a waiting one with the same key. An ended flow stays ended.
+   * @param sender see `FlowRow.sender`
    * @returns whether the entry took effect
    */
-  start({ id, after, recordSet, partition }: WaitingFlow, { index, timestamp, level }: Entry): boolean {
+  start({ id, after, recordSet, partition }: WaitingFlow, { index, timestamp, level }: Entry, sender = ''): boolean {
     const before = this.get(id, timestamp)
     if (before !== undefined && before.state !== FlowState.WAITING) return false
     if (level >= JOB_ENDS_LEVEL && hasOtherKey(before, recordSet)) return false
@@ -128,6 +129,7 @@ export class FlowTable {
       state: FlowState.WAITING,
       after,
       partition,
+      sender,
       // Copy the bytes: a view would keep the whole entry in memory.
       recordSet: new Uint8Array(recordSet),
       index: BigInt(index),
@@ -167,6 +169,7 @@ export class FlowTable {
         cancels,
         rights,
         ...(before !== undefined && entry.level >= JOB_ENDS_LEVEL && { keyHash: keyHashOf(before.recordSet) }),
+        ...(before !== undefined && entry.level >= FAN_OUT_LEVEL && { outer: outerKeyOf(before) }),
       })
       this.#put(id, flow)
       if (cancels.length > 0) this.counts.notify(id, end.notified, end.cancelledBy)
@@ -210,9 +213,8 @@ export class FlowTable {
     const flow = this.#waiting.get(id)
     if (flow === undefined) return
     this.bytes += sign * flowBytes(id, flow)
-    const outer = outerFlowOf(flow.recordSet)
-    if (outer === undefined) return
-    const key = flowKey(outer)
+    const key = outerKeyOf(flow)
+    if (key === '') return
     const ids = this.#inner.get(key) ?? new Set()
     if (sign === 1) this.#inner.set(key, ids.add(id))
     else if (ids.delete(id) && ids.size === 0) this.#inner.delete(key)
@@ -231,6 +233,12 @@ export class FlowTable {
 /** Estimated memory use of a waiting flow. */
 export function flowBytes(id: string, { recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
   return MEMORY_SIZES.waitingFlow + id.length + recordSet.length + after.length * MEMORY_SIZES.flowCondition
+}
+
+/** The {@link flowKey} of the flow's outer flow; empty if it has none. */
+export function outerKeyOf({ state, recordSet, outer }: FlowRow): string {
+  const name = state === FlowState.WAITING ? outerFlowOf(recordSet) : undefined
+  return name === undefined ? outer : flowKey(name)
 }
 
 /** Whether a new last record has a different key than the existing flow with the same id. */

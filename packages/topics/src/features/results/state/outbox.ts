@@ -17,6 +17,7 @@ import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
+import { flowStartedBy } from './flow-names.ts'
 
 /** Identifies one partition's share of an `appendAll` call. */
 export interface CallPart {
@@ -32,10 +33,12 @@ interface ItemOrigin {
   /** The job that ends when all its outbox items have arrived. */
   readonly job?: AcknowledgedJob | undefined
   /**
-   * How many of the outbox item's records are child jobs, and of which flow. An inner flow's last record counts as a
-   * child job of the outer flow.
+   * How many of the outbox item's records are child jobs, by flow. An inner flow's last record counts as a child job of
+   * the outer flow.
    */
-  readonly added?: AddedJobs | undefined
+  readonly added?: readonly AddedJobs[] | undefined
+  /** Whether the item must not be sent before the homes of its flows know of it. See `awaitedFlowOf`. */
+  readonly awaitsHomes?: boolean | undefined
 }
 
 export interface OutboxItem extends ItemOrigin {
@@ -59,6 +62,8 @@ export interface TargetQueue {
 }
 
 const NUMBERS_PER_MS = 1_000
+/** Shared by all items, to save memory. */
+const NONE: string[] = []
 
 export function targetKey({ topicId, partition }: Target): string {
   return `${topicId}/${partition}`
@@ -83,8 +88,9 @@ function countOf({ recordSet }: AddressedRecords): number {
 }
 
 /** Estimated memory use of an outbox item. */
-export function bytesOf({ recordSet }: AddressedRecords): number {
-  return recordSet.length + MEMORY_SIZES.outboxItem
+export function bytesOf({ recordSet, lastRecord }: AddressedRecords): number {
+  const flowBytes = lastRecord && lastRecord.id.length + lastRecord.after.length * MEMORY_SIZES.flowCondition
+  return recordSet.length + MEMORY_SIZES.outboxItem + (flowBytes ?? 0)
 }
 
 /** Total size of the record sets that the outbox holds for one target partition. */
@@ -102,6 +108,8 @@ export class Outbox {
   readonly #queues = new Map<string, TargetQueue>()
   /** By job offset, the fence of each of the job's outbox items. */
   readonly #fencesOfJob = new Map<number, number[]>()
+  /** By flow, the ascending numbers of its last records that have not arrived in its home. */
+  readonly #lastRecords = new Map<string, Set<number>>()
 
   constructor(rows: readonly Row[], lastNumber: number) {
     this.items = new RowTable('o', ITEM_CODEC, rows)
@@ -126,19 +134,33 @@ export class Outbox {
     return this.#fencesOfJob.get(job.offset)?.includes(job.fence) === true
   }
 
+  /** Whether a last record of the flow with a lower item number has yet to arrive in its home. */
+  hasLastRecordBefore(flow: string, number: number): boolean {
+    const [first = number] = this.#lastRecords.get(flow) ?? []
+    return first < number
+  }
+
   /**
    * Adds records to the outbox.
    * @param timeMs timestamp of the log entry
    */
   add(
-    { $typeName, topic, topicId, partition, recordSet }: AddressedRecords,
+    { $typeName, topic, topicId, partition, recordSet, lastRecord }: AddressedRecords,
     timeMs: number,
-    { of, job, added }: ItemOrigin = {},
+    { of, job, added, awaitsHomes }: ItemOrigin = {},
   ): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // Copy the bytes: a view would keep the whole entry in memory.
-    const records = { $typeName, topic, topicId, partition, recordSet: new Uint8Array(recordSet) }
-    const item = { number: this.lastNumber, records, count: countOf(records), of, job, added }
+    const records: AddressedRecords = {
+      $typeName,
+      topic,
+      topicId,
+      partition,
+      recordSet: new Uint8Array(recordSet),
+      enclosingFlows: NONE,
+    }
+    if (lastRecord !== undefined) records.lastRecord = lastRecord
+    const item = { number: this.lastNumber, records, count: countOf(records), of, job, added, awaitsHomes }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
   }
@@ -154,6 +176,8 @@ export class Outbox {
       const { number, job, records } = queue.items.at(queue.arrived)!
       if (number > upTo) return
       if (job !== undefined) this.inTransit.remove(job, bytesOf(records))
+      const flow = flowStartedBy(records)
+      if (flow !== undefined) this.#lastRecordArrived(flow, number)
     }
   }
 
@@ -193,10 +217,17 @@ export class Outbox {
     queue.records += item.count
     queue.bytes += bytesOf(item.records)
     this.bytes += bytesOf(item.records)
+    const flow = flowStartedBy(item.records)
+    if (flow !== undefined) this.#lastRecords.set(flow, (this.#lastRecords.get(flow) ?? new Set()).add(item.number))
     if (item.job === undefined) return
     const { fence, offset } = item.job
     this.inTransit.add(item.job, bytesOf(item.records))
     this.#fencesOfJob.set(offset, this.#fencesOfJob.get(offset)?.concat(fence) ?? [fence])
+  }
+
+  #lastRecordArrived(flow: string, number: number): void {
+    const numbers = this.#lastRecords.get(flow)!
+    if (numbers.delete(number) && numbers.size === 0) this.#lastRecords.delete(flow)
   }
 
   #forgetItemOf({ fence, offset }: AcknowledgedJob): void {
@@ -209,19 +240,20 @@ export class Outbox {
 const ROW = messageCodec(OutboxRowSchema)
 
 const ITEM_CODEC: RowCodec<OutboxItem> = {
-  encode: ({ records, of, job, added }) =>
+  encode: ({ records, of, job, added = [], awaitsHomes = false }) =>
     ROW.encode(
       create(OutboxRowSchema, {
         records,
         ...(of && { ...of, call: BigInt(of.call) }),
-        ...(added && { added }),
+        added: [...added],
+        awaitsHomes,
         ...(job && {
           job: { group: BigInt(job.group), fence: BigInt(job.fence), offset: BigInt(job.offset), lock: job.lock },
         }),
       }),
     ),
   decode: (bytes, key) => {
-    const { records, caller, call, part, added, job: stored } = ROW.decode(bytes, key)
+    const { records, caller, call, part, added, awaitsHomes, job: stored } = ROW.decode(bytes, key)
     const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
     const job = stored && {
       group: Number(stored.group),
@@ -229,6 +261,15 @@ const ITEM_CODEC: RowCodec<OutboxItem> = {
       offset: Number(stored.offset),
       lock: stored.lock,
     }
-    return { number: Number(key), records: records!, count: countOf(records!), of, job, added }
+    const count = countOf(records!)
+    return {
+      number: Number(key),
+      records: records!,
+      count,
+      of,
+      job,
+      added: added.length > 0 ? added : undefined,
+      awaitsHomes,
+    }
   },
 }

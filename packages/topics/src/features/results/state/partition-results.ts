@@ -20,6 +20,7 @@ import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isErasure, isMarked, readMark } from '../../../partition/frame-marks.ts'
 import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
+import { addResults } from './acknowledged-results.ts'
 import { DROPPED } from './callers.ts'
 import { CountedJobs } from './counted-jobs.ts'
 import {
@@ -27,8 +28,8 @@ import {
   endFlows,
   forgetJobs,
   forgetTopic,
+  receiveFlows,
   receiveJobs,
-  sendJobs,
   startFlow,
   storeJobs,
 } from './flow-changes.ts'
@@ -130,6 +131,9 @@ export class PartitionResults {
       case 'startFlow':
         startFlow(tables, command.value, header)
         break
+      case 'receiveFlows':
+        receiveFlows(tables, command.value, header)
+        break
       case 'countJobs':
         tables.flows.count(command.value, header)
         break
@@ -185,15 +189,8 @@ export class PartitionResults {
   }
 
   /** Adds the results of a job that the current entry completes to the outbox. */
-  acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], { timestamp, level }: FrameHeader): void {
-    const { tables } = this
-    for (const records of results) {
-      const origin =
-        level < JOB_ENDS_LEVEL
-          ? {}
-          : { job, added: sendJobs(tables, tables.jobs.flowOf(job.offset), records, timestamp) }
-      tables.outbox.add(records, timestamp, origin)
-    }
+  acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], header: FrameHeader): void {
+    addResults(this.tables, job, results, header)
     this.counted.add(job.fence, job.offset)
     this.onChange?.()
   }

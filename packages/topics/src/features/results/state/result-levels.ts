@@ -1,6 +1,8 @@
 /** The feature levels of results and flows. */
-import { OutboxRowSchema, PartitionCommandSchema, storedLevel } from '@millrace/proto'
+import { AddressedRecordsSchema, OutboxRowSchema, PartitionCommandSchema, storedLevel } from '@millrace/proto'
 
 export const RESULTS_LEVEL: number = storedLevel(PartitionCommandSchema.field.results)
 /** From this level on a job ends when its results have arrived, and the home of a flow stores its counts. */
 export const JOB_ENDS_LEVEL: number = storedLevel(OutboxRowSchema.field.job)
+/** From this level on a job's results may include last records, and may count automatically for other flows than its own. */
+export const FAN_OUT_LEVEL: number = storedLevel(AddressedRecordsSchema.field.lastRecord)

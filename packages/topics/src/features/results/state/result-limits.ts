@@ -54,6 +54,10 @@ export const RESULT_LIMITS = {
   unconfirmedCancels: 4_096,
   /** Above this many consumer groups, a flow drops the counts of deleted ones. Replicated. */
   groupsOfFlow: 64,
+  /** Maximum depth at which the jobs of inner flows add jobs to a flow automatically. */
+  enclosingFlows: 16,
+  /** Waiting inner flows that a partition names in its report about their outer flow. */
+  namedInnerFlows: 10,
   /** Maximum flows in one log entry, or in one request that reports job counts. */
   flowsPerBatch: 1_000,
   /** Bytes of outbox and flow state per log entry in a resync. */
