@@ -1,8 +1,10 @@
 /** The structured log of a node: pino, on stdout by default. */
+import { writeSync } from 'node:fs'
 import type { NodeEvent } from '@millrace/raft-node'
 import pino, { type DestinationStream, type Logger } from 'pino'
 import type { LogLevel } from '../base/config/node-config.ts'
 import { shortened } from '../base/support/shortened.ts'
+import { LogOutput } from './log-output.ts'
 
 /** Size limit of logged error texts, which may echo caller input. */
 const REASON_BYTES_MAX = 768
@@ -14,7 +16,29 @@ const STACK_BYTES_MAX = 4_096
  * @param destination default: stdout
  */
 export function nodeLog(level: LogLevel, node: number, destination?: DestinationStream): Logger {
-  return pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, destination)
+  const output = destination ?? standardOutput()
+  const log = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, output)
+  if (output instanceof LogOutput)
+    output.onResumed = lines => log.warn({ lines }, 'log lines were dropped, because the output did not accept them')
+  return log
+}
+
+/** All nodes of a process share it. */
+let stdout: LogOutput | undefined
+
+function standardOutput(): LogOutput {
+  if (stdout !== undefined) return stdout
+  // Opening `process.stdout` makes a pipe or socket non-blocking. In a worker thread it has no descriptor.
+  const { fd = 1 } = process.stdout
+  const output = new LogOutput(bytes => writeSync(fd, bytes))
+  process.once('exit', () => output.flushAtExit())
+  stdout = output
+  return output
+}
+
+/** The number of lines that this process could not write to stdout. */
+export function droppedLogLines(): number {
+  return stdout?.dropped ?? 0
 }
 
 const serializers = {

@@ -20,7 +20,7 @@ import { checkIntent, foundingOf, mayJoin } from '../core/storage/founding.ts'
 import { lockStorage } from '../core/storage/node-storage.ts'
 import { bind } from '../ports/server/http-listener.ts'
 import { joinInstead } from './init-node.ts'
-import { nodeLog, raftLog } from './node-log.ts'
+import { droppedLogLines, nodeLog, raftLog } from './node-log.ts'
 import { addressOf, type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
 
@@ -80,7 +80,7 @@ async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): 
     },
     log,
   })
-  const counters = new BrokerCounters()
+  const counters = new BrokerCounters(droppedLogLines)
   let ports: NodePorts | undefined
   try {
     await checkFree('peer', addressOf('peer', config.listen.peer), log)

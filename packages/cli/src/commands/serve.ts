@@ -28,9 +28,10 @@ export function serveCommand(terminal: Terminal): Command {
         .argParser(text => parseCount(text, '--lifeline-fd', FD_MIN))
         .hideHelp(),
     )
-    .action((flags: ServeFlags) =>
-      flags.nodes === undefined ? serve(flags) : serveSeveral(terminal, flags, flags.nodes),
-    )
+    .action((flags: ServeFlags) => {
+      terminal.ignoreWriteErrors?.()
+      return flags.nodes === undefined ? serve(flags) : serveSeveral(terminal, flags, flags.nodes)
+    })
 }
 
 async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<void> {

@@ -3,7 +3,9 @@
  * Colours need a terminal, and respect NO_COLOR. If a reader such as `head` closes stdout, the process exits quietly.
  * Records and names are untrusted, so control characters are escaped on a terminal; files and pipes get them unchanged.
  */
+
 import { styleText } from 'node:util'
+import { sleep } from '@millrace/record/real-timers'
 import { EXIT } from './exit-code.ts'
 import { withoutControls, withoutControlsButStyles } from './printable.ts'
 
@@ -26,7 +28,12 @@ export interface Terminal {
   live(line: string): void
   /** Resolves when everything written has left the process. */
   flush(): Promise<void>
+  /** From now on, output that cannot be written is lost, and neither ends the process nor delays its exit. For servers. */
+  ignoreWriteErrors?(): void
 }
+
+/** How long a server waits at its exit for a pipe that is not read. */
+const FLUSH_MS_MAX = 1_000
 
 /**
  * Creates this process's terminal. Call it only once: it handles the streams' error events.
@@ -35,8 +42,9 @@ export interface Terminal {
  */
 export function processTerminal(beforeExit: () => Promise<unknown> = async () => {}): Terminal {
   let hasFailed = false
+  let isIgnoring = false
   const end = (error: NodeJS.ErrnoException): void => {
-    if (hasFailed) return
+    if (hasFailed || isIgnoring) return
     hasFailed = true
     const isClosed = error.code === 'EPIPE'
     // A write can fail, for example, if the output goes to a file on a full disk.
@@ -45,7 +53,11 @@ export function processTerminal(beforeExit: () => Promise<unknown> = async () =>
   }
   for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
   const terminal = streamTerminal(process.stdout, process.stderr)
-  const { write } = terminal
+  const { write, flush } = terminal
+  terminal.ignoreWriteErrors = () => {
+    isIgnoring = true
+    terminal.flush = () => Promise.race([flush(), sleep(FLUSH_MS_MAX)])
+  }
   // After a write error, writes never resolve: otherwise `consume` would acknowledge unprinted records.
   terminal.write = chunk => (hasFailed ? new Promise(() => {}) : write(chunk))
   return terminal

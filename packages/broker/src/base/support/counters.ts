@@ -23,4 +23,9 @@ export class BrokerCounters {
     'millrace_append_seconds',
     'Time from accepting a batch on the leader to its commit.',
   )
+  readonly droppedLogLines: () => number
+
+  constructor(droppedLogLines: () => number = () => 0) {
+    this.droppedLogLines = droppedLogLines
+  }
 }

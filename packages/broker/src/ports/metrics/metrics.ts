@@ -54,6 +54,7 @@ const COUNTERS: readonly (readonly [string, string, (counters: BrokerCounters) =
   ['millrace_forwards_total', 'Calls forwarded to leaders.', c => c.forwards],
   ['millrace_failed_forwards_total', 'Forwarded calls that failed.', c => c.forwardsFailed],
   ['millrace_refused_origins_total', 'Requests refused for their Host or Origin.', c => c.refusedOrigins],
+  ['millrace_dropped_log_lines_total', 'Log lines that stdout did not accept.', c => c.droppedLogLines()],
 ]
 
 const SNAPSHOT_COUNTERS: readonly (readonly [string, string, (snapshots: Snapshots) => number])[] = [
