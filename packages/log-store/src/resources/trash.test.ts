@@ -1,6 +1,6 @@
 /** Removed segments stay in the trash for a while, but never so many that they fill the disk. */
 import { setImmediate as turn } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { positionAfter } from '../contract/frame-sequence.ts'
 import type { SegmentedLogStoreOptions } from '../store/store-options.ts'
 import { ManualClock, openOn, type RunningStore, runningStore, STORE_DIR, testBase, written } from '../testing/index.ts'
@@ -105,4 +105,15 @@ test('empties the trash within a second when free space is below the reserve', a
   clock.advance(1_000)
   for (let turns = 0; turns < 5; turns++) await turn()
   expect(store.acceptsAppends).toBe(true)
+})
+
+test('deletes the folder of a dropped replica that the file system cannot move', async () => {
+  const running = await open({})
+  const { disk, store } = running
+  await fillAndTrim(running, 2)
+  const rename = vi.spyOn(disk, 'rename').mockRejectedValue(Object.assign(new Error('EXDEV'), { code: 'EXDEV' }))
+  await store.drop(1)
+  rename.mockRestore()
+  expect(await disk.list(`${STORE_DIR}/groups`)).toEqual([])
+  await store.create(2, { replicaId: 10, base: testBase() })
 })

@@ -60,7 +60,10 @@ export class Trash {
     this.#sweepLater()
   }
 
-  /** Moves a file or folder to the trash, labelled with `name`. Does nothing if it does not exist. */
+  /**
+   * Moves a file or folder to the trash, labelled with `name`. Does nothing if it does not exist. Deletes it if the file
+   * system cannot move it, as overlayfs cannot a folder from a container's image.
+   */
   async take(path: string, name: string): Promise<void> {
     const { disk, clock, segmentsMax } = this.#options
     const own = `${clock.wallMs()}-${this.#count++}-${name}`
@@ -68,6 +71,7 @@ export class Trash {
       await disk.rename(path, `${this.#folder}/${own}`)
     } catch (error) {
       if (errnoOf(error) === 'ENOENT') return
+      if (errnoOf(error) === 'EXDEV') return await this.#remove(path)
       throw error
     }
     if (SEGMENT_NAME.test(own) && ++this.#segments > segmentsMax) this.#sweepSoon()
