@@ -15,7 +15,9 @@ beforeEach(async () => {
   nodes = await startMemoryNodes(3, { appendTimeoutMs: '1s' }, quickRetention)
   first = nodes[0]!
   third = nodes[2]!
-  await expect.poll(() => nodes.every(({ topics }) => topics.featureLevel === FEATURE_LEVEL)).toBe(true)
+  await expect
+    .poll(() => nodes.every(({ topics }) => topics.featureLevel === FEATURE_LEVEL && topics.hasCaughtUp))
+    .toBe(true)
   await first.topics.create({ name: 'orders', config: { partitions: 1 }, ifNotExists: false })
 })
 afterEach(() => Promise.all(nodes.map(node => node.close())))

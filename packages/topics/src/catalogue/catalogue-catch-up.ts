@@ -55,7 +55,7 @@ export class CatalogueCatchUp {
       if (this.#clock.monotonicMs() >= warnAtMs) {
         warnAtMs = Number.POSITIVE_INFINITY
         const effect =
-          'its retention waits, and partitions that it has begun to lead hand out no records and take no records with id or partOf'
+          'its retention waits, and partitions that it has begun to lead hand out no records and take no records with id or partOf, or none if it has restarted since'
         this.#log({ level: 'warn', message: `this node cannot catch up with the catalogue, so ${effect}: ${problem}` })
       }
       await new Promise<void>(resolve => {

@@ -206,6 +206,7 @@ export class AppendStream {
   /** Synchronous fast path that looks up a replica that is already open. */
   #partition({ topic, partition, topicId }: AppendStreamRequest): Partition | undefined {
     const { topics } = this.#context
+    if (!topics.hasCaughtUp) return undefined
     try {
       if (topicId !== 0n && BigInt(topics.describe(topic).id) !== topicId) return undefined
       return topics.partition(topic, partition)

@@ -145,19 +145,24 @@ const OPEN_WAIT_MS = 2_000
 /**
  * This node's replica, or undefined if it has none. Waits up to 2 s for a replica that is placed here and not open yet.
  *
- * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED if the topic was deleted since it was looked up
+ * A leader is returned only once the node has caught up with the catalogue after its start. A replica may need no other
+ * node to lead, and would otherwise acknowledge records in a topic that was deleted while the node was down.
+ *
+ * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED if the topic was deleted since it was looked up; NO_LEADER
  */
 export async function localPartition(
-  { topics, nodeId, stopping }: LookupContext,
+  context: LookupContext,
   topic: TopicInfo,
   partition: number,
 ): Promise<Partition | undefined> {
+  const { topics, nodeId, stopping } = context
   const placedHere = topic.partitions[partition]?.replicas.some(replica => replica.node === nodeId) ?? false
   for (let waitedMs = 0; ; waitedMs += 10) {
     const { id } = topics.describe(topic.name)
     if (id !== topic.id) throw topicReplaced(topic.name, { id: topic.id, now: id })
     const found = topics.partition(topic.name, partition)
-    if (found !== undefined || !placedHere || waitedMs >= OPEN_WAIT_MS || stopping.aborted) return found
-    await sleep(10)
+    if (found?.leading === true && !topics.hasCaughtUp) await catchUp(context)
+    else if (found !== undefined || !placedHere || waitedMs >= OPEN_WAIT_MS || stopping.aborted) return found
+    else await sleep(10)
   }
 }
