@@ -53,6 +53,15 @@ describe.each([
     await broker.close()
   })
 
+  test('a stream is written and read', async () => {
+    await client.topics.create('chats', { partitions: 1, keys: true })
+    vi.useFakeTimers(config)
+    const stream = client.topic('chats', { value: text }).stream('answer')
+    await stream.append('Hello')
+    await stream.close()
+    expect(await Array.fromAsync(stream.read(), ({ value }) => value)).toEqual(['Hello'])
+  })
+
   test('a broker that is started with fake timers', async () => {
     vi.useFakeTimers(config)
     await using late = await startBroker({ topics: { t: { partitions: 1 } } })

@@ -1,5 +1,6 @@
 // @module-tag slow
 /** Leases of streams on three nodes. */
+import { startBroker } from '@millrace/broker'
 import { connect, json, type Stream } from '@millrace/client'
 import * as web from '@millrace/client/web'
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
@@ -133,4 +134,19 @@ test('the signal fires when the token of a silent writer is refused for a whole 
   const refuse = async () => Response.json({ code: 'unauthenticated', message: 'expired' }, { status: 401 })
   using _spy = vi.spyOn(globalThis, 'fetch').mockImplementation(refuse)
   await expect.poll(() => answer.signal.reason, POLL).toMatchObject({ code: 'UNAUTHENTICATED' })
+})
+
+test('advanceTime ends the lease of a writer that has ended, and not that of a live one', async () => {
+  await using broker = await startBroker({ topics: { chats: { partitions: 1, keys: true } } })
+  await using client = connect(broker)
+  const writer = connect(broker)
+  const [dead, live] = ['dead', 'live'].map(name => client.topic('chats', { value: json<string>() }).stream(name))
+  await live!.create(LONG)
+  await writer.topic('chats', { value: json<string>() }).stream('dead').create(LONG)
+  await writer.close()
+  await broker.advanceTime(LONG.leaseMs / 2)
+  expect(await dead!.describe()).toMatchObject({ closed: false })
+  await broker.advanceTime(LONG.leaseMs)
+  expect(await dead!.describe()).toMatchObject({ closed: true, abandoned: true })
+  expect(await live!.describe()).toMatchObject({ closed: false })
 })

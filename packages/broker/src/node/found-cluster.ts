@@ -4,7 +4,9 @@
  * Must never create this node's catalogue replica a second time. A node that lost its folder does not know that it had
  * one, but the other nodes do. So the bootstrap waits for all of them, not just a majority.
  */
+
 import { FoundingError, type RaftNode } from '@millrace/raft-node'
+import { performance } from '@millrace/record/real-timers'
 import { foundCatalogue } from '@millrace/topics'
 import type { Logger } from 'pino'
 import { StartError } from '../base/support/start-error.ts'

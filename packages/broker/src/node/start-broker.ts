@@ -75,7 +75,8 @@ export interface Broker {
   /**
    * Advances an in-memory broker's clock. Scheduled records that become due are released, each with its due time, and
    * the promise resolves when they can be read. Retries, released records, leases and rate limits of consumer groups
-   * follow the clock too. Does not wait for handlers; use `idle` for that.
+   * follow the clock too, and so do the leases of streams whose writers have ended. Does not wait for handlers; use
+   * `idle` for that.
    *
    * @throws MillraceError UNSUPPORTED with `dataDir`
    */

@@ -69,6 +69,7 @@ export const clearInterval: typeof globalThis.clearInterval = globalThis.clearIn
 export const queueMicrotask: typeof globalThis.queueMicrotask = globalThis.queueMicrotask
 /** The native `setImmediate`, which is undefined in browsers. */
 export const setImmediate: typeof globalThis.setImmediate = globalThis.setImmediate
+export const clearImmediate: typeof globalThis.clearImmediate = globalThis.clearImmediate
 /** The native `performance` object, exposing only its clock. */
 export const performance: { now(): number } = globalThis.performance
 /** Wall clock, milliseconds since 1970. */

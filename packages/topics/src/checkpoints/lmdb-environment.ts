@@ -1,4 +1,5 @@
 /** Opens the LMDB environment of a folder, and replaces its file by a copy without stale bytes. */
+
 import {
   chmodSync,
   closeSync,
@@ -16,6 +17,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { availableBytes } from '@millrace/log-store'
+import { setImmediate } from '@millrace/record/real-timers'
 import { open, type RootDatabase } from 'lmdb'
 import { faultOfLmdbFile } from './lmdb-file-check.ts'
 import { COPY_FOLDER, DATA_FILE, DROP_MARKER, dropMarkerOf, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'

@@ -10,7 +10,9 @@
  * A transaction blocks the process until the disk has stored it. Therefore all changes of one turn of the event loop
  * share one: a thousand groups with a flush each would block for seconds, and lose their leaders.
  */
+
 import { isOutOfFiles } from '@millrace/log-store'
+import { setImmediate } from '@millrace/record/real-timers'
 import type { GroupValues } from './checkpoint-entries.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoint-entries.ts'
 import { assertSpaceFree, LmdbEnvironment, type Values } from './lmdb-environment.ts'

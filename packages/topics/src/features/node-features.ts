@@ -249,6 +249,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       leftMs -= stepMs
     }
     step(leftMs)
+    await Promise.all(this.#options.replicas().map(replica => replica.skipStreamLeases(ms)))
   }
 
   #indexKeys(replica: HostedReplica): void {

@@ -1,8 +1,10 @@
 /** Helpers that work on the requests and responses of both Node's HTTP/1.1 and HTTP/2 servers. */
+
 import type { IncomingMessage } from 'node:http'
 import { constants, type Http2ServerRequest } from 'node:http2'
 import type { universalResponseToNodeResponse } from '@connectrpc/connect-node'
 import { PIECE_BYTES } from '@millrace/connect-stream'
+import { setImmediate } from '@millrace/record/real-timers'
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest
 

@@ -2,8 +2,10 @@
  * Measures the disk space that a data folder takes, by walking it on request. Requests during a walk, or shortly after
  * a long one, get the result of that walk, so that walks take at most a tenth of the time.
  */
+
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { performance } from '@millrace/record/real-timers'
 
 /** How long a measured disk usage is cached, in multiples of the time that measuring it took. */
 const REUSE_PER_WALK = 10

@@ -13,6 +13,7 @@
  */
 
 import { MillraceError } from '@millrace/record'
+import { queueMicrotask } from '@millrace/record/real-timers'
 import { toCaller } from '../../base/caller-error.ts'
 import { cancelled } from '../../base/cancellation.ts'
 import { runningMs } from '../../base/running-clock.ts'

@@ -5,9 +5,11 @@
  * Never blocks, and all queues are bounded. A message that does not fit or cannot be delivered is reported through
  * `unreachable`.
  */
+
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js'
 import type { Message } from '@millrace/raft-core'
 import { FEATURE_LEVEL } from '@millrace/record'
+import { clearImmediate, setImmediate } from '@millrace/record/real-timers'
 import type { NodeEvent } from '../../base/node-event.ts'
 import { ReportOnce } from '../../base/report-once.ts'
 import { systemRandomInt } from '../../base/system-clock.ts'

@@ -9,6 +9,8 @@ import type { Lease } from './open-leases.ts'
 const TICK_MS = 250
 /** Maximum concurrent lease expirations. More would delay the operations of other streams. */
 const ENDING_MAX = 1_024
+/** After a test has advanced the clock, a writer has this long to show that it lives. The SDK renews every second. */
+const SKIP_GRACE_MS = 1_500
 
 export interface LeaseWatchOptions {
   readonly clock: Pick<Clock, 'setTimer'>
@@ -76,6 +78,26 @@ export class LeaseWatch {
     }
     await Promise.all(ending)
     return doubtful.filter(id => !this.#watched.has(id))
+  }
+
+  /**
+   * Deducts a test's clock advance from the leases. A live writer would have renewed meanwhile, so a lease that has run
+   * out ends only if the next renewal fails to come. Resolves when each of those is renewed or has ended.
+   */
+  async skip(ms: number): Promise<void> {
+    const due = new Map<number, number>()
+    for (const [id, watched] of this.#watched) {
+      const { renewedMs, leaseMs } = watched
+      const hasRunOut = renewedMs - ms + leaseMs <= this.#nowMs
+      watched.renewedMs = Math.max(renewedMs - ms, Math.min(renewedMs, this.#nowMs + SKIP_GRACE_MS - leaseMs))
+      if (hasRunOut) due.set(id, watched.renewedMs)
+    }
+    const isUndecided = ([id, renewedMs]: readonly [number, number]): boolean =>
+      this.#watched.get(id)?.renewedMs === renewedMs
+    // The bound ends the wait if a stream cannot be closed.
+    const untilMs = this.#nowMs + 2 * SKIP_GRACE_MS
+    while (!this.#hasEnded && this.#nowMs < untilMs && [...due].some(isUndecided))
+      await new Promise<void>(resolve => void this.#options.clock.setTimer(TICK_MS, resolve))
   }
 
   end(): void {

@@ -76,6 +76,11 @@ export class PartitionStreams {
       )
   }
 
+  /** Reports that a test has advanced the clock. Resolves when the leases that have run out are renewed or have ended. */
+  async skip(ms: number): Promise<void> {
+    await this.#leases?.skip(ms)
+  }
+
   /** Starts or ends the leader's work on streams. Must be called when the replica may have begun or ceased to lead. */
   leaderChanged(): void {
     const partition = this.#partition

@@ -7,7 +7,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Incoming
 import { connect as connectSocket, type Socket } from 'node:net'
 import type { ChannelCredentials } from '@grpc/grpc-js'
 import { CLIENT_SESSION_MEGABYTES_MAX, EnvelopeReader, MessageWriter } from '@millrace/connect-stream'
-import { clearInterval, setInterval } from '@millrace/record/real-timers'
+import { clearInterval, setImmediate, setInterval } from '@millrace/record/real-timers'
 import type { MessageSlices } from '../../wire/message-slices.ts'
 import { splitAddress } from '../reachability-probe.ts'
 import { PEER_MESSAGE_BYTES_MAX } from '../server/peer-service.ts'
