@@ -6,6 +6,7 @@ import { bytes, connect, text } from '@millrace/client'
 import { expect, test, vi } from 'vitest'
 import { MemoryKeptStore } from '../../packages/topics/src/features/compaction/files/memory-kept-store.ts'
 import { LocalFoldEngine } from '../../packages/topics/src/features/compaction/fold/fold-engine.ts'
+import { ErasureHost } from '../../packages/topics/src/features/erasure/erasure-host.ts'
 import { CoreReplica } from '../../packages/topics/src/partition/core-replica.ts'
 
 test('a purge shows its progress, and a trim does not make it start again', async () => {
@@ -54,6 +55,28 @@ test('every partition purges, so that an urgent erasure does not wait for anothe
   await people.erase('ann')
   expect((await people.erasure('ann')).pending.map(({ partition }) => partition)).toEqual([0, 1, 2])
   await people.erase('bob', { now: true })
+  await expect.poll(() => people.erasure('bob')).toMatchObject({ state: 'done' })
+})
+
+test('an urgent erasure does not wait for an earlier one that it has overtaken', async () => {
+  await using broker = await startBroker({ topics: { people: { partitions: 1, keys: true } } })
+  await using client = connect(broker)
+  const people = client.topic('people', { value: text })
+  const resumed = Promise.withResolvers<void>()
+  const { store } = ErasureHost.prototype
+  using held = vi.spyOn(ErasureHost.prototype, 'store').mockImplementationOnce(async function (
+    this: ErasureHost,
+    ...args
+  ) {
+    await resumed.promise
+    return store.apply(this, args)
+  })
+  const overtaken = people.erase('ann')
+  await expect.poll(() => held).toHaveBeenCalled()
+  await people.erase('bob', { now: true })
+  await expect.poll(() => people.erasure('bob')).toMatchObject({ state: 'done' })
+  resumed.resolve()
+  await overtaken
   await expect.poll(() => people.erasure('bob')).toMatchObject({ state: 'done' })
 })
 

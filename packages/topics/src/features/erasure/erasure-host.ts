@@ -49,6 +49,8 @@ export class ErasureHost {
   readonly #replica: HostedReplica
   readonly #purger: Purger
   readonly #consumedTopic: ErasureHostOptions['consumedTopic']
+  /** When the newest urgent erasure that this host has stored was requested. */
+  #urgentMs = 0
 
   constructor(replica: HostedReplica, { purger, consumedTopic }: ErasureHostOptions) {
     this.#purger = purger
@@ -151,7 +153,11 @@ export class ErasureHost {
     assertWanted(signal)
     const tombstones = await Promise.all(erased.map(key => replica.appendErasure(key, timeMs)))
     await this.#cancelOpen(keys, Math.max(replica.compactedBelow, ...tombstones))
-    await proposeCommand(replica, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
+    if (isUrgent) this.#urgentMs = Math.max(this.#urgentMs, timeMs)
+    // An erasure stays pending until all earlier requests are purged, so one that an urgent erasure has overtaken is
+    // urgent too.
+    const value = { time: BigInt(timeMs), isUrgent: timeMs <= this.#urgentMs }
+    await proposeCommand(replica, { case: 'requestPurge', value })
   }
 
   #readerOf(group: ConsumerGroupInfo): TombstoneReader {
