@@ -138,7 +138,7 @@ export const COMPACTION: readonly Mutant[] = [
     edits: [
       {
         file: `${GROUPS}/leader/consumer-host.ts`,
-        from: 'for (const offset of offsets) leader.cancel({ offset, isCancelled: false })',
+        from: 'for (const offset of offsets) leader.cancel({ offset, isUnsent, isCancelled: false })',
         to: '',
       },
     ],

@@ -48,7 +48,8 @@ export type MemberMessage =
       readonly awaitsReturn?: true
     }
   /**
-   * Asks the member to return these records unless it has started them, because a delayed or cancelled record now blocks their key.
+   * Asks the member to return these records unless it has started them, because a delayed or cancelled record now
+   * blocks their key.
    */
   | { readonly type: 'recalled'; readonly fence: number; readonly offsets: readonly number[] }
   /** Records are available, but the member has no credit on this node. */
