@@ -42,7 +42,8 @@ export interface Connection {
   readonly url: string
   readonly log: Client<typeof LogService>
   readonly topics: Client<typeof TopicService>
-  readonly cluster: Client<typeof ClusterService>
+  /** The browser bundle has no other method of this service. */
+  readonly cluster: Pick<Client<typeof ClusterService>, 'describeCluster'>
   readonly groups: Client<typeof GroupService>
   readonly streams: Client<typeof StreamService>
   readonly results: Client<typeof ResultService>
