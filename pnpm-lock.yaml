@@ -860,9 +860,6 @@ importers:
       '@arethetypeswrong/cli':
         specifier: 0.18.5
         version: 0.18.5
-      '@bufbuild/protobuf':
-        specifier: 'catalog:'
-        version: 2.17.0
       publint:
         specifier: 0.3.25
         version: 0.3.25

@@ -5,8 +5,6 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { fromBinary, toBinary } from '@bufbuild/protobuf'
-import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { rolldown } from 'rolldown'
 import { consoleFiles, consoleModule } from './console.mjs'
 
@@ -48,32 +46,6 @@ const builtConsole = {
 }
 
 /**
- * Reduces ClusterService to DescribeCluster in browser bundles, since the SDK calls no other method of it. Unused messages
- * keep their places, because generated code finds a message by its index.
- *
- * @type {import('rolldown').Plugin}
- */
-const onlyDescribeCluster = {
-  name: 'only-describe-cluster',
-  transform: {
-    filter: { id: /[\\/]cluster_pb\.ts$/ },
-    handler: code =>
-      code.replace(/(?<=fileDesc\(")[\w+/=]+/, base64 => {
-        const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
-        for (const service of file.service)
-          service.method = service.method.filter(({ name }) => name === 'DescribeCluster')
-        const used = new Set(
-          file.service.flatMap(({ method }) => method.flatMap(one => [one.inputType, one.outputType])),
-        )
-        const byName = new Map(file.messageType.map(message => [`.${file.package}.${message.name}`, message]))
-        for (const name of used) for (const { typeName } of byName.get(name)?.field ?? []) used.add(typeName)
-        for (const [name, message] of byName) if (!used.has(name)) Object.assign(message, { field: [], oneofDecl: [] })
-        return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString('base64')
-      }),
-  },
-}
-
-/**
  * Converts base64 protobuf descriptors to text in browser bundles, so that gzip can compress their repeated names.
  *
  * @type {import('rolldown').Plugin}
@@ -106,6 +78,20 @@ const withoutWebSockets = {
 }
 
 /**
+ * Removes protobuf's JSON encoder. Connect imports it for JSON calls, but the browser SDK sends only binary messages.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const withoutJsonEncoder = {
+  name: 'without-json-encoder',
+  load: {
+    filter: { id: /[\\/]@bufbuild[\\/]protobuf[\\/].*[\\/]to-json\.js$/ },
+    handler: () =>
+      "function toJson() { throw new Error('browsers send binary messages') }\nexport { toJson, toJson as toJsonString, toJson as enumToJson }",
+  },
+}
+
+/**
  * Writes bundles into `output.dir`.
  *
  * @param {import('rolldown').InputOptions} input
@@ -118,7 +104,7 @@ export async function bundle(input, output) {
     plugins: [
       builtConsole,
       workspaceSources,
-      input.platform === 'browser' && [onlyDescribeCluster, textDescriptors, withoutWebSockets],
+      input.platform === 'browser' && [textDescriptors, withoutWebSockets, withoutJsonEncoder],
       input.plugins,
     ],
     resolve: { conditionNames: ['millrace-source', input.platform === 'browser' ? 'browser' : 'node'] },
