@@ -28,8 +28,8 @@ export class JobLog {
   readonly #jobs: Job[] = []
   /** All records that can be read, by value. */
   readonly #stored = new Map<string, Job | undefined>()
-  /** The flow of the job that has produced a value. */
-  readonly #producers = new Map<string, string>()
+  /** For each result, the flows of which it would be a child job. The focus `fan-out` checks the enclosing ones. */
+  readonly #producers = new Map<string, readonly string[]>()
   /** The groups for which a program was told that the jobs of a flow are cancelled. */
   readonly #cancelled = new Map<string, readonly string[]>()
 
@@ -89,7 +89,7 @@ export class JobLog {
   #appended({ partition, records, isLost }: Committed): void {
     if (isLost) return
     for (const { partOf, offset, value } of records) {
-      const isAdded = this.#producers.get(value) === partOf?.id
+      const isAdded = partOf !== undefined && this.#producers.get(value)?.includes(partOf.id) === true
       const job: Job | undefined = partOf && {
         flow: partOf.id,
         partition,
@@ -122,7 +122,8 @@ export class JobLog {
     const values = results.flatMap(({ recordSet }) =>
       recordInputs(recordSet).map(({ value }) => Buffer.from(value as Uint8Array).toString()),
     )
-    for (const value of values) this.#producers.set(value, job.flow)
+    const enclosing = results.flatMap(({ enclosingFlows }) => enclosingFlows.map(key => key.split(' ')[1]!))
+    for (const value of values) this.#producers.set(value, [job.flow, ...enclosing])
     if (end?.outcome === 'parked') job.parked.add(group.name)
     this.#checkNotHeld(job, group)
     if (job.settled.has(group.name) || job.partition.state.consumers.get(group.id)?.isSettled(offset) !== true) return
