@@ -178,6 +178,9 @@ test('a new backup has every other record, and no mark', LONG, async () => {
 test('the key itself goes with its tombstone', LONG, async () => {
   marks.set('key', Buffer.from(KEY))
   for (const name of ['shop', 'jobs']) await client.topics.alter(name, { tombstoneRetentionMs: 0 })
+  // The worker of this group has stopped, so the tombstone waits for it.
+  expect((await topic('jobs').erasure(KEY)).groupsBehind).toEqual(['work'])
+  await client.groups.delete('jobs', 'work')
   await expect.poll(() => marksIn(dataDirs()), { ...WAIT, interval: 2_000 }).toEqual([])
   expect(await topic().latest(KEY)).toBeUndefined()
   expect((await topic().erasure(KEY)).state).toBe('none')
