@@ -717,6 +717,21 @@ test('another partition hears for which keys it has to wait', async () => {
   await expect(ask(1, moved)).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })
 
+test('callers that come and go do not revoke the permissions of other partitions each time', async () => {
+  await lead(0)
+  answer = NOTHING
+  const asked: number[] = []
+  for (const id of [1, 2]) {
+    const caller = new Member(id, 1)
+    host.join(GROUP, caller, 1_000, [])
+    await settle(100)
+    host.leave(GROUP.id, caller, true)
+    await pass(1_000)
+    asked.push(questions.splice(0).length)
+  }
+  expect(asked.map(count => count > 0)).toEqual([true, false])
+})
+
 test('a partition that waits for a key gets the result at once, which else waits for another entry', async () => {
   await lead(0)
   const moved = keyOf(0, 1)
