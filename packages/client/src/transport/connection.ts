@@ -42,8 +42,7 @@ export interface Connection {
   readonly url: string
   readonly log: Client<typeof LogService>
   readonly topics: Client<typeof TopicService>
-  /** The browser bundle has no other method of this service. */
-  readonly cluster: Pick<Client<typeof ClusterService>, 'describeCluster'>
+  readonly cluster: Client<typeof ClusterService>
   readonly groups: Client<typeof GroupService>
   readonly streams: Client<typeof StreamService>
   readonly results: Client<typeof ResultService>
