@@ -131,7 +131,7 @@ export function flowIdsPlan(random: RandomStream): FocusPlan {
 
 export function fanOutPlan(random: RandomStream): FocusPlan {
   return {
-    partitions: random.between(1, 3),
+    partitions: random.pick([1, 2, 3, 3]),
     level: FEATURE_LEVEL,
     commitMs: random.pick([10, 10, 80]),
     lostAnswersShare: random.pick([0.02, 0.1]),

@@ -84,6 +84,8 @@ export class SimProcess {
   fullUntilMs = 0
   /** Until then its transfers do not leave. */
   cutOffUntilMs = 0
+  /** By the partition of the home, until when its job reports do not leave. */
+  readonly reportsHeldUntilMs: Map<number, number> = new Map()
   readonly #world: World
   readonly #catalogue: CatalogueState
   readonly #peers: Peers
@@ -192,11 +194,14 @@ export class SimProcess {
           async to => await resultsAt(to, request).receive(request),
         )
       },
-      reportJobs: request =>
-        peers.callUnreliably(request.topic, request.partition, async to => ({
+      reportJobs: async request => {
+        const heldMs = (this.reportsHeldUntilMs.get(request.partition) ?? 0) - world.nowMs
+        if (heldMs > 0) await world.sleep(heldMs)
+        return peers.callUnreliably(request.topic, request.partition, async to => ({
           $typeName: 'millrace.v1alpha1.ReportJobsResponse',
           flows: await resultsAt(to, request).flows.report(request),
-        })),
+        }))
+      },
       closeJobs: request =>
         peers.callUnreliably(request.topic, request.partition, to => to.results.closeJobs(request.closed!)),
       findOuterFlow: ({ topic, id }) =>

@@ -6,6 +6,7 @@ import { type FlowName, keyHash, MillraceError, partitionOf } from '@millrace/re
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import type { AddressedRecords, FlowCondition } from '@millrace/topics/partitions'
 import { invariant } from '../../simulation/invariants/violation.ts'
+import { changeOf } from '../checks/group-checks.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
@@ -27,6 +28,8 @@ interface Job {
 const GROUP = 'workers'
 const JOBS_MAX = 30
 const RETRY_MS = 100
+const HOLD_PAUSE_MS = 400
+const HOLD_MS = 3_000
 
 export class FanOut implements Workload {
   readonly #cluster: SimCluster
@@ -36,12 +39,14 @@ export class FanOut implements Workload {
   constructor(cluster: SimCluster) {
     this.#cluster = cluster
     cluster.onCommitted.push(committed => this.#committed(committed))
+    cluster.onCommitted.push(committed => this.#checkEnclosingFlows(committed))
     const root = this.#newJob([], true)
     const first = Array.from({ length: cluster.world.random.between(1, 3) }, () => this.#newJob([root.name]))
     // The iteration includes the jobs that it adds.
     for (const job of this.#jobs.values()) if (this.#jobs.size < JOBS_MAX) this.#drawResults(job)
     void this.#schedule(root, first.length)
     for (const job of first) void this.#append(job)
+    cluster.world.repeat(HOLD_PAUSE_MS, () => cluster.world.hasFaults && this.#holdReports())
   }
 
   unfinished(): string | undefined {
@@ -96,12 +101,20 @@ export class FanOut implements Workload {
 
   async #append(job: Job): Promise<void> {
     const { world } = this.#cluster
-    await world.sleep(1 + world.random.int(1_000))
+    // A job that comes late shows whether a result has taken its place in the count.
+    await world.sleep(1 + world.random.int(world.random.pick([1_000, 20_000])))
     const producer = new Producer(this.#cluster, 'sdk')
     const answer = await producer.send(this.#partitionOf(job), this.#batchOf(job), (to, sent) =>
       appendTo(to.replica, sent),
     )
     invariant(!(answer instanceof MillraceError), 'a job of a waiting flow is stored', () => job.name)
+  }
+
+  /** Delays the reports from one node to one home, so that those of others overtake them. */
+  #holdReports(): void {
+    const { world, nodes, partitions } = this.#cluster
+    const { random, nowMs } = world
+    random.pick(nodes).process.reportsHeldUntilMs.set(random.int(partitions.length), nowMs + random.int(HOLD_MS))
   }
 
   #addressed(job: Job): AddressedRecords {
@@ -129,16 +142,46 @@ export class FanOut implements Workload {
     return this.#cluster.nodes[0]!.process.features.results.homeOf(TOPIC, name)
   }
 
+  #checkEnclosingFlows(committed: Committed): void {
+    const { partition } = committed
+    for (const { offsets, results = [] } of changeOf(committed, this.#group!.id)?.change.ends ?? []) {
+      if (results.length === 0) continue
+      const { name, flows, results: expected } = this.#jobs.get(partition.records[offsets![0]!]!.value)!
+      const isRight = results.every(
+        ({ enclosingFlows }, i) => enclosingFlows.length === Number(flows.indexOf(expected[i]!.flows[0]!) > 0),
+      )
+      invariant(isRight, 'a leader finds the flows that enclose a job', () => name)
+    }
+  }
+
   #committed({ partition, frame, records }: Committed): void {
     for (const [i, { value }] of records.entries()) {
       const job = this.#jobs.get(value)!
       invariant(job.place === undefined, 'a result is stored once', () => value)
       job.place = { partition, offset: frame.header.baseOffset + i }
-      if (!job.isLastRecord) continue
+      if (!job.isLastRecord) {
+        this.#checkReported(job, partition)
+        continue
+      }
       this.#cluster.world.count('finished flows')
       const open = [...this.#jobs.values()].find(other => other.flows[0] === value && !this.#hasEnded(other))
       invariant(open === undefined, 'a last record does not come early', () => `${value} before ${open!.name}`)
     }
+  }
+
+  #checkReported(job: Job, target: SimPartition): void {
+    const parent = [...this.#jobs.values()].find(({ results }) => results.includes(job))
+    const flow = job.flows[0]!
+    if (parent === undefined || parent.flows[0] === flow) return
+    const home = this.#cluster.partitions[this.#homeOf(this.#jobs.get(flow)!)]!
+    const sources = home.state.results.tables.flows.counts.sourcesOf(flow)
+    const { sent = [] } = sources.find(({ partition }) => partition === parent.place!.partition.number)?.report ?? {}
+    const isReported = sent.some(({ key }) => key === `${target.topicId}/${target.number}`)
+    invariant(
+      isReported,
+      "a result reaches another flow than its job's only after that flow's home knows of it",
+      () => job.name,
+    )
   }
 
   #hasEnded({ place }: Job): boolean {
