@@ -167,7 +167,9 @@ const routes = [
 ]
 
 it.each(routes)('$method $path answers large requests', async route => {
-  const names = { topic: 'routes', group: LARGE.group, id: 'one', stream: 'one' }
+  // A topic without `keys` answers an erasure with 501.
+  const topic = route.path.endsWith('/erase') ? LARGE_STREAMS : 'routes'
+  const names = { topic, group: LARGE.group, id: 'one', stream: 'one' }
   const calls = await largeRouteCalls(node.cluster, route, names)
   for (const sent of sampleOf(calls, routes.indexOf(route))) await expectAnswer(sent)
 })
