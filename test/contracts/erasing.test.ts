@@ -4,7 +4,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { type Broker, startBroker } from '@millrace/broker'
 import { bytes, type Client, connect, text } from '@millrace/client'
 import { MillraceError } from '@millrace/record'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest'
 import { runProgram } from '../../packages/cli/src/program.ts'
 import { streamTerminal } from '../../packages/cli/src/terminal/terminal.ts'
 import { ErasureHost } from '../../packages/topics/src/features/erasure/erasure-host.ts'
@@ -58,6 +58,8 @@ const after = { topic: 'jobs', group: 'work', jobs: 1 }
 describe('erase', () => {
   test('says whether it has found the key', async () => {
     const people = await created('found')
+    expectTypeOf(people.erase).returns.toExtend<Promise<void>>()
+    expectTypeOf(people.stream('chat').erase).returns.toExtend<Promise<void>>()
     await people.append({ key: 'ann', value: 'address' })
     await people.schedule({ id: 'later', key: 'bob', value: 'reminder', delayMs: HOUR_MS })
     await people.schedule({ id: 'flow', key: 'cy', value: 'report', after })

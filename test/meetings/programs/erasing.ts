@@ -32,7 +32,7 @@ export const erasing: Feature = async program => {
       program.findings.push(finding('lost', `a read finds ${key} after its erasure`, since(fromMs)))
   })
 
-  let lastErasure: Promise<unknown> | undefined
+  let lastErasure: Promise<void> | undefined
   return async () => {
     lastErasure ??= stage.client.topics.alter(TOPIC, { eraseWithinMs: 0 }).then(() => topic.erase('last'))
     await lastErasure

@@ -70,9 +70,9 @@ async function eraseKey(terminal: Terminal, name: string, key: string, flags: Er
   const bytes = bytesOf('KEY', key, flags)
   if (flags.status !== true) await refuseFirstGaps(name, flags)
   const result = await withBinaryKeys(terminal, name, flags, async (topic, signal) => {
-    const erased = flags.status === true ? undefined : await topic.erase(bytes, { now, signal })
+    const { found } = flags.status === true ? { found: undefined } : await topic.erase(bytes, { now, signal })
     const status = (): Promise<ErasureStatus> => topic.erasure(bytes, { signal })
-    return { found: erased?.found, ...(await (flags.wait === true ? untilPurged(terminal, status, signal) : status())) }
+    return { found, ...(await (flags.wait === true ? untilPurged(terminal, status, signal) : status())) }
   })
   if (flags.json === true) terminal.print(JSON.stringify({ topic: name, key, keyEncoding, ...result }))
   else for (const line of statusLines(key, result, result.found)) terminal.print(line)

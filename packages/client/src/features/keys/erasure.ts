@@ -32,6 +32,9 @@ export interface EraseResult {
   readonly found: boolean | undefined
 }
 
+/** The intersection with `void` keeps a call assignable to `Promise<void>`, the type that earlier versions returned. */
+export type EraseReply = EraseResult & ReturnType<() => void>
+
 export interface ErasedKey {
   readonly topic: string
   readonly key: Uint8Array
@@ -63,7 +66,7 @@ export async function eraseKey(
   directory: ClusterDirectory,
   target: ErasedKey,
   { now = false, signal }: EraseOptions,
-): Promise<EraseResult> {
+): Promise<EraseReply> {
   const attempt = keyEraser(directory, target, now)
   return await directory.runQueuedForTopic(target.topic, () => attempt(signal), signal)
 }
@@ -79,9 +82,9 @@ export async function eraseStream(
   target: ErasedKey,
   { now = false, signal }: EraseOptions,
   closed: AbortSignal,
-): Promise<EraseResult> {
+): Promise<EraseReply> {
   const { directory } = context
-  const erase = (): Promise<EraseResult> => retried(context, [closed], keyEraser(directory, target, now))
+  const erase = (): Promise<EraseReply> => retried(context, [closed], keyEraser(directory, target, now))
   return await directory.runQueuedForTopic(target.topic, erase, signal ? AbortSignal.any([signal, closed]) : closed)
 }
 
@@ -123,7 +126,7 @@ function keyEraser(
   directory: ClusterDirectory,
   target: ErasedKey,
   now: boolean,
-): (signal: Signal) => Promise<EraseResult> {
+): (signal: Signal) => Promise<EraseReply> {
   let sent = 0
   const send: Send<{ readonly found?: boolean | undefined }> = (log, call) => {
     sent++
@@ -131,7 +134,7 @@ function keyEraser(
   }
   return async signal => {
     const { found } = await longChange(directory, send, signal)
-    return { found: found === false && sent > 1 ? undefined : found }
+    return { found: found === false && sent > 1 ? undefined : found } as EraseReply
   }
 }
 

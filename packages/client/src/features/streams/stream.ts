@@ -13,7 +13,7 @@ import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
-import { checkEraseOptions, type EraseOptions, type EraseResult, eraseStream } from '../keys/erasure.ts'
+import { checkEraseOptions, type EraseOptions, type EraseReply, eraseStream } from '../keys/erasure.ts'
 import { HandleLease } from './handle-lease.ts'
 import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
@@ -207,13 +207,13 @@ export class Stream<T> {
    *
    * @throws MillraceError the errors of `topic.erase`
    */
-  async erase(options: EraseOptions = {}): Promise<EraseResult> {
+  async erase(options: EraseOptions = {}): Promise<EraseReply> {
     checkEraseOptions(options)
     const { reader, writers } = this.#context
     const target = { topic: this.topic, key: new TextEncoder().encode(this.name) }
-    const run = (closed: AbortSignal): Promise<EraseResult> => eraseStream(reader, target, options, closed)
+    const run = (closed: AbortSignal): Promise<EraseReply> => eraseStream(reader, target, options, closed)
     const change = { type: 'delete', handle: this.#handle, run } as const
-    return await this.#lease.until(writers.add<EraseResult>(this.#name, change, options.signal))
+    return await this.#lease.until(writers.add<EraseReply>(this.#name, change, options.signal))
   }
 
   /**
