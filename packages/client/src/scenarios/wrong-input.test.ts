@@ -166,10 +166,10 @@ test.each(['delayMs', 'at', 'cron', 'everyMs', 'after'])('%s in an append points
     () => topic.appendMany([later]),
     () => topic.appendMany([later], { atomic: true }),
     () => topic.appendMany([plain], { [name]: 0 }),
-    () => topic.record(later),
-    () => topic.record(Object.create(later)),
   ])
     expect(await message(call)).toContain(`topic.schedule({ value, ${name} })`)
+  const advice = name === 'after' ? 'id: record() with after needs one' : `topic.schedule({ value, ${name} })`
+  for (const input of [later, Object.create(later)]) expect(await message(() => topic.record(input))).toContain(advice)
   await topic.append({ ...plain, [name]: undefined })
 })
 
