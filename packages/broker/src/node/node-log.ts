@@ -1,6 +1,7 @@
 /** The structured log of a node: pino, on stdout by default. */
 import { writeSync } from 'node:fs'
 import type { NodeEvent } from '@millrace/raft-node'
+import { makeNonBlocking } from '@millrace/record'
 import pino, { type DestinationStream, type Logger } from 'pino'
 import type { LogLevel } from '../base/config/node-config.ts'
 import { shortened } from '../base/support/shortened.ts'
@@ -28,9 +29,12 @@ let stdout: LogOutput | undefined
 
 function standardOutput(): LogOutput {
   if (stdout !== undefined) return stdout
-  // Opening `process.stdout` makes a pipe or socket non-blocking. In a worker thread it has no descriptor.
+  // In a worker thread, `process.stdout` has no descriptor.
   const { fd = 1 } = process.stdout
-  const output = new LogOutput(bytes => writeSync(fd, bytes))
+  const output = new LogOutput(bytes => {
+    makeNonBlocking(process.stdout)
+    return writeSync(fd, bytes)
+  })
   process.once('exit', () => output.flushAtExit())
   stdout = output
   return output

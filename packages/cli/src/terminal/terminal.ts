@@ -5,6 +5,7 @@
  */
 
 import { styleText } from 'node:util'
+import { makeNonBlocking } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { EXIT } from './exit-code.ts'
 import { withoutControls, withoutControlsButStyles } from './printable.ts'
@@ -53,10 +54,17 @@ export function processTerminal(beforeExit: () => Promise<unknown> = async () =>
   }
   for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
   const terminal = streamTerminal(process.stdout, process.stderr)
-  const { write, flush } = terminal
+  const { write, note, flush } = terminal
   terminal.ignoreWriteErrors = () => {
     isIgnoring = true
-    terminal.flush = () => Promise.race([flush(), sleep(FLUSH_MS_MAX)])
+    terminal.note = line => {
+      makeNonBlocking(process.stderr)
+      note(line)
+    }
+    terminal.flush = () => {
+      for (const stream of [process.stdout, process.stderr]) makeNonBlocking(stream)
+      return Promise.race([flush(), sleep(FLUSH_MS_MAX)])
+    }
   }
   // After a write error, writes never resolve: otherwise `consume` would acknowledge unprinted records.
   terminal.write = chunk => (hasFailed ? new Promise(() => {}) : write(chunk))
