@@ -75,7 +75,7 @@ test('a handler that closes its client can still append', async () => {
   expect([await lastLine(), (await progress()).unsettled]).toEqual(['written', 0])
 })
 
-test.each(['a handler that has settled its record', 'onFailure'])(
+test.each(['a handler that has settled its record', 'a handler that closes again', 'onFailure'])(
   '%s can append after its worker has stopped',
   async who => {
     const started = Promise.withResolvers<void>()
@@ -83,6 +83,7 @@ test.each(['a handler that has settled its record', 'onFailure'])(
       started.resolve()
       await worker.finished
       await operator.cluster()
+      if (who === 'a handler that closes again') await client.close()
       await lines.append({ key: 'k', value: 'written' })
     }
     const worker = jobs.consume({ group: 'g', attemptsMax: 1 }).run(

@@ -267,8 +267,9 @@ export class Client {
   close(): Promise<void> {
     this.#closing ??= this.#close()
     // Closing waits for handlers, so a handler that awaited it would deadlock.
-    if (isCalledByHandlerOf(this.#consumers.workers)) return Promise.resolve()
-    this.#consumers.runs.deleteCaller()
+    const { workers, runs } = this.#consumers
+    if (isCalledByHandlerOf(workers) || runs.hasCallingHandler) return Promise.resolve()
+    runs.deleteCaller()
     return this.#closing
   }
 

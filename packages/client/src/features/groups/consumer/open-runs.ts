@@ -13,6 +13,12 @@ export class OpenRuns {
     return this.#runs.size === 0
   }
 
+  /** Whether the current call comes from one of these handlers. Its worker may have stopped already. */
+  get hasCallingHandler(): boolean {
+    const run = currentRun()
+    return run !== undefined && !run.isOver && this.#runs.has(run)
+  }
+
   add(run: HandlerRun): void {
     this.#runs.add(run)
   }
@@ -27,7 +33,7 @@ export class OpenRuns {
     for (const run of this.#runs) if (run.worker === worker) this.delete(run)
   }
 
-  /** Stops waiting for the handler or callback that makes the current call, since it would wait for itself. */
+  /** Stops waiting for the callback that makes the current call, since it would wait for itself. */
   deleteCaller(): void {
     const run = currentRun()
     if (run !== undefined) this.delete(run)
