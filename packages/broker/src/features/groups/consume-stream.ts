@@ -20,7 +20,7 @@ import {
   SettledAs,
   type SettledRecords,
 } from '@millrace/proto'
-import { Condition, MillraceError } from '@millrace/record'
+import { abortable, Condition, MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition, TopicInfo } from '@millrace/topics'
 import {
@@ -63,7 +63,7 @@ export async function* consumeStream(
   call: MemberCall,
 ): AsyncGenerator<ConsumeResponse> {
   const incoming = requests[Symbol.asyncIterator]()
-  const { value: first, done } = await incoming.next()
+  const { value: first, done } = await abortable(incoming.next(), signal, () => endedEarly(context))
   if (done) throw new MillraceError('INVALID_ARGUMENT', 'the first message must name a topic and a group')
   using _request = keptRequest(call.access.held, first)
   checkHello(first.hello)
@@ -89,6 +89,11 @@ export async function* consumeStream(
   yield* later.answeredBy(new MemberStream(context, topic, group, first, signal, budget).run(first, later), call.access)
   later.throwIfRefused()
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
+}
+
+function endedEarly({ stopping, nodeId }: BrokerContext): MillraceError {
+  if (stopping.aborted) return new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
+  return new MillraceError('CANCELLED', 'the call ended before its first message')
 }
 
 /**

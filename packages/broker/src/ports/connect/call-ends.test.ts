@@ -72,7 +72,8 @@ describe.each([
     ['GroupService/Consume', { topic: 'demo', group: 'workers', member: '1' }],
     ['StreamService/AppendToStreams', {}],
     ['StreamLeaderService/RunSteps', {}],
-  ])('fails %s', async (method, request) => {
+  ])('fails %s, also before its first message', async (method, request) => {
+    expect(await answerOf(call(method, type, timeout))).toContain(exceeded)
     const stream = call(method, type, timeout)
     stream.write(enveloped(request))
     expect(await answerOf(stream)).toContain(exceeded)
