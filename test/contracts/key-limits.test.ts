@@ -152,6 +152,35 @@ describe('after partitions were added twice', () => {
     expect(most).toBe(keyConcurrency)
   })
 
+  test.each([{ keyConcurrency: 1 }, { keyRatePerSecond: 100 }])(
+    'a postponed key waits everywhere with %j',
+    async limit => {
+      await using own = connect(broker)
+      await own.topic('jobs', { value: text }).appendMany(KEYS.map(key => ({ key, value: 'postponed' })))
+      const handled: string[] = []
+      let postponed = 0
+      const work = (client: Client) =>
+        client
+          .topic('jobs', { value: text })
+          .consume({ group: 'g', order: 'none', ...limit })
+          .run(async ({ value }, delivery) => {
+            if (value !== 'postponed') return void handled.push(value)
+            await delivery.release({ delayMs: 600_000, key: true })
+            postponed++
+          })
+      work(own)
+      await expect.poll(() => postponed).toBe(KEYS.length)
+      await appendWhileGrowing(1)
+      // These keys have moved too, and so pass the same queries between partitions.
+      const others = Array.from({ length: 32 }, (_, i) => ({ key: `other ${i}`, value: 'other' }))
+      await using producer = connect(broker)
+      await producer.topic('jobs', { value: text }).appendMany(others)
+      work(producer)
+      await expect.poll(() => handled.length, { timeout: 10_000 }).toBeGreaterThanOrEqual(others.length)
+      expect(new Set(handled)).toEqual(new Set(['other']))
+    },
+  )
+
   test.each([{ order: 'none', keyConcurrency: 1 }, { order: 'key' }])(
     'callers that do not wait get each record, one of a key at a time, with %j',
     async settings => {

@@ -262,13 +262,13 @@ export class KeyQueues {
     return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
   }
 
-  /** The key's progress in this partition. It has begun while its records count against a limit on concurrency. */
+  /** The key's progress in this partition. It has begun while it is postponed or uses a limit on concurrency. */
   progressOf(key: number): KeyProgress {
     const queue = this.#queues.get(key)
     const next = queue && this.#firstOpen(queue)
     const running = this.#uncounted.size + (queue === undefined ? 0 : queue.held - queue.postponing)
     return {
-      hasBegun: running > 0 && Number.isFinite(this.#concurrency),
+      hasBegun: (running > 0 && Number.isFinite(this.#concurrency)) || (queue?.postponing ?? 0) > 0,
       next: queue !== undefined && this.#eligible(key, queue) > 0 ? next : undefined,
     }
   }
