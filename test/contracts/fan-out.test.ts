@@ -66,6 +66,40 @@ test('a last record in ack waits for the pages beside it, and for the rows that 
   expect(handled.at(-1)).toBe('merge a')
 })
 
+test('a faster group does not end a page, and an unused or deleted group holds up nothing', async () => {
+  const { client, topic, last, row, work, handled } = await start()
+  const page = Promise.withResolvers<void>()
+  for (const name of ['rows', 'merges'] as const) work(name)
+  await client.groups.ensure('files', 'unused')
+  const stopped = topic('files')
+    .consume({ group: 'stopped' })
+    .run(() => {})
+  await stopped.ready
+  await stopped.stop()
+  await topic('files')
+    .consume({ group: 'audit' })
+    .run(() => {}).ready
+  topic('files')
+    .consume({ group: 'files' })
+    .run(async ({ value }, delivery) => {
+      if (value === 'page') await page.promise
+      const append =
+        value === 'page' ? [row('row', INNER)] : [last('a'), topic('files').record({ value: 'page', partOf: INNER })]
+      await delivery.ack({ append })
+    })
+  await topic('files').append({ value: 'file' })
+  const audited = async () => (await client.groups.find('files', 'audit', { partition: 0, offset: 1 })).state
+  await expect.poll(() => client.flows.get(INNER)).toMatchObject({ after: [{ appended: 1 }] })
+  await expect.poll(audited).toBe('done')
+  await expect.poll(() => client.flows.get(INNER)).toMatchObject({ state: 'waiting', after: [{ ended: 0 }] })
+  page.resolve()
+  await expect
+    .poll(() => client.flows.get(INNER))
+    .toMatchObject({ state: 'waiting', after: [{ appended: 2, ended: 1 }] })
+  await client.groups.delete('files', 'stopped')
+  await expect.poll(() => handled).toEqual(['row', 'merge a'])
+})
+
 test('a last record without jobs is released, in the partition that its partitioner chooses', async () => {
   const { client, topic, topics, work } = await start()
   await client.topics.create('spread', { partitions: 3 })

@@ -126,22 +126,32 @@ export class FlowTotals {
       if (!isNamed && (topic !== '' || (awaitsAll && !this.awaitsAnyGroup(source)))) return []
       const { groups, appended, cancelledFlows, waitingFlows } = source.report
       const isCounted = isNamed || countsOthers
-      const others = isNamed || !countsOthers ? [] : this.#groupsWithAllJobs(source)
-      const candidates = (isNamed ? groups.filter(jobs => jobs.group === group) : others).map(
-        jobs => jobs.counts ?? NO_JOBS,
-      )
-      const furthest = candidates.sort((a, b) => Number(endedFor(condition, b) - endedFor(condition, a)))[0] ?? NO_JOBS
+      const ofOthers = countsOthers && !isNamed ? this.#countsOfOthers(condition, source) : undefined
+      const ended = (isNamed ? groups.find(jobs => jobs.group === group)?.counts : ofOthers) ?? NO_JOBS
       const inner = isCounted ? cancelledFlows : 0n
       const counts = {
-        ...furthest,
+        ...ended,
         appended: appended + inner + (awaitsAll ? waitingFlows : 0n),
-        cancelled: furthest.cancelled + inner,
+        cancelled: ended.cancelled + inner,
       }
       return {
         source,
         counts: wasDeleted(this.#catalogue, source.topicId) ? afterDeletion(condition, source, counts) : counts,
       }
     })
+  }
+
+  /**
+   * The counts in a topic that no condition covers. A flow whose last record is a result waits for the slowest consumer
+   * group in use, since any group may still add jobs, as the one that splits pages does. Other flows count the fastest.
+   */
+  #countsOfOthers(condition: FlowCondition, source: Reported): JobCounts | undefined {
+    const slowestFirst = (groups: readonly GroupJobs[]): JobCounts[] =>
+      groups
+        .map(({ counts }) => counts ?? NO_JOBS)
+        .sort((a, b) => Number(endedFor(condition, a) - endedFor(condition, b)))
+    const awaited = this.#sender === '' ? [] : source.report.groups.filter(({ isDeleted }) => !isDeleted)
+    return slowestFirst(awaited)[0] ?? slowestFirst(this.#groupsWithAllJobs(source)).at(-1)
   }
 
   /**
