@@ -21,4 +21,12 @@ export class Confirmation implements PromiseLike<undefined> {
       .then(() => undefined, toCaller)
       .then(fulfilled, rejected)
   }
+
+  catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<B | undefined> {
+    return this.then(undefined, rejected)
+  }
+
+  finally(ended?: (() => void) | null): Promise<undefined> {
+    return this.then().finally(ended)
+  }
 }
