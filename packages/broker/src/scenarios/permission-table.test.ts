@@ -209,6 +209,8 @@ function transport(
   return make({
     baseUrl,
     httpVersion: httpVersion as '2',
+    // Otherwise hundreds of unauthenticated connections stay open, and the node evicts one that is in use.
+    idleConnectionTimeoutMs: 1_000,
     nodeOptions: { ca: ca.cert, ...certificate, ...(localAddress !== undefined && { localAddress }) },
     interceptors: [
       next => request => {
