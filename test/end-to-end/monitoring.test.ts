@@ -20,11 +20,14 @@ it.runIf(hasProgram('prometheus'))(
   async () => {
     await using cluster = await startCluster({ secure: false })
     await using client = connect(cluster.processes.urls)
-    await client.topics.create('jobs', { partitions: 3 })
+    await client.topics.create('jobs', { partitions: 3, keys: true })
     const jobs = client.topic('jobs', { value: json<number>() })
     const worker = jobs.consume({ group: 'billing' }).run(() => undefined)
     await client.groups.ensure('jobs', 'resting')
     await client.groups.alter('jobs', 'resting', { paused: true })
+    // The paused group leaves this erasure unread.
+    await jobs.append({ key: 'ann', value: 0 })
+    await jobs.erase('ann')
     // Only topics that use results or flows have their metrics.
     await jobs.schedule({ id: 'last', value: 0, after: { group: 'billing', done: 1 } })
     const load = setInterval(() => void jobs.append({ value: 1 }).catch(() => undefined), 50)
