@@ -95,7 +95,9 @@ test('what a node answers after its caller has left is free at once', async () =
   const answered = Promise.withResolvers<void>()
   const mayArrive = Promise.withResolvers<void>()
   changeAnswers(async answer => {
-    if (hasRecords(answer)) answered.resolve()
+    // A node is asked again only once its empty answer has arrived.
+    if (!hasRecords(answer)) return answer
+    answered.resolve()
     await mayArrive.promise
     return answer
   })
