@@ -34,8 +34,10 @@ test('a read that began before a waiter came does not count for it, and later wa
 test('while the catalogue has no leader, one read and one timer are open at a time, and one warning is logged', async () => {
   const { catchUp, reads, timers, messages, clock } = setUp()
   let done = 0
+  for (let waiter = 0; waiter < 30; waiter++) catchUp.whenCurrent(() => done++)
+  reads.pop()!.reject(new Error('no leader'))
+  await nextTurn()
   for (let second = 0; second < 30; second++) {
-    catchUp.whenCurrent(() => done++)
     clock.nowMs += 1_000
     reads.pop()!.reject(new Error('no leader'))
     await nextTurn()
@@ -47,4 +49,18 @@ test('while the catalogue has no leader, one read and one timer are open at a ti
   reads.pop()!.resolve()
   await nextTurn()
   expect(done).toBe(30)
+})
+
+test('a waiter that comes after a failed read does not wait for the timer', async () => {
+  const { catchUp, reads, timers } = setUp()
+  let done = 0
+  catchUp.whenCurrent(() => done++)
+  reads.pop()!.reject(new Error('no leader'))
+  await nextTurn()
+  expect([reads.length, timers.length]).toEqual([0, 1])
+  catchUp.whenCurrent(() => done++)
+  await nextTurn()
+  reads.pop()!.resolve()
+  await nextTurn()
+  expect([done, timers.length]).toEqual([2, 0])
 })

@@ -16,6 +16,8 @@ export class CatalogueCatchUp {
   #isRunning = false
   #isStopped = false
   #timer: { cancel(): void } | undefined
+  /** Ends the pause before the next read. */
+  #wake: (() => void) | undefined
 
   /** @param waitCatalogue resolves when this node has applied everything that was committed before the call */
   constructor(
@@ -31,7 +33,9 @@ export class CatalogueCatchUp {
   /** Calls `done` once, in a later microtask or turn, when this node has everything that was committed before the call. */
   whenCurrent(done: () => void): void {
     this.#waiters.push(done)
-    if (!this.#isRunning) void this.#run()
+    // A new waiter gets a read at once: an earlier one may have failed before the catalogue had its first leader.
+    if (this.#isRunning) this.#wake?.()
+    else void this.#run()
   }
 
   /** Stops retrying. Pending waiters are never called. */
@@ -58,10 +62,16 @@ export class CatalogueCatchUp {
           'its retention waits, and partitions that it has begun to lead hand out no records and take no records with id or partOf, or none if it has restarted since'
         this.#log({ level: 'warn', message: `this node cannot catch up with the catalogue, so ${effect}: ${problem}` })
       }
-      await new Promise<void>(resolve => {
-        this.#timer = this.#clock.setTimer(RETRY_MS, resolve)
-      })
+      if (this.#waiters.length === covered) await this.#pause()
     }
     this.#isRunning = false
+  }
+
+  async #pause(): Promise<void> {
+    await new Promise<void>(resolve => {
+      this.#wake = resolve
+      this.#timer = this.#clock.setTimer(RETRY_MS, resolve)
+    })
+    this.#timer?.cancel()
   }
 }
