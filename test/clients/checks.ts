@@ -1,4 +1,4 @@
-/** What every client has to do. The SDK writes what a client reads, and reads what it writes. */
+/** The checks for every client. The SDK writes the records that a client reads, and reads those that it writes. */
 import { deepStrictEqual, ok } from 'node:assert'
 import { type Client, text } from '@millrace/client'
 import { sleep } from '@millrace/record/real-timers'

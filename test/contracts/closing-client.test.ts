@@ -1,4 +1,4 @@
-/** What the handlers of a client may still do after `close()` was called. */
+/** Tests the calls that handlers make while their client closes. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type GroupDelivery, processEach, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** What `erase` reports, and erasures by a prefix: in the SDK, over HTTP and in the command. */
+/** Tests the result of `erase`, and erasure by prefix, in the SDK, over HTTP and in the command. */
 import { PassThrough, Readable } from 'node:stream'
 import { type Broker, startBroker } from '@millrace/broker'
 import { bytes, type Client, connect, text } from '@millrace/client'

@@ -1,4 +1,4 @@
-/** What must hold of a consumer group with limits for each key: looks at committed entries alone. */
+/** Checks the per-key limits of a consumer group against the committed entries. */
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
