@@ -211,6 +211,23 @@ describe('eraseAll', () => {
     )
   })
 
+  test.for(['SDK', 'HTTP'])('says how far it got when a later batch fails, by %s', async way => {
+    const topic = await created(`partly-${way}`, 1)
+    await topic.appendMany(Array.from({ length: 200 }, (_, i) => ({ key: `c-${i}`, value: 'address' })))
+    const { list } = ErasureHost.prototype
+    const failing = vi.spyOn(ErasureHost.prototype, 'list').mockImplementation(function (this: ErasureHost, ...args) {
+      return this.state.size === 0
+        ? list.apply(this, args)
+        : Promise.reject(new MillraceError('PERMISSION_DENIED', 'revoked'))
+    })
+    const failed =
+      way === 'SDK' ? topic.eraseAll({ prefix: 'c-' }).catch(error => ({ error })) : post(topic.name, 'prefix=c-')
+    expect(await failed.finally(() => failing.mockRestore())).toMatchObject({
+      error: { code: 'PERMISSION_DENIED', outcome: 'unknown', message: expect.stringContaining('erased so far: 128') },
+    })
+    expect(await topic.eraseAll({ prefix: 'c-' })).toBe(72)
+  })
+
   test('in the command shows the count and some keys, and then asks', async () => {
     const topic = await created('asked')
     const keys = [...Array.from({ length: 20 }, (_, i) => `c-4/${i}`), 'c-42', 'd']

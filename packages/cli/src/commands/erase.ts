@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { createInterface } from 'node:readline'
+import { parseBase64 } from '@millrace/broker/text'
 import type { ErasureStatus, Topic } from '@millrace/client'
 import { erasableBatches, LogService } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
@@ -130,10 +131,8 @@ async function isConfirmed(terminal: Terminal, count: number): Promise<boolean> 
 }
 
 function bytesOf(what: string, text: string, { keyEncoding }: EraseFlags): Uint8Array {
-  const bytes = Buffer.from(text, keyEncoding)
-  // `Buffer.from` skips invalid characters, which would name another key.
-  if (keyEncoding === undefined || bytes.toString('base64') === text.padEnd(4 * Math.ceil(text.length / 4), '='))
-    return bytes
+  const bytes = keyEncoding === undefined ? Buffer.from(text) : parseBase64(text)
+  if (bytes !== undefined) return bytes
   throw new CliError(`${what} is not base64`, EXIT.usage)
 }
 

@@ -2,6 +2,7 @@
  * Parsing and rendering of text, for the HTTP routes and the `millrace` command. Imports nothing else of the broker.
  */
 
+export { parseBase64 } from './base64.ts'
 export { type AfterCondition, CONDITIONS_FORM, FLOW_NAME_FORM, parseConditions, parseFlowName } from './flow-text.ts'
 export { JsonSplitter } from './json-splitter.ts'
 export { parseJson } from './json-text.ts'

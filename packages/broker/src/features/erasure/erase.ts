@@ -1,14 +1,14 @@
 /** Erases keys in all partitions of their topic, since Kafka's producers and appends with `partition` may have put them anywhere. */
 
 import { ErasureService, type LogService, PartitionCommandSchema } from '@millrace/proto'
-import { keyHash, MillraceError, partitionOf } from '@millrace/record'
+import { keyHash, partitionOf, partlyDone } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { checkKey, requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { Handler, PartitionMethod } from '../../core/cluster/node-call.ts'
+import type { HandledCall, Handler, PartitionMethod } from '../../core/cluster/node-call.ts'
 
 type Calls = typeof ErasureService.method
 
@@ -19,37 +19,45 @@ const BATCH_LEVEL = 21
 export const erase: Handler<typeof LogService.method.erase> = async (context, { topic: name, key, now }, call) => {
   const topic = await topicOfErasure(context, name, key)
   await requireKeys(context, topic)
-  const target = { topic: name, topicId: BigInt(topic.id), key }
-  const limits = { signal: call.signal, deadline: call.deadline }
-  try {
-    const { partitions, found } = await context.call(ErasureService.method.prepareErasure, target, limits)
-    // Always write at least one tombstone: a client's projection may still hold a key whose records retention has
-    // removed.
-    const tombstonePartitions = partitions.length > 0 ? partitions : [homeOf(topic, key)]
-    const request = { ...target, tombstonePartitions, time: timeOf(context), isUrgent: now }
-    await context.call(ErasureService.method.storeErasure, request, limits)
-    return found === undefined ? {} : { found }
-  } catch (cause) {
-    throw erasedInPart(cause, 'The key may be erased in part: erase it again')
-  }
+  const found = await eraseInAllPartitions(context, topic, { keys: [key], now }, call)
+  return found === undefined ? {} : { found }
 }
 
 /** Throws like {@link erase}. */
 export const eraseKeys: Handler<typeof LogService.method.eraseKeys> = async (context, request, call) => {
-  const { keys, now } = request
-  for (const key of keys) checkKey(key)
-  const topic = await topicOfBatches(context, request.topic)
-  const target = { topic: topic.name, topicId: BigInt(topic.id), batch: { keys } }
-  const limits = { signal: call.signal, deadline: call.deadline }
+  for (const key of request.keys) checkKey(key)
+  await eraseInAllPartitions(context, await topicOfBatches(context, request.topic), request, call)
+  return {}
+}
+
+/** @returns whether a key had something to erase; undefined if an earlier node did not say */
+async function eraseInAllPartitions(
+  context: BrokerContext,
+  topic: TopicInfo,
+  { keys, now }: { readonly keys: Uint8Array[]; readonly now: boolean },
+  { signal, deadline }: HandledCall,
+): Promise<boolean | undefined> {
+  // A single key is sent in the fields that nodes without batches know.
+  const isSingle = keys.length === 1
+  const target = {
+    topic: topic.name,
+    topicId: BigInt(topic.id),
+    ...(isSingle ? { key: keys[0]! } : { batch: { keys } }),
+  }
   try {
-    const { places } = await context.call(ErasureService.method.prepareErasure, target, limits)
+    const prepared = await context.call(ErasureService.method.prepareErasure, target, { signal, deadline })
+    const places = isSingle ? prepared.partitions.map(partition => ({ key: 0, partition })) : prepared.places
+    // Each key gets at least one tombstone: a client's projection may still hold a key whose records retention has
+    // removed.
     const placed = new Set(places.map(({ key }) => key))
     const homes = keys.flatMap((key, i) => (placed.has(i) ? [] : { key: i, partition: homeOf(topic, key) }))
-    const stored = { ...target, tombstones: [...places, ...homes], time: timeOf(context), isUrgent: now }
-    await context.call(ErasureService.method.storeErasure, stored, limits)
-    return {}
+    const tombstones = [...places, ...homes]
+    const where = isSingle ? { tombstonePartitions: tombstones.map(({ partition }) => partition) } : { tombstones }
+    const request = { ...target, ...where, time: BigInt(Math.floor(context.topics.timeMs())), isUrgent: now }
+    await context.call(ErasureService.method.storeErasure, request, { signal, deadline })
+    return prepared.found
   } catch (cause) {
-    throw erasedInPart(cause, 'The keys may be erased in part: erase them again')
+    throw partlyDone(toMillraceError(cause), 'the erasure may be incomplete: repeat it')
   }
 }
 
@@ -105,8 +113,9 @@ export const storeErasure: PartitionMethod<Calls['storeErasure']> = {
   handle: async (_context, { partition, erasures }, request, call) => {
     const { key, batch, time, isUrgent, tombstonePartitions, tombstones } = request
     const erasure = { keys: batch?.keys ?? [key], timeMs: Math.max(1, Number(time)), isUrgent, signal: call.signal }
-    const needsTombstone = batch?.keys.map((_, i) => tombstones.some(place => place.key === i))
-    await inTime(erasures.store(erasure, needsTombstone ?? [tombstonePartitions.includes(partition)]), cutoffsOf(call))
+    const placed = new Set(tombstones.map(place => place.key))
+    const needsTombstone = batch?.keys.map((_, i) => placed.has(i)) ?? [tombstonePartitions.includes(partition)]
+    await inTime(erasures.store(erasure, needsTombstone), cutoffsOf(call))
     return {}
   },
   join: () => ({}),
@@ -133,13 +142,4 @@ async function split<R extends Target>(
 
 function homeOf({ partitions }: TopicInfo, key: Uint8Array): number {
   return partitionOf(keyHash(key), partitions.length)
-}
-
-function timeOf({ topics }: BrokerContext): bigint {
-  return BigInt(Math.floor(topics.timeMs()))
-}
-
-function erasedInPart(cause: unknown, advice: string): MillraceError {
-  const { code, message, details } = toMillraceError(cause)
-  return new MillraceError(code, `${message}. ${advice}`, { cause, details, outcome: 'unknown' })
 }

@@ -1,7 +1,7 @@
 /** The calls that erase keys. */
 
-import { ERASE_LIMIT_MS, type ErasureStatus, erasableBatches, erasureStatus } from '@millrace/proto'
-import { checkOptions, MillraceError } from '@millrace/record'
+import { ERASE_LIMIT_MS, type ErasureStatus, type ErasureSteps, eraseInBatches, erasureStatus } from '@millrace/proto'
+import { checkOptions, MillraceError, partlyDone } from '@millrace/record'
 import { toCaller } from '../../base/caller-error.ts'
 import { withOutcome } from '../../base/with-outcome.ts'
 import { type ClusterDirectory, probeNode } from '../../cluster/cluster-directory.ts'
@@ -97,28 +97,19 @@ export async function eraseAllKeys(
   const { directory, closed } = context
   const step = <R>(attempt: (signal: AbortSignal) => Promise<R>): Promise<R> =>
     directory.runQueuedForTopic(topic, () => retried(context, [signal, closed], attempt), signal)
-  const batches = erasableBatches(cursor =>
-    step(signal =>
-      directory.call(
-        ({ log }, call) => log.listErasable({ topic, prefix, cursor }, call).catch(explainOlderNode),
-        signal,
-      ),
-    ).catch((error: MillraceError) => Promise.reject(withOutcome(error, 'not_stored'))),
-  )
-  let erased = 0
-  try {
-    for await (const { keys, isLast } of batches) {
-      // The last call requests a purge even without keys, for bytes that no search finds.
-      const request = { topic, keys, now: now && isLast }
-      await step(signal => longChange(directory, (log, call) => log.eraseKeys(request, call), signal))
-      erased += keys.length
-    }
-    return erased
-  } catch (cause) {
-    if (erased === 0 || !(cause instanceof MillraceError)) return await toCaller(cause)
-    const message = `${cause.message}. ${erased} keys are erased so far: call eraseAll() again`
-    throw new MillraceError(cause.code, message, { cause, details: cause.details, outcome: 'unknown' })
+  const steps: ErasureSteps = {
+    list: cursor =>
+      step(signal =>
+        directory.call(
+          ({ log }, call) => log.listErasable({ topic, prefix, cursor }, call).catch(explainOlderNode),
+          signal,
+        ),
+      ).catch((error: MillraceError) => Promise.reject(withOutcome(error, 'not_stored'))),
+    erase: batch =>
+      step(signal => longChange(directory, (log, call) => log.eraseKeys({ topic, ...batch }, call), signal)),
+    partlyDone: (cause, advice) => (cause instanceof MillraceError ? partlyDone(cause, advice) : cause),
   }
+  return await eraseInBatches(steps, now).catch(toCaller)
 }
 
 /** @returns a function that makes one attempt to erase the key */

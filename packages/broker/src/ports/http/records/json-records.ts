@@ -4,6 +4,7 @@
  */
 import { checkRecordBytes, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import * as v from 'valibot'
+import { parseBase64 } from '../../../base/text/base64.ts'
 import { closedObject, numberOf } from '../json-body.ts'
 
 const text = v.string('must be text')
@@ -116,11 +117,10 @@ function headerOf(name: string, given: unknown, where: string): RecordHeader {
   throw invalid(where, 'each must be text, or {"base64":"…"}')
 }
 
-/** Decodes base64 strictly; `Buffer.from` alone would skip invalid characters. */
+/** @throws MillraceError INVALID_ARGUMENT, with `where` in its message */
 export function fromBase64(base64: string, where: string): Uint8Array {
-  const bytes = Buffer.from(base64, 'base64')
-  const padded = base64.padEnd(4 * Math.ceil(base64.length / 4), '=')
-  if (bytes.toString('base64') === padded) return bytes
+  const bytes = parseBase64(base64)
+  if (bytes !== undefined) return bytes
   throw invalid(where, 'is not base64')
 }
 

@@ -1,6 +1,6 @@
 /** POST /v1/topics/{topic}/erase and GET /v1/topics/{topic}/erasure. */
-import { ERASE_LIMIT_MS, erasableBatches, erasureStatus, LogService } from '@millrace/proto'
-import { ERRORS, MillraceError } from '@millrace/record'
+import { ERASE_LIMIT_MS, type ErasureSteps, eraseInBatches, erasureStatus, LogService } from '@millrace/proto'
+import { ERRORS, MillraceError, partlyDone } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { closedSignal } from '../../../base/support/node-http.ts'
@@ -38,20 +38,12 @@ export async function describeErasureRoute({ topic, query, response, call }: Rou
 async function eraseAll(route: RouteCall, prefix: Uint8Array, now: boolean): Promise<number> {
   const { context, topic, response, call } = route
   const ended = AbortSignal.any([closedSignal(response), context.stopping])
-  const batches = erasableBatches(cursor => step(ended, () => call(listErasable, { topic, prefix, cursor })))
-  let erased = 0
-  try {
-    for await (const { keys, isLast } of batches) {
-      await step(ended, () => call(eraseKeys, { topic, keys, now: now && isLast }))
-      erased += keys.length
-    }
-    return erased
-  } catch (cause) {
-    if (erased === 0) throw cause
-    const { code, message, details } = toMillraceError(cause)
-    const advice = `${erased} keys are erased so far: repeat the request`
-    throw new MillraceError(code, `${message}. ${advice}`, { cause, details, outcome: 'unknown' })
+  const steps: ErasureSteps = {
+    list: cursor => step(ended, () => call(listErasable, { topic, prefix, cursor })),
+    erase: batch => step(ended, () => call(eraseKeys, { topic, ...batch })),
+    partlyDone: (cause, advice) => partlyDone(toMillraceError(cause), advice),
   }
+  return await eraseInBatches(steps, now)
 }
 
 /** Repeats a step after a leader change or a rate limit, also if it may have taken effect. */
