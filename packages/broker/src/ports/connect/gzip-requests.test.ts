@@ -13,6 +13,7 @@ import { crc32, encodeRecordSet } from '@millrace/record'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { MESSAGE_BYTES_MAX } from './connect-handler.ts'
+import { GzipRequests } from './gzip-requests.ts'
 
 const MIB = 1_048_576
 
@@ -102,4 +103,11 @@ test('waiting calls are charged with their decompressed size, and refused beyond
   expect(node.access.held.bytes).toBeGreaterThan(3 * MIB)
   await node.close()
   await Promise.allSettled(calls)
+})
+
+test('a call that was admitted is refused if its message expands beyond the budget', async () => {
+  const share = node.access.held.of('ann')
+  const packed = gzipSync(Buffer.alloc(3 * MIB))
+  const calls = Array.from({ length: 12 }, () => new GzipRequests(share, MESSAGE_BYTES_MAX).unpack(packed))
+  await expect(Promise.all(calls)).rejects.toThrow('resource_exhausted')
 })
