@@ -15,6 +15,7 @@ const END_TO_END_TESTS = [
   'test/console/**/*.test.ts',
   'test/meetings/table.test.ts',
   'test/docs/commands.test.ts',
+  'test/docs/installed.test.ts',
   'test/deploy/live/*.test.ts',
 ]
 const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']
@@ -88,6 +89,7 @@ const LONG = [
   'meetings/table',
   'end-to-end/install',
   'end-to-end/production',
+  'docs/installed',
   'docs/commands',
   'console/scale',
   'end-to-end/growing-cluster',

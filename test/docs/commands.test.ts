@@ -21,7 +21,7 @@ import {
   type TestCluster,
   temporaryFolder,
 } from '../end-to-end/testkit.ts'
-import { COMMANDS, type Command, CommandRunner, commandsIn, select } from './shell-commands.ts'
+import { COMMANDS, type Command, CommandRunner, commandsIn, DEV_PORTS, select } from './shell-commands.ts'
 
 /** Prefixes of command ids, by the test that runs them. */
 const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
@@ -51,9 +51,6 @@ const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
     'reference/http.md#Flows',
   ],
 }
-
-/** `dev` uses four rows of three ports, ten apart. */
-const DEV_PORTS = 33
 
 const listedPrefixes = Object.values(RUN_ELSEWHERE).flat()
 const listed = listedPrefixes.flatMap(select)

@@ -13,6 +13,9 @@ const NOT_SHELL = /^(UPDATE |const |event: |express && )/
 /** An address or system path of the manual. A command must not run until these are replaced. */
 const NOT_LOCAL = /10\.0\.0\.|:70\d\d\b|example\.com| \/(etc|var\/lib|backups)\//
 
+/** `dev` uses four rows of three ports, ten apart. */
+export const DEV_PORTS = 33
+
 export interface Command {
   /** `page#heading: text`. Tests select commands by a prefix of it. */
   readonly id: string

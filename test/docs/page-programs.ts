@@ -1,0 +1,128 @@
+/**
+ * Runs the TypeScript blocks of a page. They form one program, so a later block can use what an earlier one made; a block
+ * with a `title` is a file, and has its own test. A program that waits for SIGTERM gets it when each of its consumer
+ * groups has done a record.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { startBroker } from '@millrace/broker'
+import { type Client, connect, json } from '@millrace/client'
+import { expect, onTestFinished } from 'vitest'
+
+const ROOT = join(import.meta.dirname, '../..')
+const URL_IN_DOCS = 'http://127.0.0.1:7070'
+
+/** The programs of this page need providers; service-accounts.test.ts runs them. */
+const ACCOUNTS_PAGE = 'docs/operate/sign-in.md'
+
+function pages(): readonly string[] {
+  const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+  const files = docs.filter(file => file.endsWith('.md')).map(file => join('docs', file))
+  return ['README.md', ...files.filter(file => file !== ACCOUNTS_PAGE)]
+}
+
+export function programOf(page: string): string {
+  const text = readFileSync(join(ROOT, page), 'utf8')
+  return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, block]) => block).join('\n')
+}
+
+/** Pages whose program is meant to print something. `orders` gets a record before each run, with a total of 7. */
+export const PRINTS: Readonly<Record<string, RegExp>> = {
+  'README.md': /pack 2 × mill/,
+  'docs/start.md': /^12$/m,
+  'docs/concepts/browser.md': /^hello$/m,
+  'docs/concepts/results.md': /^packed mill\nreceipts \d \d audit\na mill costs 12$/m,
+  'docs/concepts/flows.md':
+    /^Your import is done: 5000 rows\n(bound 9\nbound 5|bound 5\nbound 9)\nboth books are shipped\n\S+ waiting\ncancelled$/m,
+  'docs/concepts/erasing.md': /^true true\nthe bytes are gone\n1$/m,
+  'docs/concepts/keys.md': /^left: 10\nplaced\n(paid\ninvoiced|cancelled)\n\{ balance: 10 \} 1$/m,
+  'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
+  'docs/concepts/append.md': /^true$/m,
+  'docs/concepts/outbox.md': /^relayed to ann: Welcome!$/m,
+  'docs/concepts/reading.md': /^caught up: (19|38)$/m,
+  'docs/concepts/later.md': /^How was it\?$/m,
+  'docs/concepts/traces.md': /^12$/m,
+}
+
+/** These have no end, and are killed when they have printed what they should. */
+const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/reading.md']
+const LAST_LINE = 'the program has reached its last line'
+
+interface Running {
+  readonly child: ChildProcess
+  readonly output: () => string
+  /** The exit code, or the signal. */
+  readonly ended: Promise<unknown>
+}
+
+export interface Runtime {
+  /** A folder in which the program's imports resolve. */
+  readonly project: string
+  readonly node: string
+  readonly flags?: readonly string[]
+}
+
+function start(cwd: string, { node, flags = [] }: Runtime): Running {
+  const args = [...flags, '--disable-warning=ExperimentalWarning', 'page.mts']
+  // The options of the test runner's Node may not suit another version.
+  const { NODE_OPTIONS, ...env } = process.env
+  const child = spawn(node, args, { cwd, env, timeout: 60_000, killSignal: 'SIGKILL' })
+  let output = ''
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      output += text
+    })
+  const ended = once(child, 'close').then(([code, signal]) => code ?? signal)
+  onTestFinished(async () => {
+    child.kill('SIGKILL')
+    await ended
+  })
+  return { child, output: () => output, ended }
+}
+
+/** The consumer groups that a program joins at the broker of the test, and that have not done a record yet. */
+async function idleGroups(client: Client, program: string): Promise<readonly string[]> {
+  if (!program.includes(URL_IN_DOCS)) return []
+  // `overlap` names a group without joining it.
+  const idle = new Set([...program.matchAll(/(?<!overlap: \{ )\bgroup: '(\w+)'/g)].map(([, group]) => group!))
+  for (const { topic, group } of await client.groups.list()) {
+    const { partitions } = await client.groups.describe(topic, group)
+    if (partitions.some(({ highWatermark, unsettled }) => unsettled < highWatermark)) idle.delete(group)
+  }
+  return [...idle]
+}
+
+export const PAGES_WITH_PROGRAMS: readonly string[] = pages().filter(page => programOf(page) !== '')
+
+/** Runs a page's program twice in a row, in one folder and against one broker, and checks its output each time. */
+export async function runTwice(page: string, runtime: Runtime): Promise<void> {
+  await using broker = await startBroker({ topics: { orders: { partitions: 3 }, demo: { partitions: 3 } } })
+  await using client = connect(broker)
+  const program = programOf(page)
+  const cwd = mkdtempSync(join(runtime.project, '.snippet-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  writeFileSync(join(cwd, 'page.mts'), `${program.replaceAll(URL_IN_DOCS, broker.url)}\nconsole.log('${LAST_LINE}')`)
+  const isEndless = ENDLESS.includes(page)
+  const printed = PRINTS[page] ?? /^/
+  for (const run of ['first', 'second']) {
+    await client.topic('orders', { value: json() }).append({ key: 'c-1', value: { total: 7 } })
+    const { child, output, ended } = start(cwd, runtime)
+    const report = (): string => `the ${run} run has printed:\n${output()}`
+    const isAtEnd = (): boolean => isEndless || output().includes(LAST_LINE)
+    if (isEndless || program.includes('SIGTERM')) {
+      const hasWorked = async (): Promise<boolean> =>
+        printed.test(output()) &&
+        (isAtEnd() || /\.finished\s*$/.test(program)) &&
+        (await idleGroups(client, program)).length === 0
+      await expect.poll(async () => child.exitCode !== null || (await hasWorked()), { timeout: 60_000 }).toBe(true)
+      expect(child.exitCode, `it has not waited for its signal; ${report()}`).toBeNull()
+      child.kill('SIGTERM')
+    }
+    expect(await ended, report()).toBe(isEndless ? 'SIGTERM' : 0)
+    expect(output(), report()).toMatch(printed)
+    expect(isAtEnd(), report()).toBe(true)
+    expect(await idleGroups(client, program), report()).toEqual([])
+  }
+}
