@@ -82,6 +82,18 @@ export function passedMembers(input: unknown): readonly string[] | undefined {
   return typeof input === 'object' && input !== null && 'offset' in input ? RECEIVED_RECORD_PROPERTIES : undefined
 }
 
+/**
+ * The `id` or `partOf` that the caller chose. Those that a received record was stored with do not count: its copy would
+ * be dropped as a duplicate, or be counted as another job of the flow.
+ */
+export function chosen<Name extends 'id' | 'partOf'>(
+  input: object,
+  name: Name,
+): AppendInput<unknown>[Name] | undefined {
+  const isReceived = passedMembers(input) !== undefined && 'keyBytes' in input
+  return isReceived && !Object.hasOwn(input, name) ? undefined : (input as AppendInput<unknown> | undefined)?.[name]
+}
+
 /** @throws INVALID_ARGUMENT if the input is not an object or has an unknown property */
 export function checkRecord(call: string, input: AppendInput<unknown, unknown>): void {
   if (typeof input !== 'object' || input === null) {
@@ -115,7 +127,8 @@ export function encodeInput<T, K>(
   input: AppendInput<T, K>,
   { value, key, idWindowMs }: RecordCodecs<T, K>,
 ): RecordInput {
-  const { id, partOf } = input
+  const id = chosen(input, 'id')
+  const partOf = chosen(input, 'partOf')
   return {
     ...(id !== undefined && { id, idWindowMs }),
     ...(partOf !== undefined && { partOf: { topic: partOf?.topic, id: partOf?.id } }),

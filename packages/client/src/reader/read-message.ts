@@ -5,6 +5,7 @@
 import { decodeHeaders, type ReadRecord } from '@millrace/proto'
 import {
   decodeFrame,
+  type FlowName,
   FrameKind,
   framePayload,
   MillraceError,
@@ -164,5 +165,13 @@ export class DecodedColumns implements RecordColumns {
   scheduledFor(i: number): number | undefined {
     const { scheduledFor } = this.#records[i]!
     return scheduledFor === undefined ? undefined : Number(scheduledFor)
+  }
+
+  id(i: number): string | undefined {
+    return this.#records[i]!.id
+  }
+
+  partOf(i: number): FlowName | undefined {
+    return this.#records[i]!.partOf
   }
 }

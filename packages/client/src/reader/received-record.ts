@@ -3,7 +3,7 @@
  * views into the batch, so retaining a record keeps its batch in memory.
  */
 import { FLOW_HEADER, type FlowSummary } from '@millrace/proto/plain-flow'
-import { type ErrorCode, MillraceError, type RecordHeader } from '@millrace/record'
+import { type ErrorCode, type FlowName, MillraceError, type RecordHeader } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 
 /** Columns of decoded records: a record set, or records that a broker has decoded. */
@@ -18,6 +18,8 @@ export interface RecordColumns {
   contentType(i: number): string
   createTime(i: number): number
   scheduledFor(i: number): number | undefined
+  id(i: number): string | undefined
+  partOf(i: number): FlowName | undefined
 }
 
 /** The topic, partition and codecs shared by all records of a batch. */
@@ -134,6 +136,33 @@ export class ReceivedRecord<T, K = string> {
   }
 
   /**
+   * The deduplication id with which the record was appended. Undefined if it had none, if it was scheduled, or once
+   * compaction has rewritten it. Appending this record again does not pass its id on.
+   */
+  get id(): string | undefined {
+    return this.#stored('id', () => this.#columns.id(this.#index))
+  }
+
+  /** Sets the id with which this record is appended again. */
+  set id(id: string | undefined) {
+    setOwn(this, 'id', id)
+  }
+
+  /**
+   * The flow that the record belongs to as a job, or undefined. Appending this record again does not add a job to that
+   * flow.
+   */
+  get partOf(): FlowName | undefined {
+    const flow = this.#stored('partOf', () => this.#columns.partOf(this.#index))
+    return flow && { topic: flow.topic, id: flow.id }
+  }
+
+  /** Sets the flow that this record joins when it is appended again. */
+  set partOf(flow: FlowName | undefined) {
+    setOwn(this, 'partOf', flow)
+  }
+
+  /**
    * The flow's job counts if this is the last record of a flow, otherwise undefined. Needs feature level 16.
    * @throws UNDECODABLE
    */
@@ -153,6 +182,7 @@ export class ReceivedRecord<T, K = string> {
 
   /** Returns a plain object with the decoded key, value and headers. Throws if they cannot be decoded. */
   toJSON(): object {
+    // Omit `id` and `partOf`, which would take effect if this copy were appended.
     const { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, contentType } = this
     const headers = this.headers.map(header => ({ name: header.name, value: decoder.decode(header.value) }))
     const json = { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, headers, contentType }
@@ -190,15 +220,24 @@ export class ReceivedRecord<T, K = string> {
 
 const decoder = new TextDecoder()
 
+/** Appends use a received record's `id` and `partOf` only if they are own properties. */
+function setOwn(record: object, name: string, value: unknown): void {
+  Object.defineProperty(record, name, { value, enumerable: true, writable: true, configurable: true })
+}
+
+const PRINTED = ['key', 'value', 'id', 'partOf'] as const
+
 /** Makes `console.log` show the key and value, which it would omit as getters. Browsers ignore this symbol. */
 Object.defineProperty(ReceivedRecord.prototype, Symbol.for('nodejs.util.inspect.custom'), {
   value(this: ReceivedRecord<unknown, unknown>) {
     const { topic, partition, offset, timestamp } = this
-    return { topic, partition, offset, timestamp, key: printable(this, 'key'), value: printable(this, 'value') }
+    const [key, value, id, partOf] = PRINTED.map(part => printable(this, part))
+    const job = { ...(id !== undefined && { id }), ...(partOf !== undefined && { partOf }) }
+    return { topic, partition, offset, timestamp, key, value, ...job }
   },
 })
 
-function printable(record: ReceivedRecord<unknown, unknown>, part: 'key' | 'value'): unknown {
+function printable(record: ReceivedRecord<unknown, unknown>, part: (typeof PRINTED)[number]): unknown {
   try {
     return record[part]
   } catch (error) {

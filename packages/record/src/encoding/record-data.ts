@@ -26,6 +26,10 @@ export interface RecordData {
   readonly createTime: number
   /** A scheduled record's due time, in milliseconds since 1970. Undefined if the record was not scheduled. */
   readonly scheduledFor?: number
+  /** The deduplication id that the producer gave. */
+  readonly id?: string
+  /** The flow that this record belongs to as a job. */
+  readonly partOf?: FlowName
   /** Marks a control record: a tombstone that records a stream's lifecycle event. Topic readers skip it by default. */
   readonly isControl?: true
 }

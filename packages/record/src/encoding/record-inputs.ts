@@ -1,6 +1,5 @@
 /** Decodes a record set back into builder inputs, so that its records can be added to another set. */
 import type { RecordInput } from './record-data.ts'
-import { recordSetFlows } from './record-set-flows.ts'
 import { recordSetNotes } from './record-set-notes.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 
@@ -8,11 +7,8 @@ import { RecordSetReader } from './record-set-reader.ts'
 export function recordInputs(bytes: Uint8Array): readonly RecordInput[] {
   const set = new RecordSetReader(bytes)
   const { ids = [], idWindowMs } = (set.index.hasNotes && recordSetNotes(bytes)) || { idWindowMs: 0 }
-  const flows = set.index.hasFlows ? recordSetFlows(bytes) : undefined
-  return Array.from(set, (data, i) => {
+  return Array.from(set, (record, i) => {
     const id = ids[i]
-    const partOf = flows?.[i]
-    const record = partOf === undefined ? data : { ...data, partOf }
     return id === undefined ? record : { ...record, id: utf8.decode(id), idWindowMs }
   })
 }

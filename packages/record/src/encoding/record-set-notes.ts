@@ -3,7 +3,7 @@
  * runs for every set, so it decodes nothing else and stops at the value block.
  */
 import { LIMITS } from '../base/limits.ts'
-import { corruptBatch, readText, readVarints, WireReader } from './wire.ts'
+import { corruptBatch, readText, readVarints, WireReader, WireType } from './wire.ts'
 
 export interface RecordSetNotes {
   /** Each record's deduplication id, if it has one. Absent if no record does. */
@@ -46,6 +46,28 @@ export function recordSetNotes(bytes: Uint8Array): RecordSetNotes | undefined {
     ...(ids !== undefined && { ids: readIds(ids, count) }),
     idWindowMs,
     released: released === undefined ? [] : readVarints(released, count, 'released'),
+  }
+}
+
+/**
+ * Locates the ids of a record set without decoding them, because a reader may want only one of thousands.
+ *
+ * @returns a function that decodes the id of record `i`
+ * @throws CORRUPT_BATCH
+ */
+export function recordSetIds(bytes: Uint8Array): (i: number) => string | undefined {
+  let ids = bytes.subarray(0, 0)
+  for (const reader = new WireReader(bytes); reader.at < reader.end; ) {
+    const tag = reader.uint32('tag')
+    if (tag >>> 3 === BLOCK) break
+    if (tag >>> 3 === IDS) ids = reader.lengthDelimited('append_ids')
+    else reader.skip(tag & 7)
+  }
+  const starts: number[] = []
+  for (const reader = new WireReader(ids); reader.at < reader.end; reader.skip(WireType.bytes)) starts.push(reader.at)
+  return i => {
+    if (i >= starts.length) return undefined
+    return readText(new WireReader(ids, starts[i]).lengthDelimited('append_ids'), 'append_ids') || undefined
   }
 }
 

@@ -4,14 +4,19 @@
  * decompressed block.
  */
 import type { FrameCodec } from './frame.ts'
-import type { RecordData, RecordHeader } from './record-data.ts'
+import type { FlowName, RecordData, RecordHeader } from './record-data.ts'
+import { recordSetFlows } from './record-set-flows.ts'
 import { type RecordSetIndex, recordSetIndex } from './record-set-index.ts'
+import { recordSetIds } from './record-set-notes.ts'
 import { openValueBlock, type ValueBlock } from './value-block.ts'
 
 /** Reads one record set. In all methods, `i` runs from 0 to `count` − 1. */
 export class RecordSetReader implements Iterable<RecordData> {
   readonly index: RecordSetIndex
+  readonly #bytes: Uint8Array
   #block: ValueBlock | null = null
+  #idOf: ((i: number) => string | undefined) | undefined
+  #flows: readonly (FlowName | undefined)[] | undefined
 
   /**
    * @param bytes a whole message `RecordSet`, which must not change while the reader or its records are in use
@@ -19,6 +24,7 @@ export class RecordSetReader implements Iterable<RecordData> {
    */
   constructor(bytes: Uint8Array) {
     this.index = recordSetIndex(bytes)
+    this.#bytes = bytes
   }
 
   get count(): number {
@@ -45,6 +51,21 @@ export class RecordSetReader implements Iterable<RecordData> {
   /** The due time of record `i`, or undefined if it was not scheduled. */
   scheduledFor(i: number): number | undefined {
     return this.index.scheduledFor(i)
+  }
+
+  /** The deduplication id that the producer gave record `i`. */
+  id(i: number): string | undefined {
+    // A scheduled record has an id only if a leader gave it one, to forward it to another partition.
+    if (!this.index.hasNotes || this.scheduledFor(i) !== undefined) return undefined
+    this.#idOf ??= recordSetIds(this.#bytes)
+    return this.#idOf(i)
+  }
+
+  /** The flow that record `i` belongs to as a job. */
+  partOf(i: number): FlowName | undefined {
+    if (!this.index.hasFlows) return undefined
+    this.#flows ??= recordSetFlows(this.#bytes)
+    return this.#flows?.[i]
   }
 
   /** Whether the record set may contain control records of streams. */
@@ -78,6 +99,8 @@ export class RecordSetReader implements Iterable<RecordData> {
   record(i: number): RecordData {
     if (!(i >= 0 && i < this.count)) throw new RangeError(`record ${i} of a set of ${this.count}`)
     const scheduledFor = this.scheduledFor(i)
+    const id = this.id(i)
+    const partOf = this.partOf(i)
     return {
       key: this.key(i),
       value: this.value(i),
@@ -85,6 +108,8 @@ export class RecordSetReader implements Iterable<RecordData> {
       contentType: this.contentType(i),
       createTime: this.createTime(i),
       ...(scheduledFor !== undefined && { scheduledFor }),
+      ...(id !== undefined && { id }),
+      ...(partOf !== undefined && { partOf }),
       ...(this.index.isControl(i) && { isControl: true }),
     }
   }

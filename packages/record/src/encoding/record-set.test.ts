@@ -369,3 +369,9 @@ test('records of one set may have any times where that is allowed', async () => 
 test('protobuf zigzag', () => {
   expect([0, -1, 1, 0x7fff_ffff, -0x8000_0000].map(zigzag)).toEqual([0, 1, 2, 0xffff_fffe, 0xffff_ffff])
 })
+
+test('a reader gets the ids of producers, but not the one that forwarded a scheduled record', () => {
+  const inputs = [{ id: '\uFEFFa' }, {}, { id: 'forwarded', scheduledFor: 5 }, { id: 'b' }]
+  const { bytes } = encodeRecordSet(inputs.map(input => ({ ...input, value: '', createTime: 1 })))
+  expect(Array.from(new RecordSetReader(bytes), ({ id }) => id)).toEqual(['\uFEFFa', undefined, undefined, 'b'])
+})

@@ -6,6 +6,7 @@ import {
   FrameBatchSchema,
   IdleSchema,
   type ReadRecord,
+  ReadRecord_FlowNameSchema,
   ReadRecordSchema,
   type ReadRequest,
   type ReadResponse,
@@ -257,7 +258,7 @@ function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset
  * @param timestamp time of the append
  */
 export function recordMessage(record: RecordData, offset: number, timestamp: number): ReadRecord {
-  const { key, value, contentType, createTime, headers, scheduledFor } = record
+  const { key, value, contentType, createTime, headers, scheduledFor, id, partOf } = record
   const message = create(ReadRecordSchema, {
     offset: BigInt(offset),
     timestamp: BigInt(timestamp),
@@ -268,6 +269,8 @@ export function recordMessage(record: RecordData, offset: number, timestamp: num
   if (key !== null) message.key = key
   if (value !== null) message.value = value
   if (scheduledFor !== undefined) message.scheduledFor = BigInt(scheduledFor)
+  if (id !== undefined) message.id = id
+  if (partOf !== undefined) message.partOf = create(ReadRecord_FlowNameSchema, partOf)
   if (record.isControl) message.isControl = true
   return message
 }

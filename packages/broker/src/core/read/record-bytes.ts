@@ -5,5 +5,7 @@ import { type RecordData, recordBytes } from '@millrace/record'
 const DECODED_OVERHEAD_BYTES = 128
 
 export function decodedBytes(record: RecordData): number {
-  return recordBytes(record) + (1 + record.headers.length) * DECODED_OVERHEAD_BYTES
+  const { id = '', partOf } = record
+  const names = id.length + (partOf === undefined ? 0 : partOf.topic.length + partOf.id.length + DECODED_OVERHEAD_BYTES)
+  return recordBytes(record) + names + (1 + record.headers.length) * DECODED_OVERHEAD_BYTES
 }

@@ -137,7 +137,7 @@ function recordsEvent({ records, nextOffset, highWatermark, compactedBelow }: Re
 
 /** Converts a protobuf `ReadRecord` back to a record. */
 export function recordOf(message: ReadRecord): KeyRecord {
-  const { offset, timestamp, key = null, value = null, contentType, createTime, scheduledFor } = message
+  const { offset, timestamp, key = null, value = null, contentType, createTime, scheduledFor, id, partOf } = message
   const data = {
     key,
     value,
@@ -145,6 +145,8 @@ export function recordOf(message: ReadRecord): KeyRecord {
     headers: decodeHeaders(message),
     createTime: Number(createTime),
     ...(scheduledFor !== undefined && { scheduledFor: Number(scheduledFor) }),
+    ...(id !== undefined && { id }),
+    ...(partOf !== undefined && { partOf }),
     ...(message.isControl && { isControl: true as const }),
   }
   return { offset: Number(offset), timestamp: Number(timestamp), data }

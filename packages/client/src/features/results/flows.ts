@@ -18,7 +18,7 @@ import type { AnyCall } from '../../cluster/cluster-directory.ts'
 import { FLOW_RULES_LEVEL, KEY_PLACEMENT_LEVEL } from '../../cluster/needed-level.ts'
 import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
-import { encodeInput, passedMembers } from '../../producer/append-input.ts'
+import { chosen, encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
 import { defaultPartitioner, releasePartition } from '../../producer/route.ts'
@@ -142,8 +142,9 @@ export async function startFlow<T, K>(
 ): Promise<Flow> {
   checkOptions('schedule() with after', input, MEMBERS, passedMembers(input))
   const { topic } = target
-  const { key, value, headers, contentType, partOf, signal } = input
-  const id = checkFlowId('schedule()', input.id)
+  const { key, value, headers, contentType, signal } = input
+  const partOf = chosen(input, 'partOf')
+  const id = checkFlowId('schedule()', chosen(input, 'id'))
   const after = wireConditions(input, false)
   const record = encodeInput({ key, value, headers, contentType, partOf }, target.codecs)
   const send = (added: readonly RecordHeader[]): Promise<StartFlowResponse> => {

@@ -4,6 +4,7 @@ import { type Tracing, withHeaders } from '../../base/tracing.ts'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import {
   type AppendInput,
+  chosen,
   encodeInput,
   estimateBytes,
   passedMembers,
@@ -85,7 +86,7 @@ export function routedRecord<T, K>(
   if (typeof input !== 'object' || input === null)
     throw invalid(`record() takes an object such as { key, value }, not ${String(input)}`)
   if (isLastRecordInput(input)) return lastRecord(target, input)
-  if (Reflect.get(input, 'id') !== undefined)
+  if (chosen(input, 'id') !== undefined)
     throw invalid('record() takes no id: records that are appended together are stored once without one')
   refuseScheduling('record()', input, ', or append a job that calls it')
   checkOptions('record()', input, MEMBERS, passedMembers(input))
@@ -100,8 +101,9 @@ function isLastRecordInput<T, K>(input: OutgoingInput<T, K> | LastRecordInput<T,
 
 function lastRecord<T, K>(target: AppendTarget<T, K>, input: LastRecordInput<T, K>): RoutedRecord {
   checkOptions('record() with after', input, LAST_RECORD_MEMBERS, passedMembers(input))
-  const { id, key, value, headers, contentType, partOf } = input
-  const flow = { id: checkFlowId('record()', id), after: wireConditions(input, true) }
+  const { key, value, headers, contentType } = input
+  const partOf = chosen(input, 'partOf')
+  const flow = { id: checkFlowId('record()', chosen(input, 'id')), after: wireConditions(input, true) }
   const record = owned(encodeInput({ key, value, headers, contentType, partOf }, target.codecs))
   checkRecordParts(record)
   return { topic: target.topic, record, route: routeOf(target, {}), flow }

@@ -1,6 +1,6 @@
 /** The input of `topic.schedule()` and its validation. */
 import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
-import { type AppendInput, passedMembers } from '../../producer/append-input.ts'
+import { type AppendInput, chosen, passedMembers } from '../../producer/append-input.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
@@ -56,7 +56,7 @@ const MEMBERS = [
  * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE
  */
 export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
-  if ((input as AppendInput<unknown, unknown> | undefined)?.partOf !== undefined)
+  if (chosen(input, 'partOf') !== undefined)
     throw new MillraceError('INVALID_ARGUMENT', 'partOf: a record that is scheduled by time cannot be a job of a flow')
   checkOptions('schedule()', input, MEMBERS, passedMembers(input))
   const schedule = timeOf(input)
@@ -65,7 +65,9 @@ export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedu
 }
 
 function timeOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
-  const { id = crypto.randomUUID(), delayMs, at, cron, timeZone, everyMs } = input ?? {}
+  const chosenId = chosen(input, 'id')
+  const id = chosenId === undefined ? crypto.randomUUID() : chosenId
+  const { delayMs, at, cron, timeZone, everyMs } = input ?? {}
   const given = Object.entries({ delayMs, at, cron, everyMs }).filter(([, value]) => value !== undefined)
   if (given.length !== 1) {
     const names = given.map(([name]) => name).join(' and ') || 'nothing'

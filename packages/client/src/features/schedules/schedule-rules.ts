@@ -1,5 +1,6 @@
 /** Options that end a recurring schedule, skip occurrences, or limit how long a record can be postponed. */
 import { checkNumber, checkOptions, MillraceError, validateGroupName } from '@millrace/record'
+import { chosen } from '../../producer/append-input.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 
 export interface ScheduleRules {
@@ -29,7 +30,8 @@ type RulesInput = ScheduleRules & Readonly<Partial<Record<'id' | 'cron' | 'every
  * @throws INVALID_ARGUMENT, INVALID_NAME
  */
 export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
-  const { id, cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
+  const id = chosen(input, 'id')
+  const { cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
   const hasRecurringRules = until !== undefined || times !== undefined || overlap !== undefined
   if (hasRecurringRules && (cron ?? everyMs) === undefined)
     throw invalid('until, times and overlap: require cron or everyMs')

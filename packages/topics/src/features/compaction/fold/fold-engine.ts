@@ -15,7 +15,6 @@ import {
   kafkaCompressionOf,
   MillraceError,
   type RecordSetIndex,
-  recordSetFlows,
 } from '@millrace/record'
 import { isErasure } from '../../../partition/frame-marks.ts'
 import type { HashSeed } from '../../keys/key-hash.ts'
@@ -189,13 +188,13 @@ export class LocalFoldEngine implements FoldEngine {
   #survivors(frame: Frame, records: FrameRecords, isRemoved: Uint8Array): readonly KeptRecord[] | undefined {
     const { index } = records.set
     try {
-      const flows = index.hasFlows ? recordSetFlows(records.setBytes) : undefined
       const noted = kafkaCompressionOf(records.setBytes)
       const kept: KeptRecord[] = []
       for (let i = records.indexFrom(this.#plan.start); i < records.count; i++) {
         if (isRemoved[i] === 1) continue
         const record = records.set.record(i)
-        const data = flows?.[i] === undefined ? record : { ...record, partOf: flows[i] }
+        // Compacted frames store no deduplication ids.
+        const data = record.id === undefined ? record : { ...record, id: undefined }
         checkRecordBytes(checkRecordParts(data) + (data.key?.length ?? 0) + (data.value?.length ?? 0))
         kept.push({
           offset: records.offset(i),
