@@ -66,6 +66,7 @@ export interface ConnectOptions extends ClientOptions {
 
 export type ResolvedOptions = { readonly [name in keyof ClientOptions]-?: Exclude<ClientOptions[name], undefined> }
 
+/** The default of each of the {@link ClientOptions}. */
 export const CLIENT_DEFAULTS: ResolvedOptions = {
   routing: 'leader',
   appendTimeoutMs: 10_000,
@@ -81,17 +82,18 @@ export const CLIENT_DEFAULTS: ResolvedOptions = {
 
 /** Defaults of per-call options. */
 export const CALL_DEFAULTS: {
+  /** Maximum bytes of frames in one batch of a read: 256 KiB. */
   readonly readBatchBytesMax: number
+  /** Maximum number of unsettled deliveries of `observe`: 1,000. */
   readonly windowCount: number
+  /** Maximum bytes of unsettled deliveries of `observe`: 8 MiB. */
   readonly windowBytes: number
+  /** Maximum number of keys in a `topic.table()`: 100,000. */
   readonly keysMax: number
 } = {
-  /** Maximum bytes of frames in one batch of a read. */
   readBatchBytesMax: 262_144,
-  /** Limits on the unsettled deliveries of `observe`, by count and by bytes. */
   windowCount: 1_000,
   windowBytes: 8 * 1_048_576,
-  /** Maximum number of keys in a `topic.table()`. */
   keysMax: 100_000,
 }
 

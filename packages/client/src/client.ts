@@ -250,6 +250,7 @@ export class Client {
 
   /**
    * Resolves when every earlier append has succeeded or failed.
+   * @param options `timeoutMs` limits the wait. Default: no limit
    * @throws APPEND_TIMEOUT after `timeoutMs`
    */
   async flush(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
@@ -273,6 +274,7 @@ export class Client {
     return this.#closing
   }
 
+  /** Calls `close` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -6,6 +6,7 @@ import { withoutTokens } from './secret-text.ts'
 import { checkEd25519, signerPrivateKey } from './signer-key.ts'
 import { checkedScope, STREAM_TOKEN_HEADER, STREAM_TOKEN_TTL_MS_MAX, type StreamScope } from './stream-token.ts'
 
+/** Options of `signStreamToken`: who signs the token, and what it allows. */
 export interface StreamTokenOptions extends StreamScope {
   /**
    * The signer's private Ed25519 key: PEM text or bytes, a `KeyObject` or a `CryptoKey`. File paths are not accepted.

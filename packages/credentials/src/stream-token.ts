@@ -9,6 +9,7 @@ export const STREAM_TOKEN_TTL_MS_MAX = 3_600_000
 
 /** The access that a stream token grants. The JWT's claims have the same names. */
 export interface StreamScope {
+  /** The topic that holds the streams. */
   readonly topic: string
   /**
    * The stream name prefix, matched in whole path segments. `user-7/` covers all streams below it, such as

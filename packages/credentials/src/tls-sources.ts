@@ -6,5 +6,6 @@ export interface TlsSources {
   readonly ca?: string | Uint8Array | undefined
   /** The certificate to present, followed by any intermediate certificates. */
   readonly cert?: string | Uint8Array | undefined
+  /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined
 }

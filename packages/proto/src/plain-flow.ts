@@ -59,6 +59,7 @@ export interface FlowProgress extends JobCounts {
   readonly open: readonly PartitionJobs[]
 }
 
+/** The state and progress of a flow: a set of jobs, and a last record that waits for them. */
 export interface Flow {
   /** The topic of the flow's last record. */
   readonly topic: string

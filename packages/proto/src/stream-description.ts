@@ -1,6 +1,7 @@
 /** A stream as a plain object. The SDK returns it and the command prints it as JSON. */
 import type { StreamInfo } from './gen/millrace/v1alpha1/streams_pb.ts'
 
+/** A stream's settings and current state. */
 export interface StreamDescription {
   readonly name: string
   readonly partition: number

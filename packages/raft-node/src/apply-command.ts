@@ -5,6 +5,7 @@ import { plainBody } from './group/entry-frame.ts'
 import type { GroupHandle } from './group/group-handle.ts'
 import { lostLeadership, proposalRefusal } from './group/proposal-refusals.ts'
 
+/** Options for applying a command. */
 export interface ApplyOptions {
   /** Timeout in milliseconds. Default 10,000. A command that times out may still be applied. */
   readonly timeoutMs?: number

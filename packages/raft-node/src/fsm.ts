@@ -16,6 +16,7 @@ export interface FsmSnapshot {
   release?(): void
 }
 
+/** The application's state machine, which `createRaft` replicates. */
 export interface Fsm {
   /**
    * Applies a batch of commands in log order, and returns a result for each. Must be deterministic (no clock, no

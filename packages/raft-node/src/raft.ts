@@ -20,10 +20,13 @@ import { createNode } from './node/raft-host.ts'
 /** The node's state. `idle` means that it has no replica yet: call `bootstrap` or `join`. */
 export type RaftState = 'idle' | 'follower' | 'candidate' | 'leader' | 'shutdown'
 
+/** Options of `createRaft`. */
 export interface RaftOptions extends Omit<NodeOptions, 'nodeId'> {
   /** Id of this node, 1 or more; unique in the cluster. */
   readonly id: number
+  /** The cluster's id, the same on all of its nodes. */
   readonly clusterId: string
+  /** The state machine to replicate. */
   readonly fsm: Fsm
   /** Stores the log, term and vote. Not closed by `shutdown`. */
   readonly logStore: LogStore
@@ -33,6 +36,7 @@ export interface RaftOptions extends Omit<NodeOptions, 'nodeId'> {
   readonly group?: number
 }
 
+/** The argument of `raft.bootstrap()`. */
 export interface RaftFounding extends BootstrapOptions {
   /** Ids of all founding nodes, this one among them. */
   readonly nodes: readonly number[]
@@ -52,6 +56,7 @@ export type RaftObserver = (
     | { readonly type: 'configuration'; readonly configuration: GroupConfiguration },
 ) => void
 
+/** The result of `raft.metrics()`. */
 export interface RaftMetrics {
   readonly state: RaftState
   /** The replica's status. Absent before `bootstrap` or `join`. */
@@ -77,6 +82,7 @@ export async function createRaft(options: RaftOptions): Promise<Raft> {
   return raft
 }
 
+/** One node of a replicated state machine, created by `createRaft`. */
 export class Raft {
   readonly id: number
   readonly group: number
@@ -191,6 +197,7 @@ export class Raft {
     return this.#observers.add(observer)
   }
 
+  /** Returns the node's state, and statistics of its replica, log store and snapshots. */
   metrics(): RaftMetrics {
     const status = this.#handle?.status()
     return {

@@ -28,6 +28,7 @@ import { clusterIdAt, otherUrls, runningClusters } from './join-cluster.ts'
 
 const SILENT = pino({ level: 'silent' })
 
+/** Options for initializing the data folder of a founding node. */
 export interface InitOptions {
   /**
    * The cluster's id, 1 to 64 characters, the same for all of its nodes. An id that `init` generated is valid only with
@@ -37,6 +38,7 @@ export interface InitOptions {
   readonly clusterId?: string | undefined
 }
 
+/** The result of `initCluster`. */
 export interface InitResult {
   /** The cluster id, to pass to `init` on the other nodes. */
   readonly clusterId: string
@@ -70,6 +72,7 @@ async function prepareFounding(config: NodeConfig, options: InitOptions, mayJoin
   return { clusterId, ...(adminToken !== undefined && { adminToken }) }
 }
 
+/** Options for initializing a node that joins a running cluster. */
 export interface JoinOptions {
   /** Client URLs of nodes of the cluster, one or more. */
   readonly urls: readonly string[]
@@ -97,6 +100,7 @@ export async function initJoiningNode(
   return { clusterId }
 }
 
+/** The result of `initOrJoin`. */
 export interface InitOrJoinResult extends InitResult {
   /**
    * Why the folder was prepared for joining. If absent, the node bootstraps the cluster, unless `serve` finds that it

@@ -24,6 +24,7 @@ import { droppedLogLines, nodeLog, raftLog } from './node-log.ts'
 import { addressOf, type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
 
+/** How `serveNode` works with the process that runs it. */
 export interface ServeHooks {
   /**
    * The disk failed, and the node cannot acknowledge anything. Print the message and exit with a code other than 0; do

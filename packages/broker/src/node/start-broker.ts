@@ -43,11 +43,14 @@ type StoredSettings = {
   readonly [name in Exclude<keyof TopicConfig, keyof TopicSettings>]?: TopicConfig[name] | undefined
 }
 
+type NewTopicConfig = TopicSettings & StoredSettings
+
+/** Options of `startBroker`. */
 export interface StartBrokerOptions {
   /** Folder for all data, which is created if it is missing. Default: memory. */
   readonly dataDir?: string | undefined
-  /** Topics to create before the promise resolves. Existing topics are not changed. */
-  readonly topics?: Readonly<Record<string, TopicSettings & StoredSettings>> | undefined
+  /** Topics to create before the promise resolves, each with its `TopicConfig`. Existing topics are not changed. */
+  readonly topics?: Readonly<Record<string, NewTopicConfig>> | undefined
   /** Client port on 127.0.0.1. The default, 0, selects any free port. */
   readonly port?: number | undefined
   /**
@@ -63,6 +66,7 @@ export interface StartBrokerOptions {
   readonly onFatal?: ((error: LogError) => void) | undefined
 }
 
+/** A broker of one node that runs in this process. Pass it to `connect`. */
 export interface Broker {
   /** Base URL, for `connect(broker)` and for `fetch`. */
   readonly url: string
@@ -89,7 +93,9 @@ export interface Broker {
    * @throws MillraceError CANCELLED on timeout, listing the outstanding work; UNKNOWN_TOPIC
    */
   idle(topic: string, group: string, options?: IdleOptions): Promise<void>
+  /** Stops the broker and closes its ports. Without `dataDir`, its data is lost. */
   close(): Promise<void>
+  /** Calls `close` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -105,9 +111,9 @@ export const ALONE_TIMING: NodeTiming = { heartbeatMs: 20, electionTimeoutMinMs:
 /**
  * Starts a broker on 127.0.0.1.
  *
- *     await using broker = await startBroker({ topics: { orders: { partitions: 3 } } })
- *     const client = connect(broker)
- *
+ * @example
+ * await using broker = await startBroker({ topics: { orders: { partitions: 3 } } })
+ * const client = connect(broker)
  * @throws StartError PORT_IN_USE, FOLDER_IN_USE, FOLDER_NOT_WRITABLE and the like; MillraceError for unknown options and bad topics
  */
 export async function startBroker(options: StartBrokerOptions = {}): Promise<Broker> {

@@ -1,6 +1,7 @@
 /** Describes the cluster and its nodes for `client.cluster()`. */
 import type { ClusterDirectory } from './cluster-directory.ts'
 
+/** A node of the cluster, with its addresses. */
 export interface ClusterNode {
   readonly node: number
   /** Base URL of the node's client port. */
@@ -10,6 +11,7 @@ export interface ClusterNode {
   readonly reachable: boolean
 }
 
+/** The result of `client.cluster()`. */
 export interface ClusterDescription {
   readonly clusterId: string
   /** Id of the responding node. */

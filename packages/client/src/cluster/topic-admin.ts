@@ -49,7 +49,7 @@ export interface TopicConfig {
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
   /**
    * `latest` compacts the topic to the newest record of each key. It requires `keys`, and `retentionMs` then defaults
-   * to 0.
+   * to 0. Default `all`.
    */
   readonly keep?: 'all' | 'latest' | undefined
   /** How long a tombstone stays after compaction or erasing has removed the older records of its key. Default 1 day. */
@@ -60,6 +60,7 @@ export interface TopicConfig {
   readonly eraseWithinMs?: number | undefined
 }
 
+/** A partition's replicas, leader and range of offsets. */
 export interface PartitionDescription {
   readonly partition: number
   /** Nodes that hold a replica. */
@@ -68,18 +69,22 @@ export interface PartitionDescription {
   readonly leaderNode: number
   /** Why all replicas have halted. Absent while any replica can make progress. */
   readonly haltReason?: string
+  /** The Raft term, which rises with each election. */
   readonly term: number
   /** First readable offset. Like `highWatermark`, it is the responding node's view. */
   readonly logStartOffset: number
+  /** The offset after the last committed record. */
   readonly highWatermark: number
 }
 
+/** A topic with its settings and partitions. */
 export interface TopicDescription {
   readonly name: string
   readonly config: TopicConfig
   readonly partitions: readonly PartitionDescription[]
 }
 
+/** Options of a call that can be cancelled. */
 export interface CallOptions {
   /** Cancels the call, which then rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
@@ -93,6 +98,7 @@ const CREATE_TIMEOUT_MS = 12_000
 
 const SIGNAL = ['signal']
 
+/** Manages topics. It is available as `client.topics`. */
 export class TopicAdmin {
   readonly #directory: ClusterDirectory
 

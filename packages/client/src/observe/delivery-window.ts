@@ -7,6 +7,7 @@ import { Condition } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { StatusBoard } from '../cluster/client-status.ts'
 
+/** Limits on unsettled deliveries. Reading pauses when either is reached. */
 export interface WindowLimits {
   /** Maximum number of unsettled deliveries. */
   readonly count: number

@@ -7,7 +7,9 @@ import type { ReceivedRecord } from '../reader/received-record.ts'
 export interface Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
   readonly signal: AbortSignal
+  /** Settles the delivery as done. */
   ack(options?: AckOptions): unknown
+  /** Settles the delivery as not done. */
   nack(): unknown
   /** Absorbs a handler's error so that the pipeline continues. If absent, the error ends the pipeline. */
   fail?(error: unknown): void

@@ -5,6 +5,7 @@ import type { ReceivedRecord } from '../reader/received-record.ts'
 import { type Processable, workLeft } from './delivery.ts'
 import { decodingError, type UndecodableHandler } from './undecodable.ts'
 
+/** Options of `processEach()`. */
 export interface ProcessEachOptions<T = unknown, K = unknown> {
   /** Maximum number of handlers that run concurrently. Default 1. */
   readonly concurrency?: number | undefined

@@ -4,6 +4,7 @@ import { Observable, type OperatorFunction } from 'rxjs'
 import type { Delivery } from './delivery.ts'
 import { isUndecodable, type UndecodableHandler } from './undecodable.ts'
 
+/** Options of `values()`. */
 export interface ValuesOptions<T> {
   /**
    * Receives each record whose value cannot be decoded; the record is then skipped. By default the observable errors.

@@ -41,6 +41,7 @@ export interface AppendBatch extends LaneBatch {
   isSettled: boolean
 }
 
+/** How a client compresses the values that it appends. */
 export type Compression = 'none' | 'zstd'
 
 /** Placeholder waiter for records that were cancelled before their batch was sealed. */

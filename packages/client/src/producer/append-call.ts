@@ -95,6 +95,7 @@ export class AppendManyError extends MillraceError {
     this.results = results
   }
 
+  /** Makes `instanceof` recognize errors from another copy of the SDK too. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof MillraceError && 'results' in value
   }

@@ -22,6 +22,7 @@ export interface AppendInput<T, K = string> {
   readonly key?: K | null | undefined
   /** The record's value. `null` appends a tombstone. */
   readonly value: T
+  /** Named values that are stored with the record. Default: none. */
   readonly headers?: HeadersInput | undefined
   /** Media type of the value. Default: the codec's content type. */
   readonly contentType?: string | undefined

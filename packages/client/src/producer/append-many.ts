@@ -17,6 +17,7 @@ import { type KeyExpectation, namedPartition, routeOf } from './expectation.ts'
 import type { Partitioner } from './route.ts'
 import type { TopicProducer } from './topic-producer.ts'
 
+/** Options of `topic.appendMany()`. */
 export interface AppendManyOptions {
   /** The partition for records that do not specify one. */
   readonly partition?: number | undefined

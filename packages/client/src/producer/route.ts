@@ -10,6 +10,7 @@ import type { PartitionExpectation } from '../links/append-link.ts'
 /** Chooses the partition of a record with a key: 0 to `partitions` − 1. */
 export type Partitioner = (key: Uint8Array, partitions: number) => number
 
+/** Selects a partition by the CRC-32 of the key. A topic handle uses it unless it has a `partitioner`. */
 export const defaultPartitioner: Partitioner = (key, partitions) => partitionOf(keyHash(key), partitions)
 
 /** A record's routing options and conditions. Records of one call share one object where possible. */

@@ -50,10 +50,12 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
     return records
   }
 
+  /** Returns an array with the result of `change` for each record. */
   map<R>(change: (record: ReceivedRecord<T, K>) => R): R[] {
     return Array.from(this, change)
   }
 
+  /** Iterates over the records in order. */
   *[Symbol.iterator](): Generator<ReceivedRecord<T, K>> {
     for (const run of this.#runs) {
       for (let i = run.first; i < run.end; i++) yield this.#record(run, i)

@@ -14,16 +14,19 @@ import { refuseNetworkFileSystem } from './network-file-system.ts'
 
 export type { FolderIdentity } from './identity-file.ts'
 
+/** Options of `openDataFolder`. */
 export interface DataFolderOptions {
   /** The cluster id and node id that the data folder must have, as far as the caller knows them. */
   readonly expectedIdentity?: Partial<FolderIdentity>
   /** Initializes the folder for this node if it is missing or empty. An existing folder must belong to this node. */
   readonly create?: FolderIdentity
+  /** File operations, which tests replace. Default: Node's file system. */
   readonly disk?: Disk
   /** Called with problems that do not prevent opening, but that the operator must know. Default: a process warning. */
   readonly onProblem?: (problem: Error) => void
 }
 
+/** A node's data folder, which this process has locked. Returned by `openDataFolder`. */
 export interface DataFolder {
   readonly path: string
   /** Folder of the log store (`openSegmentedLogStore({ dir })`). */

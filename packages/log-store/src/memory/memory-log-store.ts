@@ -25,6 +25,7 @@ import { holeAcross, holesAround, holesWithin, withHole } from './memory-holes.t
 import { extentsOfFrames } from './memory-segments.ts'
 import { endOf, recoveredFrom, type StoredGroup } from './memory-state.ts'
 
+/** Options of `MemoryLogStore`. */
 export interface MemoryLogStoreOptions {
   /** Runs a task on a later turn of the event loop. Default: `setImmediate`. A simulator passes its own function. */
   readonly schedule?: (task: () => void) => void
@@ -39,6 +40,7 @@ interface Operation {
   readonly done: WriteDone
 }
 
+/** A log store in memory, for tests and simulations. */
 export class MemoryLogStore implements LogStore {
   readonly acceptsAppends: boolean = true
   readonly acceptsRecords: boolean = true
@@ -118,6 +120,7 @@ export class MemoryLogStore implements LogStore {
     await this.#turn()
   }
 
+  /** Returns constant statistics, since the store has no disk. */
   stats(): LogStoreStats {
     return { fsyncs: 0, fsyncMsTotal: 0, bytesWritten: 0, stuckMs: 0, diskFreeBytes: Number.MAX_SAFE_INTEGER }
   }

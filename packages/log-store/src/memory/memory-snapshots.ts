@@ -16,6 +16,7 @@ interface StoredSnapshot {
   readonly content: Uint8Array
 }
 
+/** A snapshot store in memory, for tests and simulations. */
 export class MemorySnapshotStore implements SnapshotStore {
   readonly #retain: number
   /** Committed snapshots, newest first. */

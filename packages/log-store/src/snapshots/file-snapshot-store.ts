@@ -26,14 +26,17 @@ import {
   snapshotFileName,
 } from './snapshot-file.ts'
 
+/** Options of `openSnapshotStore`. */
 export interface SnapshotStoreOptions {
   /** Folder of the Raft group. Created if it is missing. Its parent must exist and be durable. */
   readonly dir: string
+  /** The Raft group's id. */
   readonly group: number
   /** How many verified snapshots to keep, at least 1. Default 2. */
   readonly retain?: number
   /** Called with a damaged snapshot, or a file that could not be removed. Default: a process warning. */
   readonly onProblem?: (error: Error) => void
+  /** File operations, which tests replace. Default: Node's file system. */
   readonly disk?: Disk
 }
 

@@ -24,6 +24,7 @@ import { openSnapshotStore } from './file-snapshot-store.ts'
 /** How long a snapshot waits for a file descriptor before it fails. The caller tries again later. */
 const FILES_WAIT_MS = 10_000
 
+/** Options of `openSnapshotFolder`. */
 export interface SnapshotFolderOptions {
   /** Folder for the snapshots of all Raft groups. Created if it is missing. Its parent must exist and be durable. */
   readonly dir: string
@@ -33,7 +34,9 @@ export interface SnapshotFolderOptions {
   readonly trashKeepMs?: number
   /** Called with a damaged snapshot, or a file that could not be removed. Default: a process warning. */
   readonly onProblem?: (error: Error) => void
+  /** File operations, which tests replace. Default: Node's file system. */
   readonly disk?: Disk
+  /** The source of time and timers. Default: the system's clock. */
   readonly clock?: Clock
 }
 

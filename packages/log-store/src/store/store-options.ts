@@ -7,6 +7,7 @@ import type { JournalLimits } from '../journal/journal.ts'
 import type { StoreLimits } from '../log/store-context.ts'
 import type { SpaceChange } from '../resources/space-watch.ts'
 
+/** Options of `openSegmentedLogStore`. */
 export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   /** Folder of the log store. Created if it is missing. */
   readonly dir: string
@@ -19,8 +20,11 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly onProblem?: (error: Error) => void
   /** Called when client appends are refused for lack of space, and when they are accepted again. */
   readonly onSpaceChange?: (change: SpaceChange) => void
+  /** File operations, which tests replace. Default: Node's file system. */
   readonly disk?: Disk
+  /** The source of time and timers. Default: the system's clock. */
   readonly clock?: Clock
+  /** The source of random bytes. Default: the system's. */
   readonly random?: RandomFill
   /** Limit for the newest frames of all logs in memory. Default 32 MiB. */
   readonly tailCacheBytesMax?: number

@@ -1,6 +1,7 @@
 /** Limits the bytes per second of all callers together, first come, first served. Idle time is not saved up. */
 import type { Clock } from './clock.ts'
 
+/** Paces transfers that share a limit of bytes per second. */
 export class RateLimit {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'setTimer'>
   readonly #bytesPerSecondMax: number
@@ -17,7 +18,10 @@ export class RateLimit {
     return this.#clock.setTimer(this.reserve(bytes), run)
   }
 
-  /** @returns how many milliseconds the caller has to wait before it may send `bytes` */
+  /**
+   * Reserves bandwidth for `bytes`.
+   * @returns how many milliseconds the caller has to wait before it may send `bytes`
+   */
   reserve(bytes: number): number {
     const nowMs = this.#clock.monotonicMs()
     const startMs = Math.max(nowMs, this.#freeAtMs)

@@ -8,6 +8,7 @@ import type { GroupLog, LogStore, NewReplica } from '@millrace/log-store'
 import type { GroupConfiguration, ReplicaPlace } from './group-handle.ts'
 import { birthRecord, UNINITIALISED } from './initial-record.ts'
 
+/** Describes a new Raft group to one of its founding nodes. */
 export interface GroupFounding {
   readonly clusterId: string
   readonly group: number
@@ -64,6 +65,7 @@ export function newReplicaOf({
   return { replicaId: own.replica, base }
 }
 
+/** Identifies the replica with which a node joins an existing Raft group. */
 export interface GroupJoining {
   readonly group: number
   /** The replica id under which the leader will add this node. It must be new to the Raft group. */

@@ -33,6 +33,7 @@ export interface ProposalWaiter {
   failed(outcome: 'not_stored' | 'unknown', reason: string): void
 }
 
+/** The log position of an accepted proposal, or why it was dropped. An accepted proposal is not committed yet. */
 export type ProposeResult =
   | { readonly type: 'accepted'; readonly index: number; readonly term: number; readonly baseOffset: number }
   | {
@@ -102,6 +103,7 @@ export interface ApplyFailure {
   readonly isEverywhere: boolean
 }
 
+/** One replica's view of its Raft group. */
 export interface GroupStatus {
   readonly group: number
   readonly replica: number
@@ -151,11 +153,13 @@ export interface GroupStatus {
  */
 export type GroupObserver = (event: { readonly type: 'leader' | 'configuration' | 'halted' | 'closed' }) => void
 
+/** The node of a confirmed leader, and its term. */
 export interface ConfirmedLeader {
   readonly node: number
   readonly term: number
 }
 
+/** A running replica of a Raft group, from `RaftNode.open`. */
 export interface GroupHandle {
   readonly group: number
   readonly log: GroupLog
@@ -165,6 +169,7 @@ export interface GroupHandle {
   readonly leading: boolean
   readonly leaderNode: number
   readonly term: number
+  /** Returns the replica's current role, log positions and configuration. */
   status(): GroupStatus
   /**
    * Proposes a frame, if this replica leads. Returns immediately; `waiter` receives the outcome. The frame is encoded
@@ -242,5 +247,6 @@ export interface GroupHandle {
    * that may still have the entries; LEADERSHIP_LOST if the outcome is unknown
    */
   giveUpDamage(without: readonly number[], accept: boolean, includesApplied?: boolean): Promise<GivenUp>
+  /** Registers an observer of the replica's events, and returns a function that removes it. */
   observe(observer: GroupObserver): () => void
 }

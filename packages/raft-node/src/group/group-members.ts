@@ -12,6 +12,7 @@ import { systemClock } from '../base/system-clock.ts'
 import type { GroupConfiguration, GroupHandle, GroupStatus, MemberChange, ReplicaPlace } from './group-handle.ts'
 import { changeRefusal, lostLeadership } from './proposal-refusals.ts'
 
+/** Timeouts of a membership change. */
 export interface MemberChangeOptions {
   /**
    * Timeout in milliseconds for each configuration entry. Default 10,000. A change that times out may still take

@@ -7,6 +7,7 @@ import { crc32 } from '@millrace/record'
 import { encodeGroupConfiguration } from './configuration-codec.ts'
 import type { GroupConfiguration } from './group-handle.ts'
 
+/** The values from which each replica derives the same start of a new Raft group's log. */
 export interface GroupBirth {
   readonly clusterId: string
   readonly group: number
@@ -19,6 +20,7 @@ export interface GroupBirth {
 
 /** Index and term at which the log of a new Raft group begins: its first entry has index 2. */
 export const BIRTH_INDEX = 1
+/** The term of the log position `BIRTH_INDEX`. */
 export const BIRTH_TERM = 1
 
 /**

@@ -25,6 +25,7 @@ export interface Obstacle {
 const BYTES = 24
 const READ_BYTES = 1024 * 1024
 
+/** Encodes a range of entries that count as applied although they were lost. */
 export function encodeLostRange({ first, last, nextOffset }: LostRange): Uint8Array {
   const bytes = new Uint8Array(BYTES)
   const view = new DataView(bytes.buffer)

@@ -21,6 +21,7 @@ export interface StateView {
   release(): void
 }
 
+/** How a state machine captures and restores its state. */
 export interface MachineSnapshots {
   readonly kind: 'applied' | 'base'
   readonly store: SnapshotStore

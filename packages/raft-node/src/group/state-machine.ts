@@ -5,6 +5,7 @@
 import type { Frame, FrameBody } from '@millrace/record'
 import type { MachineSnapshots } from './machine-snapshots.ts'
 
+/** The index and term of the last entry that a state covers. */
 export interface AppliedPosition {
   readonly index: number
   readonly term: number
@@ -18,6 +19,7 @@ export interface AppliedPosition {
  */
 export type EntryContent = 'data' | 'copies' | 'control'
 
+/** A state machine that applies a Raft group's frames. {@link Fsm} is the simpler interface, which applies commands. */
 export interface StateMachine {
   /**
    * The position that the state covers when the Raft group is opened; entries up to here are not applied again. A state
@@ -56,9 +58,11 @@ export interface StateMachine {
   /** Durably writes a checkpoint of the applied state. Called periodically and at shutdown. */
   checkpoint(): Promise<AppliedPosition>
 
+  /** Releases the state machine's resources when its replica stops. */
   close(): Promise<void>
 }
 
+/** Tells a state machine that its replica has started or stopped leading. */
 export type LeadershipEvent =
   /**
    * The leader has applied all entries of earlier terms and accepts proposals. `nextOffset` is the log's end offset.

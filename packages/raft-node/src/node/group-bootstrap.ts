@@ -17,6 +17,7 @@ import { birthGroup, type GroupFounding, newReplicaOf } from '../group/group-fou
 import { BIRTH_INDEX } from '../group/initial-record.ts'
 import type { GroupPresence, Transport } from '../peers/transport.ts'
 
+/** Options for the wait until all founding nodes have created their replicas. */
 export interface BootstrapOptions {
   /** How long to wait for all founding nodes, in milliseconds; may be Infinity. Default 60,000. */
   readonly timeoutMs?: number

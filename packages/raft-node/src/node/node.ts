@@ -24,15 +24,21 @@ export interface EntryTimes {
   level?(): number
 }
 
+/** Options of `createNode`. */
 export interface NodeOptions {
+  /** Id of this node, unique in the cluster. */
   readonly nodeId: number
+  /** Stores the log, term and vote of each Raft group. */
   readonly logStore: LogStore
+  /** Carries messages between this node and its peers. */
   readonly transport: Transport
+  /** The source of time and timers. Default: the system's clock. */
   readonly clock?: Clock
   /** The source of entry timestamps. By default the wall clock of `clock`, and timestamps never decrease. */
   readonly entryTimes?: EntryTimes
   /** Uniform integer in [0, bound). */
   readonly randomInt?: (bound: number) => number
+  /** Heartbeat interval and timeouts. Each omitted value has its default. */
   readonly timing?: NodeTiming
   /** Limits for entries that peers have sent and that are not durable yet. */
   readonly inbound?: InboundLimits
@@ -81,6 +87,7 @@ export interface ElectionActivity {
   readonly won: number
 }
 
+/** Runs replicas of many Raft groups over one log store and one transport. Created by `createNode`. */
 export interface RaftNode {
   readonly nodeId: number
   /**
@@ -94,15 +101,21 @@ export interface RaftNode {
   bootstrap(founding: Omit<GroupFounding, 'nodeId'>, options?: BootstrapOptions): Promise<GroupLog>
   /** Runs the replica of `group` whose log the store holds. */
   open(group: number, machine: StateMachine): Promise<GroupHandle>
+  /** Returns the local replica of a Raft group, or undefined if none is open. */
   group(group: number): GroupHandle | undefined
+  /** Returns all open replicas. */
   groups(): readonly GroupHandle[]
   /** Stops the local replica of a Raft group. Its log stays until it is dropped from the store. */
   closeGroup(group: number): Promise<void>
+  /** Whether this node has a connection to the peer. */
   isConnected(node: number): boolean
   /** Whether this node has recently observed the disk of `node` to be slow. False without measurements. */
   hasSlowDisk(node: number): boolean
+  /** Reports this node's snapshots and their transfers. */
   snapshots(): SnapshotActivity
+  /** Reports this node's repairs of damaged replicas. */
   repairs(): RepairActivity
+  /** Reports the elections of this node's replicas. */
   elections(): ElectionActivity
   /**
    * Transfers leaderships, finishes writes, checkpoints, and closes the transport and the state machines, but not the

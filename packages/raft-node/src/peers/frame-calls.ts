@@ -43,4 +43,5 @@ export type FrameAnswer =
     }
   | { readonly status: FrameRefusal }
 
+/** Why a peer does not send the requested frames. */
 export type FrameRefusal = 'busy' | 'absent' | 'damaged' | 'differs'

@@ -24,7 +24,9 @@ export interface LinkFaults {
   readonly delayMsMax?: number
 }
 
+/** Options of `createMemoryNetwork`. */
 export interface MemoryNetworkOptions {
+  /** The source of time and timers. Default: the system's clock. */
   readonly clock?: Clock
   /** Uniform integer in [0, bound). */
   readonly randomInt?: (bound: number) => number
@@ -32,6 +34,7 @@ export interface MemoryNetworkOptions {
   readonly queueBytesMax?: number
 }
 
+/** A simulated network between nodes in one process, with faults that a test controls. */
 export interface MemoryNetwork {
   /** Creates a node's transport. Creating another after the first was closed simulates a restart. */
   transport(nodeId: number): Transport
@@ -62,6 +65,7 @@ const MESSAGE_BYTES = 64
 /** Timeout of a unary request. */
 const REQUEST_TIMEOUT_MS = 1_000
 
+/** Creates a simulated network, for tests of several nodes in one process. */
 export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {
   return new Network(options)
 }

@@ -22,6 +22,7 @@ export interface SnapshotOffer {
   readonly stateOnly?: boolean
 }
 
+/** One piece of a snapshot in a transfer. */
 export interface SnapshotChunk {
   /** Byte offset of the chunk in the snapshot's content. */
   readonly offset: number
@@ -33,6 +34,7 @@ export interface SnapshotChunk {
   readonly done: boolean
 }
 
+/** The receiver's response to a snapshot's offer or chunk. */
 export interface SnapshotAnswer {
   /** The receiver's term. If it is above the offer's term, the sender no longer leads. */
   readonly term: Term
@@ -46,6 +48,7 @@ export interface SnapshotAnswer {
 
 /** The sender's side of a snapshot transfer. */
 export interface SnapshotCall {
+  /** Queues the next chunk. */
   send(chunk: SnapshotChunk): void
   /** Ends the call; no further events are reported. */
   close(): void
@@ -53,6 +56,7 @@ export interface SnapshotCall {
 
 /** Events for the sender of a snapshot, delivered in order and never from inside `send`. */
 export interface SnapshotCallEvents {
+  /** Called with each response of the receiver. */
   answered(answer: SnapshotAnswer): void
   /** Called once if the snapshot call ends other than by `close`. No events follow. */
   ended(reason: string): void
@@ -60,6 +64,7 @@ export interface SnapshotCallEvents {
 
 /** The receiver's side of a snapshot transfer. */
 export interface IncomingSnapshot {
+  /** Called with each chunk, in order. */
   chunk(chunk: SnapshotChunk): void
   /** Called once when the snapshot call ends for any reason. No events follow. */
   ended(): void

@@ -4,6 +4,7 @@
  */
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
 
+/** A replica's request for the state of another replica. */
 export interface StateRequest {
   readonly group: number
   /** The requesting replica. */

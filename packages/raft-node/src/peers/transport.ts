@@ -72,7 +72,9 @@ export interface KnownLevel {
 
 /** Receives a transport's messages, calls and connection events. Set once, at `start`. */
 export interface TransportHandler {
+  /** Called with Raft messages from a peer. */
   receive(fromNode: number, messages: readonly GroupMessage[]): void
+  /** Called with a peer's node-level heartbeat or response. */
   beat(fromNode: number, beat: QuietBeat): void
   /** Messages to this peer were lost, or its connection is gone. */
   unreachable(node: number): void
@@ -81,6 +83,7 @@ export interface TransportHandler {
    * handshake shows a new incarnation. Called at most once per outage.
    */
   gone(node: number): void
+  /** Called when a connection to a peer is established. */
   connected(node: number): void
   /** Handles a peer's request for this node's bootstrap state of a Raft group. */
   describeGroup(group: number): GroupPresence
@@ -94,7 +97,9 @@ export interface TransportHandler {
   snapshotOffered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot
 }
 
+/** Carries Raft messages and snapshots between nodes. */
 export interface Transport {
+  /** Starts the transport, which passes everything that it receives to `handler`. */
   start(handler: TransportHandler): Promise<void>
   /**
    * Queues Raft messages without waiting. Messages of one call and one kind of traffic, such as heartbeats, are
@@ -132,6 +137,7 @@ export interface Transport {
    * @throws Error if the node is unreachable or does not respond in time
    */
   fetchState(node: number, request: StateRequest): Promise<StateAnswer>
+  /** Whether this node has a connection to the peer. */
   isConnected(node: number): boolean
   /**
    * The feature level that a node last reported, or undefined if there was no contact since this process started.
@@ -144,5 +150,6 @@ export interface Transport {
   troubleWith?(node: number): string | undefined
   /** Bytes queued to a peer and not handed to the socket yet. */
   queuedBytes(node: number): number
+  /** Closes all connections. */
   close(): Promise<void>
 }

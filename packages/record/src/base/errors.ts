@@ -19,6 +19,7 @@ export interface ErrorRow {
   readonly connect: string
 }
 
+/** The `code` of a `MillraceError`. Each is explained in docs/reference/errors.md. */
 export type ErrorCode =
   | 'INVALID_ARGUMENT'
   | 'INVALID_NAME'
@@ -70,6 +71,7 @@ export type ErrorCode =
   | 'SHUTTING_DOWN'
   | 'INTERNAL'
 
+/** What each error code implies, such as its outcome, its HTTP status and whether a retry can help. */
 export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
   INVALID_ARGUMENT: {
     outcome: 'not_stored',
@@ -418,7 +420,9 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
 
 const BRAND = Symbol.for('millrace.error')
 
+/** Options of the constructor of `MillraceError`. */
 export interface MillraceErrorOptions {
+  /** The error that led to this one. */
   readonly cause?: unknown
   /** Replaces the outcome that the code implies, if more is known. */
   readonly outcome?: Outcome
@@ -430,9 +434,13 @@ export interface MillraceErrorOptions {
 
 /** The only public error class of Millrace. `instanceof` also works between several installed copies of the package. */
 export class MillraceError extends Error {
+  /** What went wrong. Compare this instead of the message. */
   readonly code: ErrorCode
+  /** What is known about whether a write was stored. */
   readonly outcome: Outcome
+  /** Whether the same call may succeed later. */
   readonly retryable: boolean
+  /** Machine-readable details, such as limits, valid ranges or the leader's address. */
   readonly details: Readonly<Record<string, string | number | boolean>>
 
   constructor(code: ErrorCode, message: string, options: MillraceErrorOptions = {}) {
@@ -445,6 +453,7 @@ export class MillraceError extends Error {
     Object.defineProperty(this, BRAND, { value: true })
   }
 
+  /** Makes `instanceof` recognize errors from another copy of the SDK too. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return typeof value === 'object' && value !== null && BRAND in value
   }

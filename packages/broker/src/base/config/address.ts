@@ -1,6 +1,7 @@
 /** Parses addresses of listeners, `host:port` or `[v6]:port`, and recognises loopback hosts. */
 import { isIP, isIPv4 } from 'node:net'
 
+/** A host and a TCP port. */
 export interface Address {
   readonly host: string
   /** Port 0 selects any free port. */

@@ -22,6 +22,7 @@ import { providerProblem } from './openid-settings.ts'
 import { SETTINGS, type Setting } from './settings.ts'
 import { checkTls } from './tls-rules.ts'
 
+/** The sources of a node's settings. Flags override variables, and variables override the file. */
 export interface ConfigSources {
   /** Path of a YAML or JSON file. Default: the variable MILLRACE_CONFIG, else no file. */
   readonly file?: string | undefined
@@ -51,6 +52,8 @@ interface Given {
 }
 
 /**
+ * Reads and validates a node's settings, and applies their defaults.
+ *
  * @throws StartError CONFIG_INVALID naming the setting, its source, its rule and the nearest valid name
  */
 export function loadConfig(sources: ConfigSources = {}): NodeConfig {

@@ -15,6 +15,7 @@ export interface ClusterNodeConfig {
   readonly kafkaAddress?: string | undefined
 }
 
+/** The settings `limits.*`, as docs/reference/settings.md describes them. */
 export interface LimitsConfig {
   /** Memory budget for calls. 0 derives it from the memory of the process. */
   readonly heldBytesMax: number
@@ -88,6 +89,7 @@ export interface ConsoleConfig {
   readonly historyBytesMax: number
 }
 
+/** A node's complete settings, from `loadConfig`. Their meanings and defaults are in docs/reference/settings.md. */
 export interface NodeConfig {
   readonly node: number
   readonly dataDir: string
@@ -132,4 +134,5 @@ export interface NodeConfig {
   readonly log: { readonly level: LogLevel }
 }
 
+/** The lowest severity that a node logs. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent'

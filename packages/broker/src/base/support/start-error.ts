@@ -5,6 +5,7 @@
 import { errnoOf, LogError, spaceLack } from '@millrace/log-store'
 import { StateStoreError } from '@millrace/topics'
 
+/** Why a node cannot start. */
 export type StartErrorCode =
   /** A setting is unknown, missing or has a wrong value. */
   | 'CONFIG_INVALID'

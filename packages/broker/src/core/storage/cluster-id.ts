@@ -9,7 +9,10 @@ import { StartError } from '../../base/support/start-error.ts'
 
 const MARK = '~'
 
-/** @param nodes ids of all founding nodes */
+/**
+ * Generates a random cluster id, which is valid only with the given nodes.
+ * @param nodes ids of all founding nodes
+ */
 export function newClusterId(nodes: readonly number[]): string {
   return `${randomUUID()}${MARK}${checksumOf(nodes)}`
 }

@@ -1,4 +1,6 @@
 /** Errors of creating, verifying and restoring backups. The message is one line with the problem and what to do. */
+
+/** The `code` of a `BackupError`. */
 export type BackupErrorCode =
   /** The target of the backup exists already. */
   | 'OUT_EXISTS'
@@ -13,6 +15,7 @@ export type BackupErrorCode =
   /** There is not enough space for the backup, or a quota is exhausted. */
   | 'DISK_FULL'
 
+/** A backup could not be created, read or restored. `code` says why. */
 export class BackupError extends Error {
   readonly code: BackupErrorCode
 

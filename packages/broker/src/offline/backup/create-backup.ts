@@ -40,6 +40,7 @@ import {
 } from './manifest.ts'
 import { PartialFolder } from './partial-folder.ts'
 
+/** The progress of `createBackup`. */
 export interface BackupProgress {
   /** Number of Raft groups copied so far. The total is known once the catalogue is copied. */
   readonly groups: number
@@ -47,6 +48,7 @@ export interface BackupProgress {
   readonly bytes: number
 }
 
+/** Options of `createBackup`. */
 export interface CreateBackupOptions {
   /** Client addresses of one or more nodes. The other nodes are found through them. */
   readonly urls: readonly string[]
@@ -60,6 +62,7 @@ export interface CreateBackupOptions {
   readonly out: string
   /** Topics to back up. Default: all topics. */
   readonly topics?: readonly string[] | undefined
+  /** Called repeatedly while Raft groups are copied. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined
   /** Cancels the backup and removes what was written. */
   readonly signal?: AbortSignal | undefined
@@ -73,6 +76,8 @@ const ROUNDS_MAX = 6
 const ROUND_PAUSE_MS = 1_000
 
 /**
+ * Copies the catalogue and the topics of a running cluster into a new folder.
+ *
  * @returns the manifest of the finished backup
  * @throws BackupError OUT_EXISTS, UNKNOWN_TOPIC, SOURCE_FAILED; MillraceError UNREACHABLE. Nothing remains at `out`
  *   then

@@ -16,6 +16,7 @@ export const SUMS_FILE = 'SHA256SUMS'
 export const GROUPS_FOLDER = 'groups'
 const FORMAT = 1
 
+/** The copy of one Raft group in a backup: a partition, or the catalogue. */
 export interface BackupGroup {
   readonly group: number
   /** Topic name; empty for the catalogue. */
@@ -33,6 +34,7 @@ export interface BackupGroup {
   readonly kept?: Readonly<Record<'bytes' | 'records' | 'start' | 'end', number>> & { readonly sha256: string }
 }
 
+/** A backup's table of contents, with the sizes and checksums of its files. */
 export interface BackupManifest {
   readonly format: typeof FORMAT
   readonly version: string

@@ -31,11 +31,13 @@ import { type BackupGroup, type BackupManifest, baseOf, bytesOf, groupFiles } fr
 import { RestorePlan } from './restore-plan.ts'
 import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
+/** Options of `restoreBackup`. */
 export interface RestoreOptions extends VerifyBackupOptions {
   /** Id of the new cluster, the same on all of its nodes. Default: a new id. */
   readonly clusterId?: string | undefined
 }
 
+/** The result of `restoreBackup`. */
 export interface Restored {
   readonly clusterId: string
   readonly manifest: BackupManifest

@@ -32,6 +32,7 @@ import {
   sumsText,
 } from './manifest.ts'
 
+/** The result of `verifyBackup`. */
 export interface BackupReport {
   /** The backup's manifest, or undefined if it is damaged. */
   readonly manifest: BackupManifest | undefined
@@ -50,12 +51,16 @@ export interface BackupReport {
   readonly lostForks: readonly LostFork[]
 }
 
+/** Options of `verifyBackup`. */
 export interface VerifyBackupOptions {
   /** Called with the bytes read so far, and their total according to the manifest. */
   readonly onProgress?: ((bytesRead: number, bytesTotal: number) => void) | undefined
 }
 
-/** @throws BackupError NOT_A_BACKUP if there is no folder, or no finished backup in it */
+/**
+ * Reads a whole backup and reports any damage. Needs no cluster.
+ * @throws BackupError NOT_A_BACKUP if there is no folder, or no finished backup in it
+ */
 export async function verifyBackup(dir: string, options: VerifyBackupOptions = {}): Promise<BackupReport> {
   checkOptions('verifyBackup()', options, ['onProgress'])
   return (await readBackup(dir, options)).report

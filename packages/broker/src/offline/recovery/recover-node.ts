@@ -35,6 +35,7 @@ import { catalogueOf, checkpointOf, examine, newestConfiguration, type Survivor 
 
 type Findings = Pick<SurvivingPartitions, 'mismatches' | 'lostForks' | 'unreconciled'>
 
+/** Options of `recoverNode`. */
 export interface RecoverOptions {
   /** If false, the recovery is a dry run: nothing is changed, and the result describes what could be recovered. */
   readonly acceptDataLoss: boolean

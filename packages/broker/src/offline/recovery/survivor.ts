@@ -50,6 +50,7 @@ interface Refused {
   readonly reason: string
 }
 
+/** What the surviving node holds of one Raft group. */
 export type SurvivingGroup = {
   readonly group: number
   /** Topic name; empty for the catalogue. */

@@ -10,12 +10,15 @@ import type { ReaderContext } from '../../reader/reader-context.ts'
 import type { Connection } from '../../transport/connection.ts'
 import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
 
+/** Options of `topic.erase()` and `stream.erase()`. */
 export interface EraseOptions {
   /** Starts purging the key's bytes immediately, instead of batching erasures for half of `eraseWithinMs`. */
   readonly now?: boolean | undefined
+  /** Cancels the call, which then rejects with CANCELLED. The erasure may still take effect. */
   readonly signal?: AbortSignal | undefined
 }
 
+/** The argument of `topic.eraseAll()`. */
 export interface EraseAllInput extends EraseOptions {
   /**
    * The first bytes of the keys, as they are stored; a string is encoded as UTF-8. It must not be empty. End it with a
@@ -24,6 +27,7 @@ export interface EraseAllInput extends EraseOptions {
   readonly prefix: string | Uint8Array
 }
 
+/** The result of erasing a key or a stream. */
 export interface EraseResult {
   /**
    * Whether the key had a record that was not erased yet, a scheduled record or a waiting flow. False may mean a

@@ -14,6 +14,7 @@ import type { ReceivedRecord } from '../../reader/received-record.ts'
 import { type AppendTime, compareAppends } from '../../reader/time-order.ts'
 import type { TopicRead } from '../../reader/topic-read.ts'
 
+/** Options of `topic.table()`. */
 export interface TableOptions<T = unknown, K = string> {
   /** With more keys than this, the map of `topic.table()` fails with BUFFER_FULL. Default 100,000. */
   readonly keysMax?: number | undefined

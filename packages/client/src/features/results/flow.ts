@@ -8,6 +8,7 @@ import { checkGroup } from '../groups/group-options.ts'
 interface ConditionBase {
   /** The topic whose jobs the flow waits for. Default: any. */
   readonly topic?: string | undefined
+  /** The consumer group that handles the jobs. */
   readonly group: string
   /** Whether the flow waits for parked jobs or counts them as ended. Default: the flow's own `onParked`. */
   readonly onParked?: OnParked | undefined
@@ -17,6 +18,7 @@ interface ConditionBase {
 export interface AllJobsCondition extends ConditionBase {
   /** How many jobs the caller adds. The flow also waits for the jobs that these add as results, and for any other open job. */
   readonly jobs: number
+  /** Not allowed together with `jobs`. */
   readonly done?: undefined
 }
 
@@ -27,6 +29,7 @@ export interface AllJobsCondition extends ConditionBase {
 export interface FlowCondition extends ConditionBase {
   /** Number of jobs that must finish. Dropped, cancelled and removed jobs count too. */
   readonly done: number
+  /** Not allowed together with `done`. */
   readonly jobs?: undefined
 }
 
@@ -46,7 +49,9 @@ export interface FlowInput<T, K = string>
 
 /** A condition of a last record in `ack({ append })`. It is met when the consumer group has finished all jobs of the flow. */
 export interface ResultJobsCondition extends ConditionBase {
+  /** Not allowed: the jobs are those of the same acknowledgement. */
   readonly jobs?: undefined
+  /** Not allowed. A condition with `done` is a {@link FlowCondition}. */
   readonly done?: undefined
 }
 

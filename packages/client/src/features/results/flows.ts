@@ -25,6 +25,7 @@ import { defaultPartitioner, releasePartition } from '../../producer/route.ts'
 import { checkFlowId, type FlowInput, flowOf, LAST_RECORD_MEMBERS, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
+/** Filters of `flows.list()`. */
 export interface ListFlowsOptions extends CallOptions {
   /** Lists only flows whose id starts with this prefix. */
   readonly prefix?: string | undefined
@@ -32,6 +33,7 @@ export interface ListFlowsOptions extends CallOptions {
   readonly state?: FlowState | readonly FlowState[] | undefined
 }
 
+/** Options of `flows.cancel()`. */
 export interface CancelFlowOptions extends CallOptions {
   /**
    * Also cancels the flow's unfinished jobs; none is handed out after the call resolves. Needs permission to consume as

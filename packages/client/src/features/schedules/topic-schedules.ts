@@ -17,6 +17,7 @@ import { toCaller } from '../../base/caller-error.ts'
 import { untilAborted } from '../../base/cancellation.ts'
 import type { Codec } from '../../base/codec.ts'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
+import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeKey } from '../../producer/append-input.ts'
 import type { TopicProducer } from '../../producer/topic-producer.ts'
 
@@ -35,16 +36,21 @@ export interface ScheduledRecord<K = string> extends ListedRules {
   readonly everyMs?: number
 }
 
+/** Identifies the scheduled record for `topic.schedules.cancel()`. */
 export interface CancelInput<K = string> {
+  /** The id that `topic.schedule()` returned. */
   readonly id: string
   /** The key with which the record was scheduled. */
   readonly key?: K | null | undefined
+  /** Cancels the call, which then rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
 }
 
+/** Selects the scheduled records for `topic.schedules.cancelAll()`. */
 export interface CancelAllInput {
   /** The id prefix of the records to cancel. Must not be empty. */
   readonly prefix: string
+  /** Cancels the call, which then rejects with CANCELLED. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -62,6 +68,7 @@ const RESULT_PROPERTIES = [
   'latestDue',
 ]
 
+/** Lists and cancels a topic's scheduled records. It is available as `topic.schedules`. */
 export class TopicSchedules<K = string> {
   readonly #topic: string
   readonly #directory: ClusterDirectory
@@ -147,9 +154,7 @@ export class TopicSchedules<K = string> {
    *
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, RANGE_DAMAGED, CANCELLED
    */
-  async *list(
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
+  async *list(options: CallOptions = {}): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
     checkOptions('schedules.list()', options, ['signal'])
     const { signal } = options
     const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal).catch(toCaller)

@@ -5,6 +5,7 @@ import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 
+/** Filters of `topic.streams()`. */
 export interface ListStreamsOptions extends CallOptions {
   /** Only streams whose names begin with this text. End it with a slash for a path: `user-7` also matches `user-70/…`. */
   readonly prefix?: string | undefined

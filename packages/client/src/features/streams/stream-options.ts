@@ -6,6 +6,7 @@ import { warnOnce } from '../../base/warning.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { positionOf, type StreamPosition } from './stream-items.ts'
 
+/** Options of `stream.create()`. By default a stream does not expire and has no lease. */
 export interface CreateStreamOptions extends CallOptions {
   /** The stream expires after this long without a read or write. Rounded up to whole seconds. */
   readonly ttlMs?: number | undefined
@@ -21,6 +22,7 @@ export interface CreateStreamOptions extends CallOptions {
   readonly leaseMs?: number | undefined
 }
 
+/** The result of `stream.create()`. */
 export interface CreatedStream extends StreamDescription {
   /** Whether this call created the stream. True for only one of several concurrent callers. */
   readonly created: boolean
@@ -38,6 +40,7 @@ export interface ForkStreamOptions extends Omit<CreateStreamOptions, 'leaseMs'> 
 /** A position in a stream: its start, its current end, or an offset from an item, `append` or `describe`. */
 export type StreamFrom = 'earliest' | 'latest' | (string & {})
 
+/** Options of `stream.observe()`. */
 export interface StreamObserveOptions {
   /**
    * Where to start. Default `earliest`. `{ last: n }` starts n items before the end (at most 10,000; needs feature
@@ -56,6 +59,7 @@ export interface StreamObserveOptions {
   readonly waitMs?: number | undefined
 }
 
+/** Options of `stream.read()`. */
 export interface StreamReadOptions extends StreamObserveOptions {
   /** Ends the read with CANCELLED. */
   readonly signal?: AbortSignal | undefined

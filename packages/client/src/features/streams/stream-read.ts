@@ -39,6 +39,7 @@ export interface StreamSource<T> {
 /** Maximum number of times that a stream read doubles its timeout for a silent node. */
 const SILENCES_MAX = 3
 
+/** The progress of a stream's reader. */
 export interface StreamProgress {
   /**
    * Resolves the first time that the reader has handled all items up to the stream's current end. Rejects if the read

@@ -36,8 +36,11 @@ import { PeerServer } from './server/peer-server.ts'
 import { KEEPALIVE_MS } from './server/peer-service.ts'
 import { channelCredentials } from './tls-channel.ts'
 
+/** Options of `createGrpcTransport`. */
 export interface GrpcTransportOptions {
+  /** Id of this node, unique in the cluster. */
   readonly nodeId: number
+  /** The cluster's id, the same on all of its nodes. */
   readonly clusterId: string
   /** A positive safe integer that identifies this run of the process. Default: random. */
   readonly incarnation?: number
@@ -57,10 +60,13 @@ export interface GrpcTransportOptions {
   readonly keepaliveMs?: number
   /** TLS settings for peer connections. Default: plaintext. */
   readonly security?: PeerSecurity
+  /** Uniform integer in [0, bound), for reconnect delays and the incarnation. Default: random. */
   readonly randomInt?: (bound: number) => number
+  /** Receives operational log events, such as an unreachable peer. Default: they are dropped. */
   readonly log?: (event: NodeEvent) => void
 }
 
+/** A transport that connects nodes over gRPC. */
 export interface GrpcTransport extends Transport {
   levelOf(node: number): KnownLevel | undefined
   requireLevel(level: number): void
@@ -75,6 +81,7 @@ const APPEND_QUEUE_BYTES_MAX = 64 * 1024 * 1024
 const CONTROL_QUEUE_BYTES_MAX = 4 * 1024 * 1024
 const VOTE_DEADLINE_MS = 1_000
 
+/** Creates a transport that connects nodes over gRPC. It listens once it is started. */
 export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
   return new PeerTransport(options)
 }

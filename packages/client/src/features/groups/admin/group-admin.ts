@@ -100,6 +100,7 @@ export interface GroupDescription extends ConsumerGroup {
   readonly kafkaMembers: readonly GroupMember[]
 }
 
+/** Options of `groups.seek()`. */
 export interface SeekOptions extends CallOptions {
   /** Partitions to seek in. Default: all. An empty list selects none. */
   readonly partitions?: readonly number[] | undefined
@@ -162,6 +163,7 @@ const RECORD = [
 ]
 const SIGNAL = ['signal']
 
+/** Manages consumer groups and their unfinished records. It is available as `client.groups`. */
 export class GroupAdmin {
   readonly #directory: ClusterDirectory
 
@@ -395,7 +397,10 @@ export class GroupAdmin {
     yield* followRecord(() => this.find(topic, group, record, options), options.signal)
   }
 
-  /** @deprecated use `retry` or `drop` */
+  /**
+   * Retries parked records, or drops them with `drop`.
+   * @deprecated use `retry` or `drop`
+   */
   async releaseParked(topic: string, group: string, options: ReleaseOptions = {}): Promise<number> {
     checkOptions('groups.releaseParked()', options, [...PARKED, 'drop'])
     const { drop = false, ...others } = options

@@ -73,6 +73,7 @@ export interface OpenRecord extends FailedRecord {
   readonly report?: RecordReport
 }
 
+/** Filters of `groups.openRecords()` and `groups.allOpenRecords()`. */
 export interface OpenRecordsOptions extends CallOptions {
   /** Lists only records in this state. Default: all states. */
   readonly state?: OpenRecord['state'] | undefined
@@ -84,6 +85,7 @@ export interface OpenRecordsOptions extends CallOptions {
   readonly member?: number | undefined
 }
 
+/** One page of `groups.openRecords()`. */
 export interface OpenRecordsPage {
   /** The records, sorted by partition and offset. */
   readonly records: readonly OpenRecord[]

@@ -22,10 +22,12 @@ export class Confirmation implements PromiseLike<undefined> {
       .then(fulfilled, rejected)
   }
 
+  /** Handles a rejection, like `catch` of a promise. */
   catch<B = never>(rejected?: ((reason: unknown) => B | PromiseLike<B>) | null): Promise<B | undefined> {
     return this.then(undefined, rejected)
   }
 
+  /** Calls `ended` after either outcome, like `finally` of a promise. */
   finally(ended?: (() => void) | null): Promise<undefined> {
     return this.then().finally(ended)
   }

@@ -131,6 +131,7 @@ export class GroupWorker implements AsyncDisposable {
     await this.#member.close()
   }
 
+  /** Calls `stop` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
