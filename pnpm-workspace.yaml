@@ -75,6 +75,13 @@ overrides:
   '@durable-streams/server-conformance-tests>vitest': '-'
   # The adapter asks for version 6 of the AI SDK, but imports only types from it.
   '@durable-streams/aisdk-transport>ai:peer': ^7.0.0
+  'typedoc>typescript:peer': '-'
+
+# TypeDoc needs the compiler's JavaScript API, which TypeScript 7 lacks. It gets an older compiler instead of its peer.
+packageExtensions:
+  typedoc:
+    dependencies:
+      typescript: 6.0.3
 
 # `node` has to place its binary. The others work without their install scripts: they ship prebuilt binaries.
 allowBuilds:

@@ -26,7 +26,7 @@ const isExternal = (id, importer) =>
  *
  * @type {Readonly<Record<string, number>>}
  */
-const NODE_MAJOR_MIN = { index: 22, opentelemetry: 22, broker: 24, testing: 24, raft: 24 }
+const NODE_MAJOR_MIN = { index: 22, opentelemetry: 22, v8: 22, broker: 24, testing: 24, raft: 24 }
 const FOR_NODE = Object.keys(NODE_MAJOR_MIN)
 /** The CommonJS build serves runtimes whose `require` cannot load ES modules: Jest, and Node before 22.12. */
 const FORMATS = /** @type {const} */ ([

@@ -9,5 +9,6 @@ export {
   openSnapshotStore,
 } from '@millrace/log-store'
 export { MemoryLogStore, MemorySnapshotStore } from '@millrace/log-store/memory'
+export { RaftGroup } from '@millrace/raft-core'
 export * from '@millrace/raft-node'
 export * from '@millrace/raft-node/memory'

@@ -41,22 +41,25 @@ function command(name: string, args: readonly string[]): Step {
   }
 }
 
-/** The committed code must equal the output of `pnpm generate`. */
-const generatedCodeIsCurrent: Step = {
-  name: 'generated code is current',
-  run() {
-    const out = mkdtempSync(join(tmpdir(), 'millrace-generated-'))
-    try {
-      const generate = spawnSync('buf', ['generate', '--output', out], { encoding: 'utf8' })
-      if (generate.error) return `buf: ${generate.error.message}`
-      if (generate.status !== 0) return generate.stderr || `buf ended with code ${generate.status}`
-      const target = 'packages/proto/src/gen'
-      const diff = spawnSync('diff', ['-r', join(out, target), target], { encoding: 'utf8' })
-      return diff.status === 0 ? undefined : `run \`pnpm generate\` and commit:\n${diff.stdout}${diff.stderr}`
-    } finally {
-      rmSync(out, { recursive: true })
-    }
-  },
+/**
+ * The committed folder `target` must equal the output of `pnpm SCRIPT`.
+ * @param generate does what the script does, below another root
+ */
+function isCurrent(target: string, script: string, generate: (root: string) => Step): Step {
+  return {
+    name: `${target} is current`,
+    async run() {
+      const out = mkdtempSync(join(tmpdir(), 'millrace-generated-'))
+      try {
+        const failure = await generate(out).run()
+        if (failure !== undefined) return failure
+        const diff = await command('diff', ['-r', join(out, target), target]).run()
+        return diff && `run \`pnpm ${script}\` and commit:\n${diff}`
+      } finally {
+        rmSync(out, { recursive: true })
+      }
+    },
+  }
 }
 
 /** The first release. Everything that it offers must work in all later versions. */
@@ -119,7 +122,8 @@ const STEPS: readonly Step[] = [
   problems('imports of packages and folders go down only', brokenArrows),
   command('buf', ['lint']),
   protocolIsCompatible,
-  generatedCodeIsCurrent,
+  isCurrent('packages/proto/src/gen', 'generate', root => command('buf', ['generate', '--output', root])),
+  isCurrent('docs/reference/sdk', 'reference', root => command('node', ['release/reference/main.ts', root])),
   command('knip', []),
   { name: 'the package that is published', run: packageProblems },
   nothingIsPostponed,

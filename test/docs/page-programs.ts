@@ -16,11 +16,13 @@ const URL_IN_DOCS = 'http://127.0.0.1:7070'
 
 /** The programs of this page need providers; service-accounts.test.ts runs them. */
 const ACCOUNTS_PAGE = 'docs/operate/sign-in.md'
+/** Its examples are fragments; sdk-examples.test.ts compiles them. */
+const SDK_REFERENCE = 'docs/reference/sdk/'
 
 function pages(): readonly string[] {
   const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   const files = docs.filter(file => file.endsWith('.md')).map(file => join('docs', file))
-  return ['README.md', ...files.filter(file => file !== ACCOUNTS_PAGE)]
+  return ['README.md', ...files.filter(file => file !== ACCOUNTS_PAGE && !file.startsWith(SDK_REFERENCE))]
 }
 
 export function programOf(page: string): string {

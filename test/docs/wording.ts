@@ -6,13 +6,15 @@ import { parseSync } from 'rolldown/utils'
 
 /** Words are counted as by `wc -w`, so code and the bars of tables count too. */
 const WORDS_MAX: Readonly<Record<string, number>> = { docs: 95_000, 'docs/concepts': 18_000 }
+/** The generated SDK reference does not count. */
+const GENERATED = 'docs/reference/sdk/'
 const GUARANTEES = 'docs/concepts/guarantees.md'
 
 const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
 
 export function exceededWordLimits(root: string): readonly string[] {
   return Object.entries(WORDS_MAX).flatMap(([folder, max]) => {
-    const pages = globSync(`${folder}/**/*.md`, { cwd: root })
+    const pages = globSync(`${folder}/**/*.md`, { cwd: root }).filter(page => !page.startsWith(GENERATED))
     const words = pages.reduce((sum, page) => sum + (read(root, page).match(/\S+/g)?.length ?? 0), 0)
     return words > max ? `${folder} has ${words} words; the limit is ${max}` : []
   })
