@@ -1,10 +1,13 @@
 # The millrace command as an image. In the root of the repository:
-#     docker build -f deploy/Dockerfile -t millrace .
+#     docker build -f deploy/Dockerfile --build-arg REVISION=$(git rev-parse HEAD) -t millrace .
 ARG NODE_IMAGE=node:24-trixie-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src
 COPY . .
+# The build context has no repository, so the commit is an argument.
+ARG REVISION
+RUN [ -z "${REVISION}" ] || echo "${REVISION}" > release/commit.txt
 # The published package, with the versions of the lockfile. pnpm installs only what the package is built from.
 RUN npx -y pnpm@12 install --frozen-lockfile --filter millrace \
  && node release/build.mjs \

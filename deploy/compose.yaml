@@ -1,5 +1,5 @@
 # Three nodes with TLS and authentication on one machine. In the root of the repository:
-#     docker build -f deploy/Dockerfile -t millrace .
+#     docker build -f deploy/Dockerfile --build-arg REVISION=$(git rev-parse HEAD) -t millrace .
 #     docker compose -f deploy/compose.yaml up --detach --wait
 name: millrace
 

@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown } from 'rolldown'
+import { COMMIT } from '../packages/broker/commit.mjs'
 import { consoleFiles, consoleModule } from './console.mjs'
 
 export const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -43,6 +44,16 @@ const builtConsole = {
   name: 'built-console',
   resolveId: { order: 'pre', filter: { id: /^@millrace\/console$/ }, handler: () => CONSOLE },
   load: { filter: { id: /[\\/]console-files\.js$/ }, handler: () => consoleModule() },
+}
+
+/**
+ * Replaces the module that finds the commit with its result.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const builtCommit = {
+  name: 'built-commit',
+  load: { filter: { id: /[\\/]broker[\\/]commit\.mjs$/ }, handler: () => `export const COMMIT = '${COMMIT}'` },
 }
 
 /**
@@ -103,6 +114,7 @@ export async function bundle(input, output) {
     ...input,
     plugins: [
       builtConsole,
+      builtCommit,
       workspaceSources,
       input.platform === 'browser' && [textDescriptors, withoutWebSockets, withoutJsonEncoder],
       input.plugins,

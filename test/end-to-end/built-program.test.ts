@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { BUILD_NAME } from '@millrace/broker/version'
 import { describe, expect, it } from 'vitest'
 import { temporaryFolder } from './testkit.ts'
 
@@ -17,7 +18,7 @@ async function run(file: string, args: readonly string[], cwd = CHECKOUT): Promi
 }
 
 describe('the built program', () => {
-  const { bin, version, files } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'))
+  const { bin, files } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'))
   const main = join(PACKAGE, bin.millrace)
 
   it('is what the package publishes', () => {
@@ -26,8 +27,8 @@ describe('the built program', () => {
     expect(readFileSync(join(PACKAGE, 'program/THIRD_PARTY_LICENSES.txt'), 'utf8')).toContain('@grpc/grpc-js')
   })
 
-  it('prints its version', async () => {
-    expect((await run(process.execPath, [main, '--version'])).trim()).toBe(version)
+  it('prints its version and commit', async () => {
+    expect((await run(process.execPath, [main, '--version'])).trim()).toBe(BUILD_NAME)
   })
 
   it('names the Node version that it needs, also on a Node that is too old to load it', async () => {

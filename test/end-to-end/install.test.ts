@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import * as broker from '@millrace/broker'
+import { BUILD_NAME } from '@millrace/broker/version'
 import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { sampleVariants } from '../../packages/log-store/src/testing/sample.ts'
@@ -166,7 +167,7 @@ describe('the package millrace', () => {
   it('works from its tarball, with import and require', async () => {
     await install()
     expect(await run(project, process.execPath, 'program.js')).toBe('hello\n')
-    expect(await run(project, 'npx', 'millrace', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)
+    expect(await run(project, 'npx', 'millrace', '--version')).toBe(`${BUILD_NAME}\n`)
     writeFileSync(join(project, 'required.cjs'), `console.log(typeof require('millrace').connect)`)
     expect(await run(project, process.execPath, 'required.cjs')).toBe('function\n')
   })
@@ -283,6 +284,7 @@ describe('the package millrace', () => {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
       const other = projectOfTest()
       await install(other)
+      expect(await run(other, 'npx', 'millrace', '--version')).toBe(`${BUILD_NAME}\n`)
       expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
     })
   }

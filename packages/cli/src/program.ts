@@ -2,10 +2,9 @@
  * Assembles the command tree, and maps errors to messages and exit codes. Importing this module has no side effects.
  */
 
-import { readFileSync } from 'node:fs'
+import { BUILD_NAME } from '@millrace/broker/version'
 import { withoutTokens } from '@millrace/credentials/secret-text'
 import { Command, CommanderError } from 'commander'
-import { PACKAGE_FILE } from './process/entry-point.ts'
 import { closeLogins } from './sign-in/command-logins.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from './terminal/cli-error.ts'
 import { EXIT, EXIT_MEANINGS, type ExitCode } from './terminal/exit-code.ts'
@@ -62,7 +61,7 @@ export async function buildProgram(
 ): Promise<Command> {
   const program = new Command('millrace')
     .description('A replicated event log: every acknowledged record is on the disks of a majority.')
-    .version(packageVersion(), '--version', 'print the version')
+    .version(BUILD_NAME, '--version', 'print the version and commit')
     .addHelpText('after', `\nExit codes:\n${exitCodeLines().join('\n')}`)
     .helpCommand(false)
   const names = Object.hasOwn(COMMANDS, asked) && asked !== NEEDS_ALL ? [asked] : Object.keys(COMMANDS)
@@ -144,9 +143,4 @@ function configureCommand(command: Command, terminal: Terminal): void {
 
 function exitCodeLines(): string[] {
   return Object.entries(EXIT_MEANINGS).map(([code, meaning]) => `  ${code.padEnd(4)} ${meaning}`)
-}
-
-function packageVersion(): string {
-  const { version } = JSON.parse(readFileSync(PACKAGE_FILE, 'utf8')) as { version: string }
-  return version
 }

@@ -46,6 +46,7 @@ export async function serveTopics(
     nodeId,
     clusterId: 'fake',
     version: '0.0.0',
+    commit: '',
     startedAt: 0,
     topics,
     members: topics.members,

@@ -8,6 +8,7 @@ import {
   type Topic,
   TopicService,
 } from '@millrace/proto'
+import { buildName, mixedBuilds } from '@millrace/proto/build-name'
 import { fieldsIn, NODE_FIELDS, TOPIC_FIELDS, type ValuesOf } from '@millrace/record'
 import { nameOf, problemsOf, warningsOf } from '../cluster/cluster-problems.ts'
 import { type ClusterSummary, leadersPerNode, type NodeReport, summarize } from '../cluster/cluster-summary.ts'
@@ -48,6 +49,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
   const hints = [
     ...relayHints(summary),
     ...stopHints(summary),
+    ...upgradeHints(summary.nodes.flatMap(({ status }) => status ?? [])),
     ...drainedHints(members?.nodes ?? []),
     ...replicationHints((await topics) ?? [], nodes.length),
     ...growthHints((await topics) ?? []),
@@ -74,6 +76,16 @@ function stopHints({ nodes }: ClusterSummary): readonly string[] {
     if (status?.stopStage !== StopStage.WAITING) return []
     return [`node ${node} waits until it may stop; for the reason: millrace cluster may-stop ${node}`]
   })
+}
+
+/** Points out an upgrade that is not finished. */
+export function upgradeHints(nodes: readonly NodeStatusResponse[]): readonly string[] {
+  const mixed = mixedBuilds(nodes)
+  const held = Array.from(
+    new Set(nodes.flatMap(({ levelHeldBy }) => levelHeldBy)),
+    node => `node ${node} has holdFeatureLevel, so new features are off; to turn them on: millrace cluster upgrade`,
+  )
+  return mixed === undefined ? held : [mixed, ...held]
 }
 
 function drainedHints(nodes: readonly MemberNode[]): readonly string[] {
@@ -138,7 +150,7 @@ function nodeTable(terminal: Terminal, { summary, settings }: ClusterStatus): st
         : [
             String(node),
             url,
-            status.version,
+            buildName(status),
             String(leaders.get(node) ?? 0),
             formatBytes(Number(status.residentBytes)),
             ...diskCells(status),
@@ -203,6 +215,7 @@ function nodeJson({ node, url, status }: NodeReport): object {
     url,
     answers: status !== undefined,
     version: status?.version ?? null,
+    commit: status?.commit || null,
     residentBytes: status === undefined ? null : Number(status.residentBytes),
     problems: status?.problems.map(({ code, message }) => ({ code, message })) ?? [],
     disk:

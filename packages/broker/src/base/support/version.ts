@@ -1,5 +1,9 @@
-/** The version of this software, from its package.json. */
+/** The version of this software, from its package.json, and its commit. */
 import { existsSync, readFileSync } from 'node:fs'
+import { buildName } from '@millrace/proto/build-name'
+import { COMMIT } from '#commit'
+
+export { COMMIT }
 
 /**
  * The closest package.json belongs to this package or to the bundle that contains it. Both have the same version.
@@ -12,3 +16,5 @@ function packageFile(): URL {
 }
 
 export const VERSION: string = (JSON.parse(readFileSync(packageFile(), 'utf8')) as { readonly version: string }).version
+
+export const BUILD_NAME: string = buildName({ version: VERSION, commit: COMMIT })

@@ -38,6 +38,8 @@ export interface BrokerContext {
   readonly nodeId: number
   readonly clusterId: string
   readonly version: string
+  /** Empty if the commit is unknown. */
+  readonly commit: string
   /** Start time of the node in Unix milliseconds. */
   readonly startedAt: number
   readonly topics: Topics

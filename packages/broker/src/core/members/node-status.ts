@@ -21,7 +21,7 @@ import {
   StoredDataCheckSchema,
 } from '@millrace/proto'
 import type { GroupDamage, StateRepair as StateRepairStatus, TransferProgress } from '@millrace/raft-node'
-import { finalMembers, type StartedGroup } from '@millrace/topics'
+import { type ClusterMembers, finalMembers, type StartedGroup } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { nodeProblems } from '../cluster/node-problems.ts'
 
@@ -33,6 +33,8 @@ export async function nodeStatus(context: BrokerContext, request?: NodeStatusReq
     node: context.nodeId,
     clusterId: context.clusterId,
     version: context.version,
+    commit: context.commit,
+    levelHeldBy: levelHeldBy(context.members.featureLevels(), context.topics.featureLevel),
     startedAt: BigInt(context.startedAt),
     replicas: context.topics.replicas().map(replicaStatus),
     recordsAppended: BigInt(context.counters.recordsAppended),
@@ -60,6 +62,12 @@ export async function nodeStatus(context: BrokerContext, request?: NodeStatusReq
     })
   }
   return response
+}
+
+/** The nodes with `holdFeatureLevel`, if the cluster's level would rise without that setting. */
+export function levelHeldBy(nodes: ReturnType<ClusterMembers['featureLevels']>, featureLevel: number): number[] {
+  if (nodes.some(({ known }) => known <= featureLevel)) return []
+  return nodes.filter(({ holds }) => holds).map(({ node }) => node)
 }
 
 /** Raft groups whose log the log store refused, or whose replica could not be opened. */

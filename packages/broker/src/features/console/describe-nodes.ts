@@ -42,7 +42,7 @@ export const describeNodes: ScatterGatherMethod<typeof ConsoleService.method.des
 }
 
 function rowOf(context: BrokerContext): NodeRow {
-  const { counters, logStore, nodeId, startedAt, tls, topics, version } = context
+  const { counters, logStore, nodeId, startedAt, tls, topics, version, commit } = context
   const replicas = seeReplicas(topics)
   const sources = { ...context, seen: () => replicas }
   const ofTopics = replicas.filter(({ topic }) => topic !== '')
@@ -50,6 +50,7 @@ function rowOf(context: BrokerContext): NodeRow {
     node: nodeId,
     answers: true,
     version,
+    commit,
     startTime: BigInt(startedAt),
     leads: ofTopics.filter(({ leading }) => leading).length,
     replicas: ofTopics.length,

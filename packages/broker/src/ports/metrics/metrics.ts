@@ -14,7 +14,7 @@ import type { ProvidersView } from '../../access/openid/account.ts'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 import type { BrokerCounters } from '../../base/support/counters.ts'
 import { addCounter, addGauge } from '../../base/support/metric-values.ts'
-import { VERSION } from '../../base/support/version.ts'
+import { COMMIT, VERSION } from '../../base/support/version.ts'
 import { type PartitionSources, type SeenReplica, seeReplicas } from '../../core/cluster/seen-replicas.ts'
 import { FEATURES } from '../../features/all-features.ts'
 import { OLD_DISK_METRICS, OLD_LOOP_METRIC, OLD_MEMORY_METRIC, oldHelp } from './old-metrics.ts'
@@ -259,8 +259,9 @@ function addStateMemory(registry: Registry, { memory }: Topics): void {
 }
 
 function addProcessMetrics(registry: Registry): void {
-  const info = { name: 'millrace_build_info', help: 'Always 1; the label says which version runs.' }
-  new Gauge({ ...info, labelNames: ['version'], registers: [registry] }).set({ version: VERSION }, 1)
+  const info = { name: 'millrace_build_info', help: 'Always 1; the labels say which version and commit run.' }
+  const build = { version: VERSION, commit: COMMIT || 'unknown' }
+  new Gauge({ ...info, labelNames: ['version', 'commit'], registers: [registry] }).set(build, 1)
   const startedSeconds = Math.round(wallMs() / 1_000 - process.uptime())
   addGauge(
     registry,
