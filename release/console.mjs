@@ -38,7 +38,8 @@ async function buildConsole() {
   const bundle = await rolldown({
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
-    resolve: { conditionNames: ['browser'] },
+    // An install from git by npm does not link the workspace's packages.
+    resolve: { conditionNames: ['browser'], alias: { '@millrace/proto': join(SOURCE, '../../proto/src') } },
     tsconfig: join(SOURCE, '../tsconfig.json'),
     transform: { target: 'es2022' },
     checks: { pluginTimings: false },

@@ -132,4 +132,14 @@ describe.runIf(hasChromium)('flows in the console (needs Chromium)', () => {
     await notice.waitFor({ state: 'detached' })
     expect(seen.complaints).toEqual([])
   })
+
+  test('a job shows its id, and leads to its flow', async () => {
+    await client.topics.create('pages', { partitions: 1 })
+    await topic('pages').append({ value: 'good', id: 'page-1', partOf: { topic: 'pages', id: 'book' } })
+    await using seen = await visit(browser, cluster)
+    await seen.open('#/topics/pages?record=0:0')
+    await seen.page.getByText('page-1').waitFor()
+    const href = await seen.page.getByRole('link', { name: 'pages/book' }).getAttribute('href')
+    expect(href).toBe('#/topics/pages/flows?flow=book')
+  })
 })

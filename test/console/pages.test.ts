@@ -2,6 +2,7 @@
  * Every page in both colour schemes and on a telephone: axe-core finds nothing, nothing scrolls sideways, and texts that are
  * meant to break a page stay texts.
  */
+import { BUILD_NAME } from '@millrace/broker/version'
 import type { Client } from '@millrace/client'
 import { text } from '@millrace/client'
 import { sampleVariants } from '@millrace/log-store/testing'
@@ -21,7 +22,7 @@ const PAGES: Readonly<Record<string, { address: string; shows: string; open?: st
   append: { address: '#/topics/orders', shows: 'Append to orders', open: 'Append…' },
   partitions: { address: '#/topics/orders/partitions', shows: 'Replicas' },
   'topic-groups': { address: '#/topics/orders/groups', shows: 'packing' },
-  later: { address: '#/topics/mails/later', shows: 'report' },
+  scheduled: { address: '#/topics/mails/scheduled', shows: 'report' },
   groups: { address: '#/groups', shows: 'search-index' },
   group: { address: '#/groups/orders/packing', shows: 'no such address: #' },
   'group-busy': { address: '#/groups/orders/search-index', shows: 'idx-1' },
@@ -34,7 +35,7 @@ const PAGES: Readonly<Record<string, { address: string; shows: string; open?: st
 }
 
 /** Each view takes half a minute. */
-const CHECKED_VIEWS = process.env.SHOTS === '1' ? Object.entries(VIEWS) : sampleVariants(Object.entries(VIEWS))
+const CHECKED_VIEWS = process.env.SHOTS !== undefined ? Object.entries(VIEWS) : sampleVariants(Object.entries(VIEWS))
 
 describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
   let browser: Browser
@@ -89,6 +90,44 @@ describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
       await look(page, `${name}-${view}`)
       expect(seen.complaints).toEqual([])
     })
+  })
+
+  test('the overview lists exactly the groups that it paints red', async () => {
+    await client.groups.ensure('orders', 'unattended')
+    await using seen = await visit(browser, cluster)
+    await seen.open('#/')
+    const names = async (selector: string) => (await seen.page.locator(selector).allTextContents()).sort()
+    const troubled = ['orders → packing', 'orders → unattended']
+    await expect.poll(() => names('.troubles li:has(.b) a')).toEqual(troubled)
+    await expect.poll(() => names('tr:has(td.bad) a')).toEqual(troubled)
+  })
+
+  test('a chart has one axis, and covers the time that is selected', async () => {
+    await using seen = await visit(browser, cluster, { timezoneId: 'UTC' })
+    await seen.open('#/groups/orders/packing')
+    await seen.page.getByLabel('Time shown').selectOption('3 hours')
+    const labels = () => seen.page.locator('.chart > text').allTextContents()
+    await expect.poll(labels).toEqual(Array(3).fill(expect.stringMatching(/^\d\d:00$/)))
+  })
+
+  test('records are not called found without a search, and earlier links lead to scheduled ones', async () => {
+    await using seen = await visit(browser, cluster)
+    await seen.open('#/topics/orders')
+    await seen.page.getByText('records shown, newest first').waitFor()
+    await seen.open('#/topics/mails/later')
+    await seen.page.getByRole('region', { name: 'Scheduled records' }).waitFor()
+  })
+
+  test('nodes show their commit, and a level that a node holds can be raised', async () => {
+    await using seen = await visit(browser, cluster)
+    const { page } = seen
+    const json = { featureLevel: 20, target: 21, nodes: [{ node: 1, known: 21, holds: true }] }
+    await page.route('**/UpgradeCluster', route => route.fulfill({ json }))
+    await seen.open('#/nodes')
+    await expect.poll(() => page.getByText(BUILD_NAME).count()).toBe(3)
+    await page.getByRole('button', { name: 'Upgrade…' }).click()
+    await page.getByText('From feature level 20 to 21').waitFor()
+    expect(await page.getByRole('button', { name: 'Upgrade', exact: true }).isEnabled()).toBe(true)
   })
 
   test('signing in', async () => {

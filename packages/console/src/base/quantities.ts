@@ -19,6 +19,11 @@ export function about(value: number | string): string {
   return `${(number / Number(size)).toFixed(1)} ${unit}`
 }
 
+/** Formats a rounded number of records: `1 record`, `48.2 million records`. */
+export function aboutRecords(value: number | string): string {
+  return `${about(value)} ${Number(value) === 1 ? 'record' : 'records'}`
+}
+
 /** Formats a rate: `420/s`, `0.3/s`, `12k/s`. */
 export function rate(perSecond: number | undefined): string {
   if (perSecond === undefined) return '–'

@@ -74,7 +74,8 @@ function BusiestTopics(): VNode {
 
 function BusiestGroups(): VNode {
   const page = { order: '-rate,-open', size: ASKED }
-  const polled = usePoll(signal => call('ConsoleService', 'listGroupRows', { page }, signal), 'groups', POLL_MS)
+  // Poll as often as the list of problems above, which shows the same groups.
+  const polled = usePoll(signal => call('ConsoleService', 'listGroupRows', { page }, signal), 'groups')
   const rows = useBusiest(polled.data?.groups, polled.atMs, ({ group, done }) => [group!.id, done])
   const all = <a href={link(['groups'], { order: '-rate' })}>All {count(polled.data?.total ?? 0)}</a>
   return (

@@ -1,4 +1,5 @@
 /** The nodes of the cluster, and their maintenance. */
+import { buildName } from '@millrace/proto/build-name'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call } from '../base/call.ts'
@@ -96,7 +97,7 @@ interface RowProps {
 }
 
 function Row({ row, busy, needs, onDrain }: RowProps): VNode {
-  const { node, clientUrl, answers, version, startTime, leads, replicas, residentBytes, certificateEnd, drained } = row
+  const { node, clientUrl, answers, startTime, leads, replicas, residentBytes, certificateEnd, drained } = row
   const name = (
     <td>
       <b>{node}</b> <span class="soft minor">{clientUrl}</span>
@@ -125,7 +126,7 @@ function Row({ row, busy, needs, onDrain }: RowProps): VNode {
   return (
     <tr>
       {name}
-      <td class="minor">{version}</td>
+      <td class="minor">{buildName(row)}</td>
       <td class="n" title={`since ${clock(startTime)}`}>
         {duration(nowMs() - Number(startTime))}
       </td>
@@ -199,8 +200,10 @@ function BalanceDialog({ onClose }: { readonly onClose: () => void }): VNode {
 
 function UpgradeDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const polled = usePoll(signal => call('ClusterService', 'upgradeCluster', { dryRun: true }, signal), 'upgrade', 0)
-  const { featureLevel = 0, target = 0, nodes = [] }: Partial<NonNullable<typeof polled.data>> = polled.data ?? {}
-  const late = nodes.filter(({ known, holds }) => known < target || holds)
+  const { featureLevel = 0, nodes = [] }: Partial<NonNullable<typeof polled.data>> = polled.data ?? {}
+  // A leader on older software reports only its own level as the target.
+  const target = Math.max(polled.data?.target ?? 0, ...nodes.map(({ known }) => known))
+  const late = nodes.filter(({ known }) => known < target)
   const isDone = featureLevel === target
   return (
     <FormDialog
@@ -221,9 +224,9 @@ function UpgradeDialog({ onClose }: { readonly onClose: () => void }): VNode {
       )}
       {late.length > 0 && !isDone && (
         <ul class="moves">
-          {late.map(({ node, holds }) => (
+          {late.map(({ node, known }) => (
             <li key={node}>
-              node {node} {holds ? 'holds the level by its configuration' : 'has an older version'}
+              node {node} {known === 0 ? 'has not answered yet' : 'has an older version'}
             </li>
           ))}
         </ul>

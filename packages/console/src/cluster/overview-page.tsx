@@ -6,16 +6,17 @@ import { count, counted, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import { attentionReason, type GroupRow, numbersOfRow } from '../groups/group-state.ts'
+import { type GroupRow, numbersOfRow, stateOf } from '../groups/group-state.ts'
 import { CopyButton } from '../parts/button.tsx'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
+import { fittingSpan } from '../parts/scale.ts'
 import { missingIn, useCaller, useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Sheet, Title } from '../parts/sheet.tsx'
 import type { TopicRow } from '../topics/topics-page.tsx'
 import { Busiest } from './busiest.tsx'
 import { ProblemText } from './problem-text.tsx'
-import { lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
+import { errorsFirst, lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
 
 /** Maximum number of consumer groups, and of topics, in the overview's problem list. */
 const PROBLEMS_MAX = 10
@@ -42,7 +43,7 @@ export function OverviewPage(): VNode {
   const { groups, topics } = ofLists.data ?? {}
   const shown = groups?.groups ?? []
   const ofCluster = mayMonitor ? nodes && problemsOf(nodes) : topics?.topics.flatMap(problemsOfTopic)
-  const problems = [...(ofCluster ?? []), ...shown.map(problemOfGroup)]
+  const problems = errorsFirst([...(ofCluster ?? []), ...shown.map(problemOfGroup)])
   const moreGroups = (groups?.total ?? 0) - shown.length
   const isKnown = [ofNodes, ofLists].every(({ data, error }) => data !== undefined && error === undefined)
   const state =
@@ -74,7 +75,8 @@ function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
 function problemOfGroup(row: GroupRow): Problem {
   const { topic, group } = row.group!
   const subject = { name: `${topic} → ${group}`, href: link(['groups', topic, group]) }
-  return { subject, ...attentionReason(numbersOfRow(row), nowMs()) }
+  const { tone, title, text } = stateOf(numbersOfRow(row), {}, nowMs())
+  return { subject, text: `${title} ${text}`, isWarning: tone !== 'bad' }
 }
 
 interface ProblemListProps {
@@ -111,6 +113,7 @@ function NodeSheet({ nodes: { nodes, partitions }, atMs }: { readonly nodes: Nod
   const rates = useRates(isWhole ? { appended: total('appended'), read: total('read') } : undefined, atMs)
   const names = nodes.flatMap(({ node }) => ['appended', 'read', 'p99'].map(part => `node/${node}/${part}`))
   const history = useHistory(names, 1)
+  const span = fittingSpan(history?.values() ?? [], nowMs(), 1)
   const all = (part: string, join: (values: readonly number[]) => number): readonly Point[] =>
     combined(
       nodes.flatMap(({ node }) => history?.get(`node/${node}/${part}`) ?? []),
@@ -123,13 +126,16 @@ function NodeSheet({ nodes: { nodes, partitions }, atMs }: { readonly nodes: Nod
     { title: 'Slowest appends', points: all('p99', values => Math.max(...values)), write: milliseconds },
   ]
   return (
-    <Sheet title="The last hour" note={`${counted(nodes.length, 'node')}, ${counted(partitions, 'partition')}`}>
+    <Sheet
+      title={`The last ${span.name}`}
+      note={`${counted(nodes.length, 'node')}, ${counted(partitions, 'partition')}`}
+    >
       <div class="figures">
         {series.map(({ title, points, now, write = rate }) => (
           <div key={title}>
             <small class="soft">{title}</small>
             <strong>{write(now ?? points.at(-1)?.value)}</strong>
-            {points.length > 1 && <Spark points={points} label={`${title} in the last hour`} />}
+            {points.length > 1 && <Spark points={points} span={span} label={title} />}
           </div>
         ))}
       </div>

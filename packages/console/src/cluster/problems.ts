@@ -1,4 +1,5 @@
 /** Derives the list of cluster problems from node status, errors before warnings. */
+import { mixedBuilds } from '@millrace/proto/build-name'
 import { link } from '../base/link.ts'
 import { counted, duration, named } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
@@ -32,7 +33,13 @@ export function problemsOf(described: Nodes): readonly Problem[] {
       isWarning: true,
     })
   }
-  return found.sort((a, b) => Number(a.isWarning) - Number(b.isWarning))
+  const mixed = mixedBuilds(nodes.filter(({ answers }) => answers))
+  if (mixed !== undefined) found.push({ text: mixed, isWarning: true })
+  return errorsFirst(found)
+}
+
+export function errorsFirst(problems: readonly Problem[]): readonly Problem[] {
+  return problems.toSorted((a, b) => Number(a.isWarning) - Number(b.isWarning))
 }
 
 function withoutLeader({ lost, catalogueWithoutLeader }: Nodes): Problem[] {

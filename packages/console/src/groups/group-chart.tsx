@@ -5,6 +5,7 @@ import { count } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { Chart, type Mark, type Point } from '../parts/chart.tsx'
 import { useHistory, useTail } from '../parts/history.ts'
+import { fittingSpan, HOUR_MS, SPANS, type Span } from '../parts/scale.ts'
 import type { GroupName } from './group-page.tsx'
 import type { GroupNumbers } from './group-state.ts'
 
@@ -14,20 +15,18 @@ interface GroupChartProps {
   readonly atMs: number
 }
 
-const SPAN_MS_MIN = 600_000
+/** The nodes keep this much history in fine steps. */
+const FINE_HOURS = 3
 
 export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChartProps): VNode {
-  const [hours, setHours] = useState(3)
+  const [chosen, choose] = useState<Span>()
   const names = ['open', 'parked', 'members'].map(part => `group/${topic}/${group}/${part}`)
-  const history = useHistory(names, hours)
+  const history = useHistory(names, Math.max(FINE_HOURS, (chosen?.ms ?? 0) / HOUR_MS))
   const isWhole = numbers.missing === 0
   const open = isWhole ? numbers.open + numbers.handedOut + numbers.waiting : undefined
   const area = useTail(history?.get(names[0]!), open, atMs)
   const line = useTail(history?.get(names[1]!), isWhole ? numbers.parked : undefined, atMs)
-  const toMs = nowMs()
-  // Shorten the time axis if the history is short, as after a node restart.
-  const firstMs = area.find(({ value }) => !Number.isNaN(value))?.timeMs ?? toMs
-  const fromMs = Math.max(toMs - hours * 3_600_000, Math.min(firstMs, toMs - SPAN_MS_MIN))
+  const span = chosen ?? fittingSpan([area], nowMs(), FINE_HOURS)
   return (
     <section class="sheet" aria-label="Records not done">
       <div class="head">
@@ -43,17 +42,22 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
           </span>
         </span>
         <span class="end inline">
-          <select aria-label="Time shown" value={hours} onChange={event => setHours(Number(event.currentTarget.value))}>
-            <option value={1}>1 hour</option>
-            <option value={3}>3 hours</option>
-            <option value={24}>24 hours</option>
+          <select
+            aria-label="Time shown"
+            value={span.name}
+            onChange={event => choose(SPANS[event.currentTarget.selectedIndex])}
+          >
+            {SPANS.map(({ name }) => (
+              <option key={name} value={name}>
+                Last {name}
+              </option>
+            ))}
           </select>
         </span>
       </div>
       <Chart
         label={`${count(open ?? 0)} records are open now, and ${count(numbers.parked)} parked.`}
-        fromMs={fromMs}
-        toMs={toMs}
+        span={span}
         area={area}
         line={line}
         marks={membershipMarks(history?.get(names[2]!) ?? [])}

@@ -1,4 +1,5 @@
 /** The page of one consumer group: backlog, workers and failed records. */
+import { LONG_MS } from '@millrace/proto/group-health'
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
@@ -13,7 +14,7 @@ import { type Missing, useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { GroupChart } from './group-chart.tsx'
 import { GroupSettingsDialog } from './group-settings.tsx'
-import { type GroupNumbers, type GroupRow, LONG_MS, numbersOf, stateOf } from './group-state.ts'
+import { type GroupNumbers, type GroupRow, mayDelay, numbersOf, stateOf } from './group-state.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { ParkedRecords } from './parked-records.tsx'
 import { WaitingRecords } from './waiting-records.tsx'
@@ -34,7 +35,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   )
   const { data, atMs } = polled
   const missing = useMissing(topic, group)
-  const row = useRow(name, data?.partitions.some(({ waiting }) => waiting > 0) === true)
+  const row = useRow(name, data !== undefined && mayDelay(data))
   const numbers = data && numbersOf(data, row)
   const rates = useRates(numbers?.missing === 0 ? { appended: numbers.appended, done: numbers.done } : undefined, atMs)
   const lost = data?.partitions.flatMap(({ partition, leaderNode }) => (leaderNode === 0 ? partition : [])) ?? []
@@ -130,15 +131,9 @@ interface StateProps {
 
 function StateLine({ numbers, rates }: StateProps): VNode {
   const { tone, title, text } = stateOf(numbers, rates, nowMs())
-  const [are, need] = numbers.parked === 1 ? ['is', 'needs'] : ['are', 'need']
   return (
     <>
       <b class={tone}>{title}</b> {text}{' '}
-      {numbers.parked > 0 && (
-        <>
-          <b class="bad">{counted(numbers.parked, 'record')}</b> {are} parked and {need} your decision.
-        </>
-      )}
     </>
   )
 }

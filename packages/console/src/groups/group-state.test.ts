@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { attentionReason, type GroupNumbers, numbersOf, stateOf } from './group-state.ts'
+import { type GroupNumbers, numbersOf, stateOf } from './group-state.ts'
 
 const NOW = 1_000_000_000
 const QUIET: GroupNumbers = {
@@ -26,7 +26,8 @@ const WAITING = { open: 1_200, oldestTime: NOW - 30_000 }
 
 test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>([
   ['ok: Up to date.', {}, {}],
-  ['ok: Up to date.', { parked: 3, members: 0 }, {}],
+  ['bad: Needs a decision: 3 records are parked.', { parked: 3, members: 0 }, {}],
+  ['bad: Behind: 1,200 records wait for a worker. 1 record is parked.', { ...WAITING, parked: 1 }, {}],
   ['ok: Keeps up.', { open: 5, oldestTime: NOW - 9_000 }, {}],
   ['ok: Keeps up.', { handedOut: 5, heldSince: NOW - 40_000 }, {}],
   [
@@ -34,16 +35,16 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
     { ...WAITING, waiting: 1, delayed: 1_201 },
     {},
   ],
-  ['ok: Keeps up. 1 record waits for another attempt.', { ...WAITING, open: 5, waiting: 1, delayed: 1 }, { done: 20 }],
+  ['ok: Keeps up. 1 record waits for another attempt.', { ...WAITING, open: 5, waiting: 1, delayed: 1, rate: 20 }, {}],
   ['warn: Behind: 1,200 records wait for a worker.', { ...WAITING, waiting: 1, delayed: 1, rate: 20 }, {}],
   ['warn: A worker may be stuck: it has had a record for 50 s.', { handedOut: 5, heldSince: NOW - 50_000 }, {}],
   ['bad: No workers: 1,200 records wait, and nobody handles them.', { ...WAITING, members: 0 }, {}],
   ['warn: Paused: 1,200 records wait until you resume it.', { ...WAITING, members: 0, isPaused: true }, {}],
   ['warn: Behind: 1,200 records wait for a worker.', WAITING, {}],
   ['warn: Behind, and catching up: done in about 2 min at this pace.', WAITING, { appended: 10, done: 20 }],
-  ['bad: Falling behind: 600 more wait each minute. More workers would help.', WAITING, { appended: 20, done: 10 }],
+  ['warn: Falling behind: 600 more wait each minute. More workers would help.', WAITING, { appended: 20, done: 10 }],
   [
-    'bad: Falling behind: 1,200 records wait, and they do not get fewer. More workers would help.',
+    'warn: Falling behind: 1,200 records wait, and they do not get fewer. More workers would help.',
     WAITING,
     { appended: 20, done: 20 },
   ],
@@ -53,23 +54,23 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
     {},
   ],
   [
-    'bad: Falling behind: 600 more wait each minute. Each partition has its Kafka consumer, so more of them would not help.',
+    'warn: Falling behind: 600 more wait each minute. Each partition has its Kafka consumer, so more of them would not help.',
     { ...WAITING, kafka: { members: 2, partitions: 2 } },
     { appended: 20, done: 10 },
   ],
   [
-    'bad: Falling behind: 600 more wait each minute. Its settings allow 10/s.',
+    'warn: Falling behind: 600 more wait each minute. Its settings allow 10/s.',
     { ...WAITING, rateMax: 10 },
     { appended: 20, done: 10 },
   ],
   ['ok: Keeps up. 1,200 records wait for the limit of a key.', { ...WAITING, delayed: 1_200, hasKeyLimits: true }, {}],
   [
-    'bad: Falling behind: 600 more wait each minute. Some keys are at their limit.',
+    'warn: Falling behind: 600 more wait each minute. Some keys are at their limit.',
     { ...WAITING, delayed: 500, hasKeyLimits: true },
     { appended: 20, done: 10 },
   ],
   [
-    'bad: Falling behind: 60 more wait each minute. Its workers take none: their handlers may hang.',
+    'warn: Falling behind: 60 more wait each minute. Its workers take none: their handlers may hang.',
     WAITING,
     { appended: 1, done: 0 },
   ],
@@ -95,10 +96,10 @@ test('what cannot go on comes before everything else', () => {
   expect(titles).toEqual(['No leader answers:', 'Stopped:', 'Held back:'])
 })
 
-test.each<[string, Partial<GroupNumbers>]>([
-  ['its oldest record that is not done is 2 min old.', { handedOut: 1, heldSince: NOW, oldestTime: NOW - 120_000 }],
-  ['3 parked.', { parked: 3 }],
-  ['3 parked. Behind: 1,200 records wait for a worker.', { ...WAITING, parked: 3 }],
-])('a group that needs attention has a reason: %s', (text, numbers) => {
-  expect(attentionReason({ ...QUIET, ...numbers }, NOW).text).toBe(text)
+test('records that wait for the limit of a key are no backlog on the page of their group either', () => {
+  const counts = { unsettled: '12', handedOut: 1, waiting: 0, parked: 0, oldestOpenTime: String(NOW - 60_000) }
+  const partitions = [{ ...counts, leaderNode: 1, stoppedAt: '0', members: [{ member: '1', connected: true }] }]
+  const described = { group: { settings: { keyConcurrency: 1 } }, partitions, kafkaMembers: [] }
+  const numbers = numbersOf(described as never, { open: '11', waiting: 0, delayed: 11, rate: 0 } as never)
+  expect(stateOf(numbers, {}, NOW).tone).toBe('ok')
 })

@@ -1,32 +1,13 @@
-/** Diagnoses a consumer group's health and bottleneck from its counters. */
+/** Puts a consumer group's health and bottleneck into words. */
+import { type GroupCounts, type GroupHealth, groupHealth, readyRecords } from '@millrace/proto/group-health'
 import { count, counted, duration, rate } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 
 type Described = Answer<'GroupService', 'describeGroup'>
 export type GroupRow = Answer<'ConsoleService', 'listGroupRows'>['groups'][number]
 
-export interface GroupNumbers {
-  readonly isPaused: boolean
-  /** Number of records that have not been handed out yet. */
-  readonly open: number
-  readonly oldestTime: number | undefined
-  readonly handedOut: number
-  readonly heldSince: number | undefined
-  /** Number of records that wait for a retry. */
-  readonly waiting: number
-  /**
-   * Number of records that cannot be handed out yet: in backoff, behind a record of their key that is in backoff, or
-   * held by a key limit.
-   */
-  readonly delayed: number
-  /** Records done per second, from the nodes' history. */
-  readonly rate: number
-  readonly parked: number
+export interface GroupNumbers extends GroupCounts {
   readonly removed: number
-  readonly members: number
-  readonly heldBack: number
-  readonly stopped: number
-  readonly missing: number
   readonly appended: number
   readonly done: number
   /** The consumer group's rate limit in records per second; 0 means unlimited. */
@@ -59,8 +40,14 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
   }
 }
 
-/** @param row the consumer group's list row, which adds the delayed count; needed while records wait for a retry */
-export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: GroupRow): GroupNumbers {
+/** Whether records may be delayed on purpose. Only the consumer group's list row counts those. */
+export function mayDelay({ group, partitions }: Described): boolean {
+  return hasKeyLimits(group) || partitions.some(({ waiting }) => waiting > 0)
+}
+
+/** @param row the consumer group's list row; needed if {@link mayDelay} */
+export function numbersOf(described: Described, row?: GroupRow): GroupNumbers {
+  const { group, partitions, kafkaMembers } = described
   const sum = (read: (partition: Described['partitions'][number]) => number): number =>
     partitions.reduce((total, partition) => total + read(partition), 0)
   const members = [...partitions.flatMap(partition => partition.members), ...kafkaMembers]
@@ -71,7 +58,7 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
   const open = Math.max(0, unsettled - handedOut - waiting - parked)
   // Take the number of records ready for hand-out from one response only. The consumer group's list entry and its
   // details were fetched at different times.
-  const ready = row === undefined || waiting === 0 ? open : Number(row.open) + row.waiting - row.delayed
+  const ready = row === undefined || !mayDelay(described) ? open : Number(row.open) + row.waiting - row.delayed
   return {
     isPaused: group!.settings!.paused === true,
     open,
@@ -109,52 +96,65 @@ function least(values: readonly (number | undefined)[]): number | undefined {
   return known.length === 0 ? undefined : Math.min(...known)
 }
 
-export interface GroupState {
-  readonly tone: 'ok' | 'warn' | 'bad'
+interface Wording {
   readonly title: string
   readonly text: string
 }
 
-/** A worker that holds a record for this long may be stuck. */
-export const LONG_MS = 45_000
-/** A consumer group keeps up if its oldest open record is younger than this. */
-const BEHIND_MS = 10_000
+export interface GroupState extends Wording {
+  readonly tone: GroupHealth['tone']
+}
 
-/** @param rates records appended and done per second, once they are known */
-export function stateOf(
-  numbers: GroupNumbers,
-  rates: { readonly appended?: number | undefined; readonly done?: number | undefined },
-  nowMs: number,
-): GroupState {
-  const { open, handedOut, waiting, delayed, heldSince, members, oldestTime } = numbers
-  const ready = Math.max(0, open + waiting - delayed)
-  const heldMs = heldSince === undefined ? 0 : nowMs - heldSince
-  if (numbers.missing > 0) {
-    const text = `${counted(numbers.missing, 'partition')} of the topic cannot be asked; their numbers are missing here.`
-    return { tone: 'bad', title: 'No leader answers:', text }
+/** Records appended and done per second, once the page has measured them. */
+interface Rates {
+  readonly appended?: number | undefined
+  readonly done?: number | undefined
+}
+
+export function stateOf(numbers: GroupNumbers, rates: Rates, nowMs: number): GroupState {
+  const { condition, tone } = groupHealth(numbers, nowMs)
+  const { title, text } = wordingOf(condition, numbers, rates, nowMs)
+  const parked = numbers.parked > 0 && condition !== 'parked' ? ` ${parkedText(numbers)}` : ''
+  return { tone, title, text: text + parked }
+}
+
+function wordingOf(condition: GroupHealth['condition'], numbers: GroupNumbers, rates: Rates, nowMs: number): Wording {
+  const { open, missing, stopped, heldSince = nowMs } = numbers
+  const ready = readyRecords(numbers)
+  switch (condition) {
+    case 'noLeader': {
+      const text = `${counted(missing, 'partition')} of the topic cannot be asked; their numbers are missing here.`
+      return { title: 'No leader answers:', text }
+    }
+    case 'stopped': {
+      const text = `in ${counted(stopped, 'partition')} the log contradicts the state of the group. Move it to go on.`
+      return { title: 'Stopped:', text }
+    }
+    case 'paused':
+      return numbers.kafka === undefined
+        ? { title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
+        : { title: 'Paused, but not for Kafka consumers:', text: 'they read on until you stop them.' }
+    case 'upToDate':
+      return { title: 'Up to date.', text: '' }
+    case 'noWorkers':
+      return { title: 'No workers:', text: `${recordsWait(ready)}, and nobody handles them.` }
+    case 'heldBack': {
+      const text = 'so many records have failed, or are being handled, that no new ones are handed out.'
+      return { title: 'Held back:', text }
+    }
+    case 'stuck':
+      return { title: 'A worker may be stuck:', text: `it has had a record for ${duration(nowMs - heldSince)}.` }
+    case 'keepsUp':
+      return { title: 'Keeps up.', text: delayText(numbers) }
+    case 'behind':
+      return behind(ready, rates, numbers)
+    case 'parked':
+      return { title: 'Needs a decision:', text: `${parkedText(numbers)} ${delayText(numbers)}`.trim() }
   }
-  if (numbers.stopped > 0) {
-    const text = `in ${counted(numbers.stopped, 'partition')} the log contradicts the state of the group. Move it to go on.`
-    return { tone: 'bad', title: 'Stopped:', text }
-  }
-  if (numbers.isPaused && numbers.kafka !== undefined)
-    return { tone: 'warn', title: 'Paused, but not for Kafka consumers:', text: 'they read on until you stop them.' }
-  if (numbers.isPaused) return { tone: 'warn', title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
-  if (open + handedOut + waiting === 0) return { tone: 'ok', title: 'Up to date.', text: '' }
-  if (members === 0 && ready > 0)
-    return { tone: 'bad', title: 'No workers:', text: `${recordsWait(ready)}, and nobody handles them.` }
-  if (numbers.heldBack > 0) {
-    const text = 'so many records have failed, or are being handled, that no new ones are handed out.'
-    return { tone: 'bad', title: 'Held back:', text }
-  }
-  if (heldMs > LONG_MS)
-    return { tone: 'warn', title: 'A worker may be stuck:', text: `it has had a record for ${duration(heldMs)}.` }
-  // The oldest record's age does not show that a consumer group lags if records are delayed on purpose. In that case,
-  // also require that the ready records take long to drain.
-  const readyMax = delayed > 0 ? ((rates.done ?? numbers.rate) * BEHIND_MS) / 1_000 : 0
-  if (ready <= readyMax || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
-    return { tone: 'ok', title: 'Keeps up.', text: delayText(numbers) }
-  return behind(ready, rates, numbers)
+}
+
+function parkedText({ parked }: GroupNumbers): string {
+  return `${counted(parked, 'record')} ${parked === 1 ? 'is' : 'are'} parked.`
 }
 
 function recordsWait(records: number): string {
@@ -169,29 +169,17 @@ function delayText({ waiting, delayed, hasKeyLimits }: GroupNumbers): string {
   return `${recordsWait(waiting)} for another attempt${others}.`
 }
 
-/** Explains why a consumer group needs attention. The text is never empty. */
-export function attentionReason(
-  numbers: GroupNumbers,
-  nowMs: number,
-): { readonly text: string; readonly isWarning: boolean } {
-  const { parked, oldestTime = nowMs } = numbers
-  const { tone, title, text } = stateOf(numbers, {}, nowMs)
-  const reasons = [...(parked > 0 ? [`${count(parked)} parked.`] : []), ...(tone === 'ok' ? [] : [`${title} ${text}`])]
-  const otherwise = `its oldest record that is not done is ${duration(nowMs - oldestTime)} old.`
-  return { text: reasons.join(' ') || otherwise, isWarning: tone !== 'bad' && parked === 0 }
-}
-
-function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1], numbers: GroupNumbers): GroupState {
+function behind(open: number, { appended, done }: Rates, numbers: GroupNumbers): Wording {
   if (appended === undefined || done === undefined)
-    return { tone: 'warn', title: 'Behind:', text: `${recordsWait(open)} for a worker.` }
+    return { title: 'Behind:', text: `${recordsWait(open)} for a worker.` }
   const gain = done - appended
   if (gain > 0.02 * appended && gain > 0.05) {
     const text = `done in about ${duration((open / gain) * 1_000)} at this pace.`
-    return { tone: 'warn', title: 'Behind, and catching up:', text }
+    return { title: 'Behind, and catching up:', text }
   }
   const more = Math.round(-gain * 60)
   const text = more > 0 ? `${count(more)} more wait each minute.` : `${recordsWait(open)}, and they do not get fewer.`
-  return { tone: 'bad', title: 'Falling behind:', text: `${text} ${advice(numbers, done)}` }
+  return { title: 'Falling behind:', text: `${text} ${advice(numbers, done)}` }
 }
 
 function advice({ kafka, rateMax, hasKeyLimits, delayed, waiting, handedOut }: GroupNumbers, done: number): string {

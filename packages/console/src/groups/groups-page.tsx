@@ -6,9 +6,11 @@ import type { Place } from '../base/place.ts'
 import { count, duration, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import { Spark } from '../parts/chart.tsx'
+import { useRates } from '../base/use-rates.ts'
+import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
 import { changed, Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
+import { fittingSpan, type Span } from '../parts/scale.ts'
 import { useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { type GroupRow, numbersOfRow, stateOf } from './group-state.ts'
@@ -50,7 +52,11 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
     POLL_MS,
   )
   const rows = polled.data?.groups ?? []
+  // Measure rates as a group's page does. Those that nodes report are a minute old.
+  const whole = rows.filter(({ partitionsMissing }) => partitionsMissing === 0)
+  const rates = useRates(Object.fromEntries(whole.map(({ group, done }) => [group!.id, Number(done)])), polled.atMs)
   const history = useHistory(rows.slice(0, 100).map(seriesOf), 3)
+  const span = fittingSpan(history?.values() ?? [], nowMs(), 3)
   const columns = [
     { title: 'Group', order: 'name' },
     { title: 'State', isMinor: true },
@@ -59,7 +65,7 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
     { title: 'Oldest', order: 'oldest', isNumber: true, isMinor: true },
     { title: 'Parked', order: 'parked', isNumber: true, isDescending: true },
     { title: 'Workers', order: 'members', isNumber: true, isMinor: true },
-    { title: '3 hours', isMinor: true },
+    { title: `Last ${span.name}`, isMinor: true },
   ]
   return (
     <>
@@ -68,7 +74,13 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
       {rows.length > 0 && (
         <RowTable place={place} columns={columns}>
           {rows.map(row => (
-            <Row key={row.group!.id} row={row} points={history?.get(seriesOf(row))} />
+            <Row
+              key={row.group!.id}
+              row={row}
+              perSecond={rates[row.group!.id] ?? row.rate}
+              span={span}
+              points={history?.get(seriesOf(row))}
+            />
           ))}
         </RowTable>
       )}
@@ -88,13 +100,14 @@ function seriesOf({ group }: GroupRow): string {
   return `group/${group!.topic}/${group!.group}/open`
 }
 
-function Row({
-  row,
-  points,
-}: {
+interface RowProps {
   readonly row: GroupRow
-  readonly points: Parameters<typeof Spark>[0]['points'] | undefined
-}) {
+  readonly perSecond: number
+  readonly span: Span
+  readonly points: readonly Point[] | undefined
+}
+
+function Row({ row, perSecond, span, points }: RowProps): VNode {
   const { topic, group } = row.group!
   const numbers = numbersOfRow(row)
   const { tone, title } = stateOf(numbers, {}, nowMs())
@@ -107,12 +120,14 @@ function Row({
         </a>
       </td>
       <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
-      <td class="n minor">{rate(row.rate)}</td>
+      <td class="n minor">{rate(perSecond)}</td>
       <td class="n">{unlessLost(row, count(open + handedOut + waiting))}</td>
       <td class="n minor">{oldestTime === undefined ? '–' : duration(nowMs() - oldestTime)}</td>
       <td class={parked > 0 ? 'n bad' : 'n'}>{count(parked)}</td>
       <td class="n minor">{count(members)}</td>
-      <td class="minor">{points !== undefined && <Spark points={points} label={`Open records of ${group}`} />}</td>
+      <td class="minor">
+        {points !== undefined && <Spark points={points} span={span} label={`Open records of ${group}`} />}
+      </td>
     </tr>
   )
 }

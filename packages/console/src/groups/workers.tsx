@@ -1,4 +1,5 @@
 /** Lists a consumer group's workers and the records that each holds. */
+import { LONG_MS } from '@millrace/proto/group-health'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { visible } from '../base/bytes.ts'
@@ -15,7 +16,6 @@ import { Report } from '../parts/report.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import type { Described, GroupName } from './group-page.tsx'
-import { LONG_MS } from './group-state.ts'
 
 const WORKER_COLUMNS = [
   { title: 'Worker' },

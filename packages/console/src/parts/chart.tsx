@@ -1,8 +1,8 @@
-/** Time series charts: an area chart, with an optional separately scaled line below it. */
+/** Time series charts: an area chart, with an optional line on the same scale. */
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { clock, showsUtc } from '../base/time.ts'
-import { roundSteps, roundTimes, shortNumber } from './scale.ts'
+import { clock, nowMs, showsUtc } from '../base/time.ts'
+import { roundSteps, roundTimes, type Span, shortNumber } from './scale.ts'
 
 export interface Point {
   readonly timeMs: number
@@ -18,8 +18,7 @@ export interface Mark {
 interface ChartProps {
   /** The chart's description for screen readers. */
   readonly label: string
-  readonly fromMs: number
-  readonly toMs: number
+  readonly span: Span
   readonly area: readonly Point[]
   readonly line?: readonly Point[]
   readonly marks?: readonly Mark[]
@@ -28,19 +27,19 @@ interface ChartProps {
 const HEIGHT = 166
 const LEFT = 38
 const TOP = 18
-const BOTTOM = 106
-const LINE_TOP = 124
-const LINE_BOTTOM = 142
+const BOTTOM = 142
 
-export function Chart({ label, fromMs, toMs, area, line = [], marks = [] }: ChartProps): VNode {
+export function Chart({ label, span, marks = [], ...series }: ChartProps): VNode {
   const element = useRef<SVGSVGElement>(null)
   const width = useWidth(element)
-  const steps = roundSteps(largest(area))
+  const toMs = nowMs()
+  const fromMs = toMs - span.ms
+  const area = since(series.area, fromMs)
+  const line = since(series.line ?? [], fromMs)
+  const steps = roundSteps(largest([...area, ...line]))
   const top = steps.at(-1)!
   const x = (timeMs: number): number => LEFT + ((timeMs - fromMs) / (toMs - fromMs)) * (width - LEFT)
   const y = (value: number): number => BOTTOM - (value / top) * (BOTTOM - TOP)
-  const most = largest(line)
-  const low = (value: number): number => LINE_BOTTOM - (most === 0 ? 0 : (value / most) * (LINE_BOTTOM - LINE_TOP))
   const aheadMs = showsUtc() ? 0 : -new Date().getTimezoneOffset() * 60_000
   const shownMarks = marks.filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs).slice(-4)
   return (
@@ -67,12 +66,7 @@ export function Chart({ label, fromMs, toMs, area, line = [], marks = [] }: Char
           <path class="line" d={path(run, x, y)} />
         </g>
       ))}
-      {most > 0 && (
-        <text x={LEFT - 8} y={LINE_TOP + 6} text-anchor="end">
-          {shortNumber(most)}
-        </text>
-      )}
-      {most > 0 && runs(line).map(run => <path key={run[0]!.timeMs} class="line bad" d={path(run, x, low)} />)}
+      {largest(line) > 0 && runs(line).map(run => <path key={run[0]!.timeMs} class="line bad" d={path(run, x, y)} />)}
       {shownMarks.map(({ timeMs, text }, i) => (
         <g key={timeMs} class="mark">
           <line x1={x(timeMs)} x2={x(timeMs)} y1={4 + 14 * (i % 2)} y2={y(0)} />
@@ -85,22 +79,31 @@ export function Chart({ label, fromMs, toMs, area, line = [], marks = [] }: Char
   )
 }
 
+interface SparkProps {
+  readonly points: readonly Point[]
+  readonly span: Span
+  readonly label: string
+}
+
 /** A sparkline for table cells. */
-export function Spark({ points, label }: { readonly points: readonly Point[]; readonly label: string }): VNode {
+export function Spark({ points, span, label }: SparkProps): VNode {
   const [width, height] = [90, 20]
-  const known = runs(points)
-  const top = largest(points) || 1
-  const fromMs = points[0]?.timeMs ?? 0
-  const spanMs = Math.max(1, (points.at(-1)?.timeMs ?? 0) - fromMs)
-  const x = (timeMs: number): number => ((timeMs - fromMs) / spanMs) * width
+  const fromMs = nowMs() - span.ms
+  const known = runs(since(points, fromMs))
+  const top = largest(known.flat()) || 1
+  const x = (timeMs: number): number => ((timeMs - fromMs) / span.ms) * width
   const y = (value: number): number => height - 1 - (value / top) * (height - 2)
   return (
-    <svg class="spark" viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="xMinYMid" role="img" aria-label={label}>
+    <svg class="spark" viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" role="img" aria-label={label}>
       {known.map(run => (
         <path key={run[0]!.timeMs} class="line" d={path(run, x, y)} />
       ))}
     </svg>
   )
+}
+
+function since(points: readonly Point[], fromMs: number): readonly Point[] {
+  return points.filter(({ timeMs }) => timeMs >= fromMs)
 }
 
 function largest(points: readonly Point[]): number {

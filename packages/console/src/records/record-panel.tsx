@@ -114,7 +114,7 @@ function Value({ found, name, onWhole }: ValueProps): VNode {
 }
 
 function Details({ found, place }: { readonly found: FoundRecord; readonly place: Place }): VNode {
-  const { timestamp, createTime, key, contentType, scheduledFor } = found.record!
+  const { timestamp, createTime, key, contentType, scheduledFor, id, partOf } = found.record!
   const { traceUrl } = useCaller()
   const utc = clock(timestamp, 'seconds', true)
   const text = key === undefined ? undefined : textOf(bytesOf(key))
@@ -141,6 +141,22 @@ function Details({ found, place }: { readonly found: FoundRecord; readonly place
         {key === undefined ? 'none' : keyText(key)}{' '}
         {text !== undefined && <a href={link(place.path.slice(0, 2), { key: text })}>all with this key</a>}
       </dd>
+      {id !== undefined && (
+        <>
+          <dt>Id</dt>
+          <dd class="code">{oneLine(id)}</dd>
+        </>
+      )}
+      {partOf !== undefined && (
+        <>
+          <dt>Part of</dt>
+          <dd class="code">
+            <a href={link(['topics', partOf.topic, 'flows'], { flow: partOf.id })}>
+              {oneLine(`${partOf.topic}/${partOf.id}`)}
+            </a>
+          </dd>
+        </>
+      )}
       {found.isInStream && text !== undefined && (
         <>
           <dt>Stream</dt>

@@ -6,7 +6,7 @@ import { commandOf } from '../base/command.ts'
 import { link } from '../base/link.ts'
 import { TIME_FORMS } from '../base/parse-time.ts'
 import { go, type Place } from '../base/place.ts'
-import { about, count, counted, named, rate } from '../base/quantities.ts'
+import { about, aboutRecords, count, counted, named, rate } from '../base/quantities.ts'
 import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { Button, CopyButton, Problem } from '../parts/button.tsx'
 import type { Missing } from '../parts/session.tsx'
@@ -288,10 +288,23 @@ function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
     )
   }
   const range = rangeText(query)
+  const removal = removed > 0 && `; retention removed ${about(removed)} meanwhile`
+  if (query.key === '' && query.terms.length === 0 && range === '') {
+    if (state.isRunning && records.length === 0) return <span class="soft">Reading…</span>
+    return (
+      <>
+        <b>{counted(records.length, 'record')}</b>{' '}
+        <span class="soft">
+          shown{records.length > 1 && ', newest first'}
+          {removal}
+        </span>
+      </>
+    )
+  }
   if (isFinished && records.length === 0) {
     return (
       <>
-        <b>None</b> <span class="soft">of {`${about(lookedAt)} records${range}`}. </span>
+        <b>None</b> <span class="soft">of {`${aboutRecords(lookedAt)}${range}`}. </span>
         {range !== '' && (
           <a href={link(place.path, { ...Object.fromEntries(place.query), since: undefined, until: undefined })}>
             Search all times
@@ -304,9 +317,10 @@ function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
     <>
       <b>{count(records.length)} found</b>{' '}
       <span class="soft">
-        in {count(lookedAt)} of {about(lookedAt + left)} records{range}
+        in {count(lookedAt)} of {aboutRecords(lookedAt + left)}
+        {range}
         {!isFinished && reachedMs !== undefined && reachedMs > 0 && `, back to ${clock(reachedMs, 'minutes')}`}
-        {removed > 0 && `; retention removed ${about(removed)} meanwhile`}
+        {removal}
       </span>
     </>
   )

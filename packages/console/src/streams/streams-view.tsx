@@ -63,7 +63,7 @@ export function StreamsView({ topic, place, missing }: StreamsViewProps): VNode 
           value={state}
           onChange={event => go(link(place.path, { prefix, state: event.currentTarget.value }))}
         >
-          <option value="">Any state</option>
+          <option value="">All states</option>
           {Object.keys(STATE_TONES).map(name => (
             <option key={name}>{name}</option>
           ))}

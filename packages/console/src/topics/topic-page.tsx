@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import type { Place } from '../base/place.ts'
-import { about, counted, size } from '../base/quantities.ts'
+import { about, aboutRecords, counted, size } from '../base/quantities.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { FlowsView } from '../flows/flows-view.tsx'
 import { GroupList } from '../groups/groups-page.tsx'
@@ -14,10 +14,10 @@ import { Freshness, Title } from '../parts/sheet.tsx'
 import { AppendDialog } from '../records/append-dialog.tsx'
 import { RecordsView } from '../records/records-view.tsx'
 import { StreamsView } from '../streams/streams-view.tsx'
-import { LaterView } from './later-view.tsx'
 import { OutboxNotice } from './outbox-notice.tsx'
 import { PartitionsView } from './partitions-view.tsx'
 import { keptText } from './retention.tsx'
+import { ScheduledView } from './scheduled-view.tsx'
 import { TopicSettingsDialog } from './topic-settings.tsx'
 import { LostLink } from './topics-page.tsx'
 
@@ -26,12 +26,14 @@ const VIEWS = {
   streams: 'Streams',
   partitions: 'Partitions',
   groups: 'Groups',
-  later: 'Later',
+  scheduled: 'Scheduled',
   flows: 'Flows',
 } as const
 
 export function TopicPage({ place }: { readonly place: Place }): VNode {
-  const [, topic = '', view = ''] = place.path
+  const [, topic = '', tab = ''] = place.path
+  // Links that earlier versions gave out say `later`.
+  const view = tab === 'later' ? 'scheduled' : tab
   const polled = usePoll(signal => call('ConsoleService', 'listTopicRows', { topic }, signal), topic, 5_000)
   const missing = useMissing(topic)
   const [dialog, setDialog] = useState<'append' | 'settings'>()
@@ -50,7 +52,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
   )
   const facts = row !== undefined && [
     counted(row.config!.partitions, 'partition'),
-    ...(row.partitionsMissing === 0 ? [`${about(row.records)} records`, size(row.bytes)] : []),
+    ...(row.partitionsMissing === 0 ? [aboutRecords(row.records), size(row.bytes)] : []),
     `kept ${keptText(row.config!)}`,
     ...(row.config!.keys ? ['index by key'] : []),
   ]
@@ -75,7 +77,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
                 >
                   {title}
                   {name === 'groups' && ` ${row.groups}`}
-                  {name === 'later' && row.scheduled !== '0' && ` ${about(row.scheduled)}`}
+                  {name === 'scheduled' && row.scheduled !== '0' && ` ${about(row.scheduled)}`}
                 </a>
               ))}
           </nav>
@@ -99,7 +101,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
               <GroupList place={place} topic={topic} />
             </section>
           )}
-          {view === 'later' && <LaterView topic={topic} missing={missing} />}
+          {view === 'scheduled' && <ScheduledView topic={topic} missing={missing} />}
           {view === 'flows' && <FlowsView topic={topic} place={place} missing={missing} />}
           {!(view in VIEWS) && <p>A topic has no page {view}.</p>}
         </>

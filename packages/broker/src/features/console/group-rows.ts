@@ -9,6 +9,7 @@ import {
   ListGroupRowsResponseSchema,
   Permission,
 } from '@millrace/proto'
+import { groupHealth } from '@millrace/proto/group-health'
 import { wallMs } from '@millrace/record/real-timers'
 import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
@@ -24,9 +25,6 @@ const COLUMNS: Columns<GroupRow> = {
   members: row => row.members,
   rate: row => row.rate,
 }
-
-/** Age at which an unsettled record suggests that its consumer group is stuck or slow. */
-const OLD_MS = 45_000
 
 export const listGroupRows: ScatterGatherMethod<typeof ConsoleService.method.listGroupRows> = {
   handle: async (context, { page, topic: only }, { access }) => {
@@ -62,13 +60,16 @@ export const listGroupRows: ScatterGatherMethod<typeof ConsoleService.method.lis
 }
 
 function isUnhealthy(row: GroupRow): boolean {
-  const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
-  const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
-  if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true
-  // If some records await a delayed retry, the oldest record is probably one of them, and its age proves nothing. The
-  // consumer group is then unhealthy only if its other records would also take too long at the current rate.
-  const ready = Number(open) + waiting - delayed
-  return isOld(row.oldestTime) && ready > (delayed > 0 ? (rate * OLD_MS) / 1_000 : 0)
+  const time = (ms: bigint | undefined): number | undefined => (ms === undefined ? undefined : Number(ms))
+  const counts = {
+    ...row,
+    isPaused: row.group!.settings!.paused === true,
+    open: Number(row.open),
+    oldestTime: time(row.oldestTime),
+    heldSince: time(row.heldSince),
+    missing: row.partitionsMissing,
+  }
+  return groupHealth(counts, wallMs()).tone !== 'ok'
 }
 
 function addTotals(row: GroupRow, totals: GroupTotals): void {

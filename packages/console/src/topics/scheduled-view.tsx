@@ -1,4 +1,4 @@
-/** The Later tab: lists and cancels a topic's scheduled records. */
+/** The Scheduled tab: lists and cancels a topic's scheduled records. */
 import type { ListedRules } from '@millrace/proto'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
@@ -30,7 +30,7 @@ interface Page {
   readonly isUnordered?: boolean
 }
 
-export function LaterView({ topic, missing }: { readonly topic: string; readonly missing: Missing }): VNode {
+export function ScheduledView({ topic, missing }: { readonly topic: string; readonly missing: Missing }): VNode {
   const [after, setAfter] = useState('')
   const [chosen, setChosen] = useState<Scheduled>()
   const [isCancellingMany, setCancellingMany] = useState(false)
@@ -48,12 +48,12 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
   }
   const { schedules = [], next, isUnordered }: Partial<Page> = polled.data ?? {}
   return (
-    <section class="sheet" aria-label="Records for later">
+    <section class="sheet" aria-label="Scheduled records">
       <Freshness {...polled} />
       {needs !== undefined && <p class="empty">{needs}</p>}
       {needs === undefined && polled.data !== undefined && schedules.length === 0 && after === '' && (
         <p class="empty">
-          Nothing waits. <code>topic.schedule({'{ value, delayMs }'})</code> appends a record later.
+          Nothing is scheduled. <code>topic.schedule({'{ value, delayMs }'})</code> appends a record later.
         </p>
       )}
       {isUnordered && (
