@@ -1,11 +1,9 @@
-/** Checks that every page must pass. `SHOTS=1` also refreshes the pictures in `shots`, which docs/operate/console.md shows. */
-import { existsSync } from 'node:fs'
+/** Checks that every page must pass. `SHOTS=FOLDER` also saves a picture of each page there. */
 import { join } from 'node:path'
 import axe, { type AxeResults } from 'axe-core'
 import type { Page } from 'playwright-core'
 import { expect } from 'vitest'
 
-const SHOTS = join(import.meta.dirname, 'shots')
 export const VIEWS = {
   light: { colorScheme: 'light', viewport: { width: 1280, height: 915 } },
   dark: { colorScheme: 'dark', viewport: { width: 1280, height: 915 } },
@@ -20,6 +18,6 @@ export async function look(page: Page, name: string): Promise<void> {
   expect(found, name).toEqual([])
   const isWide = await page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth')
   expect(isWide, `${name} scrolls sideways`).toBe(false)
-  const path = join(SHOTS, `${name}.png`)
-  if (process.env.SHOTS === '1' && existsSync(path)) await page.screenshot({ path })
+  const { SHOTS } = process.env
+  if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, `${name}.png`) })
 }
