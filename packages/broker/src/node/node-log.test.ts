@@ -31,3 +31,9 @@ test('a line about another node names both nodes, without duplicate keys', () =>
   expect(keys).toEqual(['level', 'time', 'node', 'peer', 'address', 'msg'])
   expect(JSON.parse(lines[0]!)).toMatchObject({ node: 1, peer: 2 })
 })
+
+test('escapes the line separators of Unicode', () => {
+  const lines: string[] = []
+  nodeLog('info', 1, { write: line => lines.push(line) }).info({ key: 'a\u2028b' })
+  expect(lines).toEqual([expect.stringContaining('"a\\u2028b"')])
+})

@@ -5,6 +5,7 @@ import { makeNonBlocking } from '@millrace/record'
 import pino, { type DestinationStream, type Logger } from 'pino'
 import type { LogLevel } from '../base/config/node-config.ts'
 import { shortened } from '../base/support/shortened.ts'
+import { escapeLineSeparators } from '../base/text/line-separators.ts'
 import { LogOutput } from './log-output.ts'
 
 /** Size limit of logged error texts, which may echo caller input. */
@@ -18,7 +19,8 @@ const STACK_BYTES_MAX = 4_096
  */
 export function nodeLog(level: LogLevel, node: number, destination?: DestinationStream): Logger {
   const output = destination ?? standardOutput()
-  const log = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, output)
+  const hooks = { streamWrite: escapeLineSeparators }
+  const log = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime, serializers, hooks }, output)
   if (output instanceof LogOutput)
     output.onResumed = lines => log.warn({ lines }, 'log lines were dropped, because the output did not accept them')
   return log

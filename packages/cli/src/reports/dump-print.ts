@@ -1,5 +1,6 @@
 /** The output of `millrace log dump`: one line per entry, as text or JSON. Respects backpressure from stdout. */
 
+import { escapeLineSeparators } from '@millrace/broker/text'
 import type { DumpedFrame, DumpItem, DumpOptions } from '@millrace/log-store/offline'
 import type { KeptItem } from '@millrace/topics/offline'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -29,7 +30,7 @@ export async function printDump(
     if (item.type === 'damage') isWhole = false
     if ((item.type === 'segment' || item.type === 'round') && !rounds) continue
     const mark = item.type === 'frame' ? markText(item.header) : undefined
-    const line = json ? JSON.stringify({ ...itemJson(item), mark }) : itemLine(item, mark)
+    const line = json ? escapeLineSeparators(JSON.stringify({ ...itemJson(item), mark })) : itemLine(item, mark)
     if (!json && (item.type === 'damage' || item.type === 'repaired' || item.type === 'incomplete')) terminal.note(line)
     else chunk += `${line}\n`
     if (chunk.length < CHUNK_CHARACTERS) continue

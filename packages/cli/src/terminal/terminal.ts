@@ -5,6 +5,7 @@
  */
 
 import { styleText } from 'node:util'
+import { escapeLineSeparators } from '@millrace/broker/text'
 import { makeNonBlocking } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { EXIT } from './exit-code.ts'
@@ -17,7 +18,7 @@ export interface Terminal {
   readonly interactive: boolean
   /** Columns of stdout; 100 where it is not a terminal. */
   readonly columns: number
-  /** Prints one line of the result to stdout. */
+  /** Prints one line of the result to stdout. Unicode's line separators are escaped as in JSON, also in a pipe. */
   print(line: string): void
   /** Prints one line for the user to stderr. */
   note(line: string): void
@@ -84,7 +85,7 @@ export function streamTerminal(stdout: NodeJS.WriteStream, stderr: NodeJS.Writab
       return stdout.columns || 100
     },
     print(line) {
-      stdout.write(`${erase()}${shownOn(stdout, line)}\n${liveLine}`)
+      stdout.write(`${erase()}${escapeLineSeparators(shownOn(stdout, line))}\n${liveLine}`)
     },
     note(line) {
       if (liveLine !== '') stdout.write(erase())

@@ -7,6 +7,7 @@ export { type AfterCondition, CONDITIONS_FORM, FLOW_NAME_FORM, parseConditions, 
 export { JsonSplitter } from './json-splitter.ts'
 export { parseJson } from './json-text.ts'
 export { describeOtherText, likelyEncoding } from './likely-encoding.ts'
+export { escapeLineSeparators } from './line-separators.ts'
 export { LineSplitter, type Splitter } from './line-splitter.ts'
 export { parseBoolean, variableText } from './plain-value.ts'
 export { formatDuration, formatSize, type QuantityRange, readQuantity } from './quantity.ts'

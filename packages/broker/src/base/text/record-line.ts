@@ -4,6 +4,7 @@
  * order, so that lines can be compared.
  */
 import type { RecordData } from '@millrace/record'
+import { escapeLineSeparators } from './line-separators.ts'
 
 export interface PlacedRecord {
   readonly topic: string
@@ -26,7 +27,9 @@ export function renderRecord({ topic, partition, offset, timestamp, record }: Pl
 function renderKey(key: Uint8Array | null): string {
   if (key === null) return '"key":null'
   const text = decodeText(key)
-  return text === undefined ? `"key":"${base64(key)}","keyEncoding":"base64"` : `"key":${JSON.stringify(text)}`
+  return text === undefined
+    ? `"key":"${base64(key)}","keyEncoding":"base64"`
+    : `"key":${escapeLineSeparators(JSON.stringify(text))}`
 }
 
 /** Renders the JSON fields that describe a record's value. */
@@ -39,7 +42,7 @@ export function renderValue({
   const text = decodeText(value)
   if (text === undefined) return `"value":"${base64(value)}","encoding":"base64"`
   const json = isJson(contentType) ? asJson(text) : undefined
-  return `"value":${json ?? JSON.stringify(text)}`
+  return `"value":${escapeLineSeparators(json ?? JSON.stringify(text))}`
 }
 
 function renderHeaders({ headers }: PlacedRecord['record']): string {
@@ -49,7 +52,7 @@ function renderHeaders({ headers }: PlacedRecord['record']): string {
   const byName = new Map(shown.map(({ name, value }) => [name, value]))
   const members = Array.from(byName, ([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`)
   const list = byName.size === shown.length ? '' : `,"headerList":${JSON.stringify(shown)}`
-  return `,"headers":{${members.join(',')}}${list}`
+  return escapeLineSeparators(`,"headers":{${members.join(',')}}${list}`)
 }
 
 function base64(bytes: Uint8Array): string {

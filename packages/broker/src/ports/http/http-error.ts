@@ -2,6 +2,7 @@
 import { ERRORS, MillraceError } from '@millrace/record'
 import { shownText, toMillraceError } from '../../base/support/connect-error.ts'
 import type { NodeResponse } from '../../base/support/node-http.ts'
+import { escapeLineSeparators } from '../../base/text/line-separators.ts'
 
 /** An error of HTTP itself: an unknown route or a wrong method. */
 export class RouteError extends Error {
@@ -54,7 +55,7 @@ export function sendJson(
   body: object,
   headers: Readonly<Record<string, string>> = {},
 ): void {
-  sendJsonText(response, status, JSON.stringify(body), headers)
+  sendJsonText(response, status, escapeLineSeparators(JSON.stringify(body)), headers)
 }
 
 /** Sends already serialised JSON and ends the response. */

@@ -1,5 +1,6 @@
 /** `millrace streams list`: prints each page as it comes, since a topic may have millions of streams. */
 
+import { escapeLineSeparators } from '@millrace/broker/text'
 import { type StreamInfo, StreamService, streamDescription } from '@millrace/proto'
 import { Command } from 'commander'
 import { ask } from '../../cluster/node-api.ts'
@@ -88,5 +89,5 @@ function tableLine({ createTime, updateTime, isClosed, isAbandoned, name }: Stre
 
 /** Formats a stream in the same way as `streams describe --json`. */
 function jsonLine(info: StreamInfo): string {
-  return `${JSON.stringify(streamDescription(info))}\n`
+  return `${escapeLineSeparators(JSON.stringify(streamDescription(info)))}\n`
 }

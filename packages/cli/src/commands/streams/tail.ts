@@ -1,5 +1,5 @@
 /** `millrace streams tail`: the data of a stream on stdout. */
-import { onOneLine, renderValue } from '@millrace/broker/text'
+import { escapeLineSeparators, onOneLine, renderValue } from '@millrace/broker/text'
 import type { StreamItem } from '@millrace/client'
 import { Command } from 'commander'
 import { addClusterOptions, type JsonFlags, jsonOption } from '../../options/common-options.ts'
@@ -56,7 +56,7 @@ function renderer(contentType: string, { json }: TailFlags, { interactive }: Ter
     return ({ offset, timestamp, value }) =>
       `{"offset":${JSON.stringify(offset)},"timestamp":${timestamp},${renderValue({ value, contentType })}}\n`
   }
-  if (isJson(contentType)) return ({ value }) => `${onOneLine(Buffer.from(value).toString())}\n`
+  if (isJson(contentType)) return ({ value }) => `${escapeLineSeparators(onOneLine(Buffer.from(value).toString()))}\n`
   if (!interactive) return ({ value }) => value
   // A UTF-8 character may span two items. Invalid bytes are replaced in text/* streams, and are an error in others.
   const decoder = new TextDecoder('utf-8', { fatal: !/^text\//i.test(contentType) })

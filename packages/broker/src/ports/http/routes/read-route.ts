@@ -7,6 +7,7 @@ import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { closedSignal, header, type NodeRequest, type NodeResponse, writeAll } from '../../../base/support/node-http.ts'
+import { escapeLineSeparators } from '../../../base/text/line-separators.ts'
 import { requireKeys } from '../../../core/catalogue/keyed-topic.ts'
 import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
@@ -101,7 +102,7 @@ async function answerLines(call: ReadCall): Promise<void> {
   if (request.method !== 'HEAD') {
     const format: RecordFormat = {
       record: line => `${line}\n`,
-      error: error => `${JSON.stringify(errorBody(error))}\n`,
+      error: error => `${escapeLineSeparators(JSON.stringify(errorBody(error)))}\n`,
       write: text => writeAll(response, text),
     }
     await sendRecords(context, { access, topic: topic.name, reads, added, ...asked }, format)

@@ -7,6 +7,7 @@
  */
 
 import { isJsonType } from '@millrace/topics'
+import { escapeLineSeparators } from '../../../base/text/line-separators.ts'
 import type { StreamPage } from '../../../features/streams/streams.ts'
 import { pageBody } from './page-body.ts'
 import { TextPages } from './text-pages.ts'
@@ -43,7 +44,8 @@ export class PageEvents {
     }
     if (page.chunks.length === 0) return this.#events(page, '', page.offset)
     const body = pageBody(page.chunks, this.#isJson)
-    return this.#events(page, this.#isJson ? dataLines(body.toString()) : body.toString('base64'), page.offset)
+    const data = this.#isJson ? dataLines(escapeLineSeparators(body.toString())) : body.toString('base64')
+    return this.#events(page, data, page.offset)
   }
 
   #events(page: StreamPage, data: string, offset: string): string {
