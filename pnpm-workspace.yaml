@@ -24,6 +24,7 @@ catalog:
   '@durable-streams/y-durable-streams': 0.2.7
   # Exact: flow-control.ts works around two private names of this version.
   '@grpc/grpc-js': 1.14.7
+  '@hono/node-server': 2.2.0
   # The oldest API that millrace/opentelemetry supports, and the SDK that goes with it.
   '@opentelemetry/api': 1.9.1
   '@opentelemetry/context-async-hooks': 2.12.1
@@ -43,6 +44,7 @@ catalog:
   commander: 15.1.0
   croner: 11.2.0
   fast-check: 5.0.1
+  hono: 5.0.7
   jose: 6.3.1
   kafkajs: 2.2.4
   knip: 6.56.0

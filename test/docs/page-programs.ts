@@ -40,7 +40,7 @@ export const PRINTS: Readonly<Record<string, RegExp>> = {
     /^Your import is done: 5000 rows\n(bound 9\nbound 5|bound 5\nbound 9)\nboth books are shipped\n\S+ waiting\ncancelled$/m,
   'docs/concepts/erasing.md': /^true true\nthe bytes are gone\n1$/m,
   'docs/concepts/keys.md': /^left: 10\nplaced\n(paid\ninvoiced|cancelled)\n\{ balance: 10 \} 1$/m,
-  'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
+  'docs/concepts/streams.md': /^world\nHello\nagain\n.*\/answer-1 Hello$.*\/answer-2 true$/ms,
   'docs/concepts/append.md': /^true$/m,
   'docs/concepts/outbox.md': /^relayed to ann: Welcome!$/m,
   'docs/concepts/reading.md': /^caught up: (19|38)$/m,

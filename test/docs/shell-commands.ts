@@ -31,7 +31,7 @@ export function select(prefix: string): Command[] {
 }
 
 export function commandsIn(page: string, markdown: string): Command[] {
-  const indented = markdown.replace(/^ *```(\w*)\n(.*?)^ *```$/gms, (_, language: string, code: string) =>
+  const indented = markdown.replace(/^ *```(\w*)[^\n]*\n(.*?)^ *```$/gms, (_, language: string, code: string) =>
     /^(sh|bash|shell|console|)$/.test(language) ? code.replace(/^(?=.)/gm, '    ') : '',
   )
   return indented.split(/^#+ /m).flatMap(section => {

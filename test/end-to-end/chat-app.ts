@@ -4,12 +4,16 @@ import { once } from 'node:events'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { BrowserContext, Locator, Page } from 'playwright-core'
+import { build } from 'rolldown'
 import { freePorts, temporaryFolder, waitFor } from './testkit.ts'
 
 export const EXAMPLE: string = join(import.meta.dirname, '../../examples/chat')
 
 const START: string = JSON.parse(readFileSync(join(EXAMPLE, 'package.json'), 'utf8')).scripts.start
 const LOAD_GATE = `--import=${new URL('chat-model-gate.ts', import.meta.url)}`
+
+/** Servers start one after the other, since loading their sources takes a whole processor. */
+let lastStart: Promise<unknown> = Promise.resolve()
 
 export class ChatApp implements AsyncDisposable {
   readonly url: string
@@ -19,18 +23,22 @@ export class ChatApp implements AsyncDisposable {
   readonly #env: NodeJS.ProcessEnv
   readonly #folder = temporaryFolder('chat')
   readonly #gate = join(this.#folder.path, 'model-gate')
+  readonly #file: string
   #child: ChildProcess | undefined
 
-  private constructor(port: number, variables: NodeJS.ProcessEnv) {
+  private constructor(port: number, variables: NodeJS.ProcessEnv, file: string) {
+    this.#file = file
     this.url = `http://127.0.0.1:${port}`
     const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env
     this.#env = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS, ...variables, PORT: String(port), MODEL_GATE: this.#gate }
   }
 
-  static async start(variables: NodeJS.ProcessEnv = {}): Promise<ChatApp> {
+  static async start(variables: NodeJS.ProcessEnv = {}, file: string = START.split(' ').at(-1)!): Promise<ChatApp> {
     const [port] = await freePorts(1)
-    const app = new ChatApp(port!, variables)
-    await app.start().catch(async (error: unknown) => {
+    const app = new ChatApp(port!, variables, file)
+    const started = lastStart.then(() => app.start())
+    lastStart = Promise.allSettled([started])
+    await started.catch(async (error: unknown) => {
       await app[Symbol.asyncDispose]()
       throw error
     })
@@ -39,9 +47,8 @@ export class ChatApp implements AsyncDisposable {
 
   /** Runs the script `start` in a temporary folder, which gets the data. */
   async start(): Promise<void> {
-    const args = START.split(' ').map(word => (word.endsWith('.ts') ? join(EXAMPLE, word) : word))
+    const args = START.split(' ').map(word => (word.endsWith('.ts') ? join(EXAMPLE, this.#file) : word))
     const child = spawn(process.execPath, [LOAD_GATE, ...args.slice(1)], { cwd: this.#folder.path, env: this.#env })
-    const before = this.stdout.length
     this.#child = child
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.stdout += text
@@ -49,9 +56,24 @@ export class ChatApp implements AsyncDisposable {
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       this.stderr += text
     })
-    const hasStarted = (): boolean => this.stdout.includes(this.url, before)
-    await waitFor(() => hasStarted() || child.exitCode !== null, { what: 'the chat to start', timeoutMs: 60_000 })
-    if (!hasStarted()) throw new Error(`the chat has not started: ${this.stderr}`)
+    await waitFor(async () => (await this.isListening()) || child.exitCode !== null, {
+      what: 'the chat to start',
+      timeoutMs: 60_000,
+    })
+    if (child.exitCode !== null) throw new Error(`the chat has not started: ${this.stderr}`)
+  }
+
+  isListening(): Promise<boolean> {
+    return fetch(`${this.url}/none`, { method: 'HEAD' }).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** Sends SIGTERM. @returns the exit code */
+  async stop(): Promise<unknown> {
+    this.#child!.kill('SIGTERM')
+    return (await once(this.#child!, 'exit'))[0]
   }
 
   /** Keeps answers from ending until the result is disposed of. */
@@ -68,6 +90,18 @@ export class ChatApp implements AsyncDisposable {
     await this.crash()
     this.#folder[Symbol.dispose]()
   }
+}
+
+/** Bundles the page of the manual. It renders in React's strict mode, as under `next dev`. */
+export async function manualPageScript(): Promise<string> {
+  const input = join(EXAMPLE, 'src/app/page.tsx')
+  const render = `
+    import { StrictMode } from 'react'
+    import { createRoot } from 'react-dom/client'
+    createRoot(document.querySelector('main')).render(<StrictMode><Page /></StrictMode>)`
+  const plugins = [{ name: 'render', transform: (code: string, id: string) => (id === input ? code + render : null) }]
+  const checks = { moduleLevelDirective: false }
+  return (await build({ input, plugins, checks, platform: 'browser', write: false })).output[0].code
 }
 
 export class ChatTab {

@@ -2,8 +2,7 @@
 import { hash } from 'node:crypto'
 import { convertToModelMessages, type ModelMessage, type UIMessage } from 'ai'
 import { json, MillraceError, type Stream } from 'millrace'
-import { answerOf, chunksOf, writeAnswer } from './answer.ts'
-import { client, TOPIC } from './cluster.ts'
+import { answerOf, chunksOf, client, writeAnswer } from './answer.ts'
 
 export interface Question {
   readonly id: string
@@ -22,7 +21,7 @@ export type Chat = Stream<Turn>
 /** The model gets the question and twenty earlier turns. */
 const PROMPT_MESSAGES_MAX = 41
 
-const chats = client.topic(TOPIC, { value: json<Turn>() })
+const chats = client.topic('chats', { value: json<Turn>() })
 
 export function chatOf(user: string, id: string): Chat {
   return chats.stream(`${user}/${id}`)
@@ -40,10 +39,7 @@ export async function ask(chat: Chat, question: Question): Promise<string> {
   })
   // The request that has created the stream may have failed before it stored the turn.
   if (!(await Promise.race([stored.promise, written]))) await store(chat, { question, answerId })
-  written.catch((error: unknown) => {
-    const isStopped = error instanceof MillraceError && error.code === 'STREAM_CLOSED'
-    if (!isStopped) process.stderr.write(`The answer ${answerId} failed: ${String(error)}\n`)
-  })
+  written.catch(console.error)
   return answerId
 }
 
