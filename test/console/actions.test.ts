@@ -334,7 +334,7 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
     // The schedule must not append a record during the test, whatever the time of day.
     await mails.schedule({ id: 'report', value: {}, cron: `0 ${(new Date().getUTCHours() + 12) % 24} * * *` })
     for (const id of ['tip/1', 'tip/2']) await mails.schedule({ id, value: {}, everyMs: 3_600_000, times: 4 })
-    await page.getByRole('link', { name: /^Later/ }).click()
+    await page.getByRole('link', { name: /^Scheduled/ }).click()
     await page.getByRole('row', { name: /tip\/2.*4 of 4 times left/ }).waitFor()
     await button('Cancel many…').click()
     await page.getByLabel('Ids that begin with').fill('tip/')
@@ -345,7 +345,7 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
       .getByRole('button', { name: 'Cancel…' })
       .click()
     await inDialog('Remove it').click()
-    await page.getByText('Nothing waits.').waitFor()
+    await page.getByText('Nothing is scheduled.').waitFor()
 
     await page.getByRole('link', { name: 'Partitions' }).click()
     await button('Trim partition 0').click()
