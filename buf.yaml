@@ -7,6 +7,9 @@ lint:
 breaking:
   use:
     - FILE
+  except:
+    # The first release named no Go package. The options with which its users chose one still override ours.
+    - FILE_SAME_GO_PACKAGE
   ignore_only:
     # create_time_deltas: what fitted into sint32 has the same bytes as sint64.
     FIELD_SAME_TYPE:

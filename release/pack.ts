@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process'
-import { cpSync } from 'node:fs'
+import { cpSync, globSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import manifest from '../package.json' with { type: 'json' }
 import { ROOT } from './bundle.mjs'
 
 /**
@@ -11,8 +12,9 @@ import { ROOT } from './bundle.mjs'
  * @returns the path of the tarball
  */
 export async function packMillrace(folder: string): Promise<string> {
-  for (const file of ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md'])
-    cpSync(join(ROOT, file), join(folder, file))
+  const unbuilt = manifest.files.filter(pattern => pattern !== 'dist' && pattern !== 'program')
+  for (const file of globSync(['package.json', 'README.md', 'LICENSE', ...unbuilt], { cwd: ROOT }))
+    cpSync(join(ROOT, file), join(folder, file), { recursive: true })
   await promisify(execFile)(process.execPath, [join(ROOT, 'release/build.mjs'), folder])
   const args = ['pack', folder, '--ignore-scripts', '--silent', '--pack-destination', folder]
   const { stdout } = await promisify(execFile)('npm', args)

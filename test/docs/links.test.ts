@@ -1,37 +1,14 @@
 /** Relative links of the documentation point to files that exist, and their anchors to headings of those pages. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, globSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { type Link, linksOf, proseOf } from './links.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const PAGES = ['*.md', 'docs/**/*.md', 'packages/*/README.md', 'examples/*/README.md']
 
-interface Link {
-  /** Path from the root of the repository. */
-  readonly file: string
-  readonly anchor: string | undefined
-}
-
 const pages = PAGES.flatMap(pattern => globSync(pattern, { cwd: ROOT })).toSorted()
-
-/** The text without blocks of code, in which brackets mean something else. */
-function proseOf(page: string): string {
-  return readFileSync(join(ROOT, page), 'utf8')
-    .replace(/^```.*?^```$/gms, '')
-    .replace(/^ {4}.*$/gm, '')
-}
-
-function linksOf(page: string): readonly Link[] {
-  const prose = proseOf(page).replace(/`[^`\n]*`/g, '')
-  return [...prose.matchAll(/\[[^\]]*\]\(([^()\s]+)\)/g)]
-    .map(([, target]) => target!)
-    .filter(target => !/^[a-z]+:/.test(target))
-    .map(target => {
-      const [path = '', anchor] = target.split('#')
-      return { file: path === '' ? page : join(dirname(page), path), anchor }
-    })
-}
 
 /** Anchors of a page's headings: lower case, spaces as hyphens, without punctuation. */
 function anchorsOf(page: string): readonly string[] {

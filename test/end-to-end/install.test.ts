@@ -125,7 +125,8 @@ async function addByPnpm(project: string): Promise<void> {
   const commit = (await run(CHECKOUT, 'git', 'rev-parse', 'HEAD')).trim()
   const page = readFileSync(join(CHECKOUT, 'docs/install.md'), 'utf8')
   const [, permissions = ''] = /^```yaml\n(.*?)^```$/ms.exec(page) ?? []
-  const lines = permissions.replace('git+URL', `git+file://${CHECKOUT}`).replace('COMMIT', commit)
+  const [, forGit] = /`('millrace@git.*: true)`/.exec(page) ?? []
+  const lines = `${permissions}  ${forGit}\n`.replace('git+URL', `git+file://${CHECKOUT}`).replace('COMMIT', commit)
   writeFileSync(join(project, 'pnpm-workspace.yaml'), lines)
   await run(project, 'npx', '-y', 'pnpm@12', 'add', `git+file://${CHECKOUT}#${commit}`)
 }

@@ -2,18 +2,14 @@ module clients
 
 go 1.26.0
 
-tool (
-	connectrpc.com/connect/cmd/protoc-gen-connect-go
-	google.golang.org/grpc/cmd/protoc-gen-go-grpc
-	google.golang.org/protobuf/cmd/protoc-gen-go
-)
+replace millrace => ./proto/go
 
 require (
 	connectrpc.com/connect v1.21.1
 	github.com/segmentio/kafka-go v0.4.51
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459
 	google.golang.org/grpc v1.86.0
-	google.golang.org/protobuf v1.36.12
+	millrace v0.0.0-00010101000000-000000000000
 )
 
 require (
@@ -22,5 +18,5 @@ require (
 	golang.org/x/net v0.60.0 // indirect
 	golang.org/x/sys v0.48.0 // indirect
 	golang.org/x/text v0.42.0 // indirect
-	google.golang.org/grpc/cmd/protoc-gen-go-grpc v1.6.2 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	pb "clients/gen/millrace/v1alpha1"
-	"clients/gen/millrace/v1alpha1/millracev1alpha1connect"
+	pb "millrace/v1alpha1"
+	"millrace/v1alpha1/millracev1alpha1connect"
 )
 
 func appendRequest(topic string, values []string) *pb.AppendRequest {

@@ -4,8 +4,8 @@ import grpc
 from connectrpc.errors import ConnectError
 from protobuf import Oneof
 
-from gen.millrace.v1alpha1 import log_pb as pb
-from gen.millrace.v1alpha1.log_connect import LogServiceClientSync
+from proto.python.gen.millrace.v1alpha1 import log_pb as pb
+from proto.python.gen.millrace.v1alpha1.log_connect import LogServiceClientSync
 
 
 def append_request(topic: str, values: list[bytes]) -> pb.AppendRequest:

@@ -9,5 +9,5 @@ import { fileDesc } from "@bufbuild/protobuf/codegenv2";
  * Describes the file millrace/v1alpha1/levels.proto.
  */
 export const file_millrace_v1alpha1_levels: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9sZXZlbHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExYgZwcm90bzM");
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9sZXZlbHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw");
 

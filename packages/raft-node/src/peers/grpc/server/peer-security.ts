@@ -11,7 +11,7 @@ import type { PeerHello } from '../../wire/handshake.ts'
 export type PeerTlsMode = 'accept' | 'dial' | 'require'
 
 /**
- * TLS settings for peer connections. Instances from `@millrace/credentials` are typed as `object`, because the
+ * TLS settings for peer connections. Instances of the credentials package are typed as `object`, because the
  * published types must not depend on Node's.
  */
 export interface PeerSecurity {
