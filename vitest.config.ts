@@ -92,6 +92,7 @@ const LONG = [
   'docs/installed',
   'docs/commands',
   'console/scale',
+  'end-to-end/example-chat',
   'end-to-end/growing-cluster',
   'end-to-end/jobs',
   'end-to-end/memory-limit',

@@ -216,7 +216,7 @@ describe('eraseAll', () => {
     await topic.appendMany(Array.from({ length: 200 }, (_, i) => ({ key: `c-${i}`, value: 'address' })))
     const { list } = ErasureHost.prototype
     const failing = vi.spyOn(ErasureHost.prototype, 'list').mockImplementation(function (this: ErasureHost, ...args) {
-      return this.state.size === 0
+      return this.state.find(Buffer.from('c-0')) === undefined
         ? list.apply(this, args)
         : Promise.reject(new MillraceError('PERMISSION_DENIED', 'revoked'))
     })

@@ -11,6 +11,8 @@ import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { sampleVariants } from '../../packages/log-store/src/testing/sample.ts'
 import { packMillrace } from '../../release/pack.ts'
+import { runTwice } from '../docs/page-programs.ts'
+import { hasRegistry, NEW_NODE, nodeOfVersion, OLD_NODE, run } from './registry.ts'
 import { temporaryFolder } from './testkit.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')
@@ -53,10 +55,6 @@ await worker.stop()
 await client.close()
 `
 
-/** The oldest major version that the SDK supports, and the newest one. */
-const OLD_NODE = '22.24.0'
-const NEW_NODE = '26.15.1'
-
 const VITEST = `
 import { connect, json } from 'millrace'
 import { startBroker } from 'millrace/broker'
@@ -87,18 +85,6 @@ export async function use(): Promise<number> {
 }
 export const all = [connectWeb, createRaft, MillraceError, startForTests]
 `
-
-/** Runs a command in a folder, as in a terminal of its own. */
-async function run(cwd: string, file: string, ...args: readonly string[]): Promise<string> {
-  // What the test runner was started with is not the user's.
-  const { NODE_OPTIONS, npm_config_user_agent, npm_command, ...env } = process.env
-  const ended = promisify(execFile)(file, args, { cwd, env, maxBuffer: 64 << 20 })
-  const { stdout } = await ended.catch((error: { message: string; stdout: string }) => {
-    // Compilers print errors there.
-    throw new Error(`${error.message}\n${error.stdout}`)
-  })
-  return stdout
-}
 
 function emptyProject(folder: string): string {
   mkdirSync(folder)
@@ -147,14 +133,10 @@ describe('the package millrace', () => {
     7: join(CHECKOUT, 'test/node_modules/typescript/bin/tsc'),
   }
 
-  let hasRegistry = false
+  let isOnline = false
   beforeAll(async () => {
-    const question = run(folder.path, 'npm', 'view', 'rxjs', 'version', '--fetch-retries=0', '--prefer-online')
-    hasRegistry = await question.then(
-      () => true,
-      () => false,
-    )
-    if (!hasRegistry) return
+    isOnline = await hasRegistry()
+    if (!isOnline) return
     const packed = join(folder.path, 'packed')
     mkdirSync(packed)
     tarball = await packMillrace(packed)
@@ -162,7 +144,7 @@ describe('the package millrace', () => {
   }, 300_000)
   afterAll(() => folder[Symbol.dispose]())
   beforeEach(({ skip }) => {
-    if (!hasRegistry) skip('no package registry can be reached')
+    if (!isOnline) skip('no package registry can be reached')
   })
 
   it('works from its tarball, with import and require', async () => {
@@ -175,9 +157,7 @@ describe('the package millrace', () => {
 
   it('runs its SDK on Node 22 against a broker on Node 26', async () => {
     await install()
-    const pathOf = async (version: string): Promise<string> =>
-      (await run(project, 'npx', '-y', `node@${version}`, '-p', 'process.execPath')).trim()
-    const [oldNode, newNode] = [await pathOf(OLD_NODE), await pathOf(NEW_NODE)]
+    const [oldNode, newNode] = [await nodeOfVersion(OLD_NODE), await nodeOfVersion(NEW_NODE)]
     writeFileSync(join(project, 'broker.js'), BROKER)
     writeFileSync(join(project, 'sdk.js'), SDK)
     expect(await run(project, newNode, 'broker.js', oldNode)).toBe(`hello on ${OLD_NODE}\nbroker on ${NEW_NODE}\n`)
@@ -285,6 +265,7 @@ describe('the package millrace', () => {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
       const other = projectOfTest()
       await install(other)
+      await runTwice('README.md', { project: other, node: process.execPath })
       expect(await run(other, 'npx', 'millrace', '--version')).toBe(`${BUILD_NAME}\n`)
       expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
     })
