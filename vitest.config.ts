@@ -16,6 +16,7 @@ const END_TO_END_TESTS = [
   'test/meetings/table.test.ts',
   'test/docs/commands.test.ts',
   'test/docs/installed.test.ts',
+  'test/docs/install-page.test.ts',
   'test/deploy/live/*.test.ts',
 ]
 const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']

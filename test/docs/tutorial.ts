@@ -2,12 +2,10 @@
  * Follows docs/tutorial.md as its reader does. The title of each block says what it is: a file to save, commands for a
  * terminal, or lines that this terminal prints, in any order.
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished } from 'vitest'
-import { isAlive } from '../end-to-end/testkit.ts'
+import { onTestFinished } from 'vitest'
+import { Shell } from './shell.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/tutorial.md'), 'utf8')
 const [SETUP, ...STEPS] = Array.from(
@@ -16,41 +14,6 @@ const [SETUP, ...STEPS] = Array.from(
 )
 /** The commands of the other terminals run until Ctrl-C. */
 const ENDING_TERMINAL = 'terminal 2'
-
-class Shell {
-  output = ''
-  readonly #pid: number
-  readonly #closed: Promise<unknown[]>
-
-  constructor(cwd: string, commands: string) {
-    // The settings of the test runner are not the reader's.
-    const { NODE_OPTIONS, npm_config_user_agent, npm_command, FORCE_COLOR, ...inherited } = process.env
-    const env = { ...inherited, NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
-    const shell = spawn('bash', ['--norc', '-ec', `exec 2>&1\n${commands}`], { cwd, env, detached: true })
-    shell.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.output += text
-    })
-    this.#pid = shell.pid!
-    this.#closed = once(shell, 'close')
-  }
-
-  async succeeded(): Promise<void> {
-    expect((await this.#closed)[0], this.output).toBe(0)
-  }
-
-  /** Signals the whole process group, as a terminal does, and waits for its end. */
-  async signal(name: NodeJS.Signals): Promise<void> {
-    if (isAlive(this.#pid)) process.kill(-this.#pid, name)
-    await this.#closed
-  }
-
-  async printed(lines: string): Promise<void> {
-    for (const line of lines.trim().split('\n')) {
-      const literal = line.trim().replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')
-      await expect.poll(() => this.output).toMatch(new RegExp(`^ *${literal.replaceAll('…', '.*')}$`, 'm'))
-    }
-  }
-}
 
 /**
  * @param folder has the packed package in `millrace`

@@ -7,7 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
+import { startBroker } from '@millrace/broker'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { Shell } from '../docs/shell.ts'
 import { hasProgram, readAll, startCluster, type TestCluster } from './testkit.ts'
 
 interface Payment {
@@ -16,7 +18,7 @@ interface Payment {
 }
 
 const ROOT = join(import.meta.dirname, '../..')
-const FIRST: Payment = JSON.parse(/echo '(.*)'/.exec(readFileSync(join(ROOT, 'docs/python.md'), 'utf8'))![1]!)
+const FIRST: Payment = { account: 'ada', amount: 7 }
 const FAILING_WORKER = `
 from worker import book, work
 def handle(job):
@@ -45,6 +47,15 @@ describe.runIf(hasProgram('python3'))('the Python programs (need python3)', () =
     const ended = Promise.all([once(child, 'close'), buffer(child.stderr)])
     return { child, printed, ended: ended.then(([[code], stderr]) => ({ code, stderr: String(stderr) })) }
   }
+
+  it("print the payment twice with the page's commands", async () => {
+    await using broker = await startBroker()
+    const [, shown] = /^```sh\n(.*?)^```$/ms.exec(readFileSync(join(ROOT, 'docs/python.md'), 'utf8'))!
+    const commands = shown!.replaceAll(/http:[/\d.:]+/g, broker.url)
+    const shell = new Shell(join(ROOT, 'examples/python'), `export PYTHONDONTWRITEBYTECODE=1\n${commands}`)
+    onTestFinished(() => shell.signal('SIGKILL'))
+    await expect.poll(() => shell.output.match(/"amount": 7/g)).toHaveLength(2)
+  })
 
   it('keep the order of each key, without loss or duplicates, while jobs fail and their node is killed', async () => {
     const others = Array.from({ length: 120 }, (_, amount) => ({ account: `a\u2028 &${amount % 7}`, amount }))
