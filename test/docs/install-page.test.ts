@@ -36,7 +36,7 @@ describe.runIf(isExhaustive())('the commands of the section', () => {
   afterAll(() => folder[Symbol.dispose]())
 
   test.for(Object.entries(AROUND))('%s', { timeout: 600_000 }, async ([heading, [before, after]], { skip }) => {
-    if (heading === 'Go and Python' && !['go', 'python3'].every(hasProgram)) skip('needs Go and Python')
+    if (heading === 'Go and Python' && !(hasProgram('go') && hasProgram('python3'))) skip('needs Go and Python')
     const project = mkdtempSync(join(folder.path, 'project-'))
     writeFileSync(join(project, 'package.json'), '{}')
     writeFileSync(join(project, 'pnpm-workspace.yaml'), /^```yaml\n(.*?)^```$/ms.exec(PAGE)![1]!)
