@@ -19,5 +19,11 @@ export async function look(page: Page, name: string): Promise<void> {
   const isWide = await page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth')
   expect(isWide, `${name} scrolls sideways`).toBe(false)
   const { SHOTS } = process.env
-  if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, `${name}.png`) })
+  if (SHOTS === undefined) return
+  await page.screenshot({ path: join(SHOTS, `${name}.png`) })
+  if (name.endsWith('-light')) {
+    await page.emulateMedia({ colorScheme: 'dark' })
+    await page.screenshot({ path: join(SHOTS, name.replace(/light$/, 'dark.png')) })
+    await page.emulateMedia({ colorScheme: 'light' })
+  }
 }

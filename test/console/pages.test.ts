@@ -35,7 +35,7 @@ const PAGES: Readonly<Record<string, { address: string; shows: string; open?: st
 }
 
 /** Each view takes half a minute. */
-const CHECKED_VIEWS = process.env.SHOTS !== undefined ? Object.entries(VIEWS) : sampleVariants(Object.entries(VIEWS))
+const CHECKED_VIEWS = sampleVariants(Object.entries(VIEWS))
 
 describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
   let browser: Browser
@@ -55,7 +55,7 @@ describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
     ]) {
       await empty.open(`#/${name}`)
       await empty.page.getByText(shows!).first().waitFor()
-      await look(empty.page, `empty-${name || 'overview'}`)
+      await look(empty.page, `empty-${name || 'overview'}-light`)
     }
     await client.topics.create('orders', { partitions: 3 })
     await client.topics.create('mails', { partitions: 1 })

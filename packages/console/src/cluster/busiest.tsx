@@ -3,20 +3,20 @@ import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import { about, count, rate, size } from '../base/quantities.ts'
-import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import { numbersOfRow, stateOf } from '../groups/group-state.ts'
+import { numbersOfRow } from '../groups/group-state.ts'
 import { Heads } from '../parts/heads.tsx'
 import { unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
+import type { OverviewGroups } from './overview-groups.ts'
 
 const SHOWN = 8
 /**
  * Number of busiest topics or consumer groups to fetch. Nodes rank by the last minute's rate, and the console reranks
  * by fresher rates.
  */
-const ASKED = 30
+export const ASKED = 30
 const POLL_MS = 5_000
 
 const TOPIC_COLUMNS = [
@@ -32,11 +32,17 @@ const GROUP_COLUMNS = [
   { title: 'Open', isNumber: true },
 ]
 
-export function Busiest(): VNode {
+interface BusiestProps {
+  readonly groups: OverviewGroups['busiest']
+  /** When the groups were polled. */
+  readonly atMs: number
+}
+
+export function Busiest(props: BusiestProps): VNode {
   return (
     <div class="two even">
       <BusiestTopics />
-      <BusiestGroups />
+      <BusiestGroups {...props} />
     </div>
   )
 }
@@ -72,16 +78,12 @@ function BusiestTopics(): VNode {
   )
 }
 
-function BusiestGroups(): VNode {
-  const page = { order: '-rate,-open', size: ASKED }
-  // Poll as often as the list of problems above, which shows the same groups.
-  const polled = usePoll(signal => call('ConsoleService', 'listGroupRows', { page }, signal), 'groups')
-  const rows = useBusiest(polled.data?.groups, polled.atMs, ({ group, done }) => [group!.id, done])
-  const all = <a href={link(['groups'], { order: '-rate' })}>All {count(polled.data?.total ?? 0)}</a>
+function BusiestGroups({ groups: { groups, total }, atMs }: BusiestProps): VNode {
+  const rows = useBusiest(groups, atMs, ({ group, done }) => [group!.id, done])
+  const all = <a href={link(['groups'], { order: '-rate' })}>All {count(total)}</a>
   return (
     <Sheet title="Busiest groups" note={rows.length > 0 && all}>
-      <Freshness {...polled} />
-      {polled.data?.total === 0 && <p class="empty">No consumer groups yet.</p>}
+      {total === 0 && <p class="empty">No consumer groups yet.</p>}
       {rows.length > 0 && (
         <table>
           <Heads columns={GROUP_COLUMNS} />
@@ -89,7 +91,7 @@ function BusiestGroups(): VNode {
             {rows.map(({ row, perSecond }) => {
               const { id, topic, group } = row.group!
               const numbers = numbersOfRow(row)
-              const { tone, title } = stateOf(numbers, {}, nowMs())
+              const { tone, title } = row.state
               return (
                 <tr key={id}>
                   <td class="text">

@@ -6,7 +6,6 @@ import { count, counted, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import { type GroupRow, numbersOfRow, stateOf } from '../groups/group-state.ts'
 import { CopyButton } from '../parts/button.tsx'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
@@ -14,7 +13,8 @@ import { fittingSpan } from '../parts/scale.ts'
 import { missingIn, useCaller, useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Sheet, Title } from '../parts/sheet.tsx'
 import type { TopicRow } from '../topics/topics-page.tsx'
-import { Busiest } from './busiest.tsx'
+import { ASKED, Busiest } from './busiest.tsx'
+import { type JudgedGroup, judgeGroups } from './overview-groups.ts'
 import { ProblemText } from './problem-text.tsx'
 import { errorsFirst, lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
 
@@ -31,20 +31,19 @@ export function OverviewPage(): VNode {
   )
   const ofLists = usePoll(async signal => {
     const page = (order: string) => ({ order, size: PROBLEMS_MAX })
-    const groups = await call(
-      'ConsoleService',
-      'listGroupRows',
-      { page: page('-parked'), needsAttention: true },
-      signal,
-    )
-    return { groups, topics: await call('ConsoleService', 'listTopicRows', { page: page('-missing') }, signal) }
+    const [troubled, busiest] = await Promise.all([
+      call('ConsoleService', 'listGroupRows', { page: page('-parked'), needsAttention: true }, signal),
+      call('ConsoleService', 'listGroupRows', { page: { order: '-rate,-open', size: ASKED } }, signal),
+    ])
+    const groups = judgeGroups({ troubled, busiest }, nowMs())
+    return { ...groups, topics: await call('ConsoleService', 'listTopicRows', { page: page('-missing') }, signal) }
   }, 'lists')
   const nodes = ofNodes.data ?? undefined
-  const { groups, topics } = ofLists.data ?? {}
-  const shown = groups?.groups ?? []
+  const { troubled, busiest, topics } = ofLists.data ?? {}
+  const shown = troubled?.groups ?? []
   const ofCluster = mayMonitor ? nodes && problemsOf(nodes) : topics?.topics.flatMap(problemsOfTopic)
   const problems = errorsFirst([...(ofCluster ?? []), ...shown.map(problemOfGroup)])
-  const moreGroups = (groups?.total ?? 0) - shown.length
+  const moreGroups = (troubled?.total ?? 0) - shown.length
   const isKnown = [ofNodes, ofLists].every(({ data, error }) => data !== undefined && error === undefined)
   const state =
     problems.length > 0 ? (
@@ -57,12 +56,12 @@ export function OverviewPage(): VNode {
       <Title state={state}>Overview</Title>
       <Freshness {...(ofNodes.error === undefined ? ofLists : ofNodes)} />
       {problems.length > 0 && (
-        <ProblemList problems={problems} allGroups={moreGroups > 0 ? groups?.total : undefined} />
+        <ProblemList problems={problems} allGroups={moreGroups > 0 ? troubled?.total : undefined} />
       )}
       {topics?.total === 0 &&
         (seesAll ? <FirstSteps /> : <p class="soft">You may see no topics, so troubles of groups are not shown.</p>)}
       {nodes !== undefined && <NodeSheet nodes={nodes} atMs={ofNodes.atMs} />}
-      {topics !== undefined && topics.total > 0 && <Busiest />}
+      {busiest !== undefined && topics?.total !== 0 && <Busiest groups={busiest} atMs={ofLists.atMs} />}
     </>
   )
 }
@@ -72,10 +71,10 @@ function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
   return partitionsMissing === 0 ? [] : [lostIn(name, counted(partitionsMissing, 'partition'))]
 }
 
-function problemOfGroup(row: GroupRow): Problem {
+function problemOfGroup(row: JudgedGroup): Problem {
   const { topic, group } = row.group!
   const subject = { name: `${topic} → ${group}`, href: link(['groups', topic, group]) }
-  const { tone, title, text } = stateOf(numbersOfRow(row), {}, nowMs())
+  const { tone, title, text } = row.state
   return { subject, text: `${title} ${text}`, isWarning: tone !== 'bad' }
 }
 

@@ -83,7 +83,8 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
       </ActionButton>
     </>
   )
-  const note = parked === 0 ? undefined : `${count(parked)}, for ${counted(known.length, 'reason')}`
+  const causes = known.length === 0 ? '' : `, for ${counted(known.length, 'reason')}`
+  const note = parked === 0 ? undefined : count(parked) + causes
   return (
     <Sheet title="Parked records" note={note} actions={actions || undefined}>
       {parked === 0 ? (

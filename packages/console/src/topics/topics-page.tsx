@@ -148,6 +148,6 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
 }
 
 function NoTopics({ isFiltered }: { readonly isFiltered: boolean }): VNode {
-  const none = useSeesAllTopics() ? 'No topics yet. Create one, or append to one.' : 'No topics that you may see.'
+  const none = useSeesAllTopics() ? 'No topics yet. Create one to append records.' : 'No topics that you may see.'
   return <p class="empty">{isFiltered ? 'No topic matches.' : none}</p>
 }
