@@ -14,7 +14,7 @@ vi.doMock('../../examples/chat/src/model.ts', () => ({ model: new MockLanguageMo
 vi.doMock('next/server', () => ({ after }))
 const broker = await startBroker({ topics: { chats: { keys: true, partitions: 1 } } })
 vi.stubEnv('MILLRACE_URL', broker.url)
-const { answerOf, chunksOf, client, writeAnswer } = await import('../../examples/chat/src/answer.ts')
+const { answerOf, chunksOf, client, promptOf, writeAnswer } = await import('../../examples/chat/src/answer.ts')
 
 afterEach(() => {
   vi.useRealTimers()
@@ -103,6 +103,18 @@ it("encodes a tool's result as the AI SDK does", async () => {
   await answerOf('ann', 'tool').close({ type: 'tool-output-available', toolCallId: 'c', output })
   const { value: item } = await answerOf('ann', 'tool').read().next()
   expect(item?.value).toMatchObject({ output: [null, { type: 'Buffer', data: [97] }, {}] })
+})
+
+it('replays why the model has finished', async () => {
+  await answerOf('ann', 'cut').close({ type: 'finish', finishReason: 'length' })
+  const chunks: UIMessageChunk[] = []
+  for await (const chunk of chunksOf('ann', 'cut', {})) chunks.push(chunk)
+  expect(chunks.at(-1)).toMatchObject({ finishReason: 'length' })
+})
+
+it('leaves an empty answer out of the prompt', async () => {
+  const parts = [{ type: 'step-start' as const }, { type: 'text' as const, text: '' }]
+  expect(await promptOf([{ id: 'a', role: 'assistant', parts }])).toEqual([])
 })
 
 it.for(['', 'abc'])('gives up on a model that hangs after "%s", but not on a slow one', async text => {

@@ -1,5 +1,6 @@
 /** The chat in examples/chat, in a real browser. Most tests run at the same time, since they mostly wait. */
 import { readFileSync } from 'node:fs'
+import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startBroker } from '@millrace/broker'
@@ -56,6 +57,8 @@ it.for([
   await using broker = await startChatBroker()
   await using app = await ChatApp.start({ MILLRACE_URL: broker.url }, file)
   const held = app.holdAnswers()
+  // A connection that stays open, as that of a proxy does, must not keep the server from ending.
+  createConnection(Number(new URL(app.url).port), '127.0.0.1').resume()
   await (await ask(app)).body!.cancel()
   const stopped = app.stop()
   await expect.poll(() => app.isListening()).toBe(false)

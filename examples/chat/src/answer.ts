@@ -59,9 +59,10 @@ async function write(handle: Stream<Chunk>, prepare: Prepare): Promise<void> {
 export async function* chunksOf(owner: string, id: string, options: StreamReadOptions): AsyncGenerator<Chunk> {
   yield { type: 'start', messageId: id }
   let note: string | undefined
+  let finish: Extract<Chunk, { type: 'finish' }> | undefined
   try {
     for await (const { value } of answerOf(owner, id).read({ ...options, waitMs: 0 })) {
-      if (value.type === 'finish') note ??= ''
+      if (value.type === 'finish') [finish, note] = [value, note ?? '']
       else if (value.type === 'error') note = value.errorText
       else yield value
     }
@@ -71,7 +72,7 @@ export async function* chunksOf(owner: string, id: string, options: StreamReadOp
     else if (code === 'UNKNOWN_STREAM' || code === 'STREAM_GONE') note = 'This answer is not stored.'
     else throw error
   }
-  yield { type: 'finish', messageMetadata: { note: note ?? 'Stopped.' } }
+  yield { ...finish, type: 'finish', messageMetadata: { note: note ?? 'Stopped.' } }
 }
 
 /** POST starts the answer `?id=`, GET resumes it, and DELETE stops it. */
@@ -85,7 +86,9 @@ export async function serveAnswer(
   if (!/^[\w-]{1,64}$/.test(id)) return new Response('Invalid id.', { status: 400 })
   if (method === 'DELETE') return Response.json(await answerOf(user, id).close())
   if (method === 'POST') {
-    const prompt = await promptOf(request).catch(() => undefined)
+    const prompt = await messagesOf(request)
+      .then(promptOf)
+      .catch(() => undefined)
     if (prompt === undefined) return new Response('Invalid messages.', { status: 400 })
     const created = Promise.withResolvers<void>()
     const written = writeAnswer(answerOf(user, id), async () => {
@@ -108,10 +111,17 @@ export async function serveAnswer(
   return ai.createUIMessageStreamResponse({ stream, keepAliveMs: 15_000 })
 }
 
-async function promptOf(request: Request): Promise<ai.ModelMessage[]> {
+async function messagesOf(request: Request): Promise<ai.UIMessage[]> {
   const body = (await request.json()) as { messages: unknown }
-  const messages = await ai.validateUIMessages({ messages: body.messages })
-  return ai.convertToModelMessages(messages, { ignoreIncompleteToolCalls: true })
+  return ai.validateUIMessages({ messages: body.messages })
+}
+
+/** Leaves out answers that were stopped before their first word, since providers refuse empty messages. */
+export function promptOf(messages: readonly ai.UIMessage[]): Promise<ai.ModelMessage[]> {
+  const said = messages.filter(({ parts }) =>
+    parts.some(part => (part.type === 'text' ? part.text !== '' : part.type !== 'step-start')),
+  )
+  return ai.convertToModelMessages(said, { ignoreIncompleteToolCalls: true })
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -1,8 +1,8 @@
 /** A chat is a stream of questions, each with the id of its answer. The server keeps nothing of it in memory. */
 import { hash } from 'node:crypto'
-import { convertToModelMessages, type ModelMessage, type UIMessage } from 'ai'
+import type { UIMessage } from 'ai'
 import { json, MillraceError, type Stream } from 'millrace'
-import { answerOf, chunksOf, client, writeAnswer } from './answer.ts'
+import { answerOf, chunksOf, client, promptOf, writeAnswer } from './answer.ts'
 
 export interface Question {
   readonly id: string
@@ -35,7 +35,7 @@ export async function ask(chat: Chat, question: Question): Promise<string> {
   const written = writeAnswer(answerOf(chat.name, answerId), async () => {
     const turns = await store(chat, { question, answerId })
     stored.resolve(true)
-    return promptOf(await messagesOf(chat, turns))
+    return promptOf((await messagesOf(chat, turns)).slice(-PROMPT_MESSAGES_MAX))
   })
   // The request that has created the stream may have failed before it stored the turn.
   if (!(await Promise.race([stored.promise, written]))) await store(chat, { question, answerId })
@@ -100,9 +100,4 @@ async function messageOf(chat: Chat, id: string): Promise<UIMessage> {
     if (chunk.type === 'finish') metadata = chunk.messageMetadata
   }
   return { id, role: 'assistant', metadata, parts: text === '' ? [] : [{ type: 'text', text }] }
-}
-
-function promptOf(messages: readonly UIMessage[]): Promise<ModelMessage[]> {
-  // An answer that was stopped at once is empty, and providers refuse empty messages.
-  return convertToModelMessages(messages.slice(-PROMPT_MESSAGES_MAX).filter(({ parts }) => parts.length > 0))
 }

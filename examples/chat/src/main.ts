@@ -28,7 +28,8 @@ await once(server.listen(port, '127.0.0.1'), 'listening')
 process.stdout.write(`The chat is at http://127.0.0.1:${port}\n`)
 
 await once(process, 'SIGTERM')
-server.close()
+// A proxy's open connection must not keep bringing new questions.
+server.close().prependListener('request', (_, response) => response.setHeader('connection', 'close'))
 await finishAnswers()
 // Pages follow their history indefinitely. They reconnect to another server.
 server.closeAllConnections()
