@@ -70,7 +70,8 @@ function progressOf(counts: GroupCounts, nowMs: number): GroupHealth['condition'
   if (counts.stopped > 0) return 'stopped'
   if (counts.isPaused) return 'paused'
   if (open + handedOut + waiting === 0) return 'upToDate'
-  if (counts.members === 0 && ready > 0) return 'noWorkers'
+  // A caller of `take` is no member while it works on its records.
+  if (counts.members + handedOut === 0 && ready > 0) return 'noWorkers'
   if (counts.heldBack > 0) return 'heldBack'
   if (nowMs - heldSince > LONG_MS) return 'stuck'
   // The oldest record's age does not show that a consumer group lags if records are delayed on purpose. In that case,

@@ -38,6 +38,7 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
   ['ok: Keeps up. 1 record waits for another attempt.', { ...WAITING, open: 5, waiting: 1, delayed: 1, rate: 20 }, {}],
   ['warn: Behind: 1,200 records wait for a worker.', { ...WAITING, waiting: 1, delayed: 1, rate: 20 }, {}],
   ['warn: A worker may be stuck: it has had a record for 50 s.', { handedOut: 5, heldSince: NOW - 50_000 }, {}],
+  ['ok: Keeps up.', { open: 5, handedOut: 5, members: 0 }, {}],
   ['bad: No workers: 1,200 records wait, and nobody handles them.', { ...WAITING, members: 0 }, {}],
   ['warn: Paused: 1,200 records wait until you resume it.', { ...WAITING, members: 0, isPaused: true }, {}],
   ['warn: Behind: 1,200 records wait for a worker.', WAITING, {}],
