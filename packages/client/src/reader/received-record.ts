@@ -136,8 +136,9 @@ export class ReceivedRecord<T, K = string> {
   }
 
   /**
-   * The deduplication id with which the record was appended. Undefined if it had none, if it was scheduled, or once
-   * compaction has rewritten it. Appending this record again does not pass its id on.
+   * The deduplication id with which the record was appended. Undefined if it had none, for a scheduled record or a flow's
+   * last record, and once compaction has rewritten it. Nodes before 0.6.0 may omit it. Appending this record again does
+   * not pass its id on.
    */
   get id(): string | undefined {
     return this.#stored('id', () => this.#columns.id(this.#index))
@@ -150,7 +151,7 @@ export class ReceivedRecord<T, K = string> {
 
   /**
    * The flow that the record belongs to as a job, or undefined. Appending this record again does not add a job to that
-   * flow.
+   * flow. Nodes before 0.6.0 may omit it.
    */
   get partOf(): FlowName | undefined {
     const flow = this.#stored('partOf', () => this.#columns.partOf(this.#index))

@@ -97,10 +97,17 @@ export class RecordSetReader implements Iterable<RecordData> {
    * @throws RangeError if the record set has no record `i`; CORRUPT_BATCH if the value block is not valid
    */
   record(i: number): RecordData {
-    if (!(i >= 0 && i < this.count)) throw new RangeError(`record ${i} of a set of ${this.count}`)
-    const scheduledFor = this.scheduledFor(i)
+    const content = this.content(i)
     const id = this.id(i)
     const partOf = this.partOf(i)
+    if (id === undefined && partOf === undefined) return content
+    return { ...content, ...(id !== undefined && { id }), ...(partOf !== undefined && { partOf }) }
+  }
+
+  /** Like {@link record}, but decodes neither `id` nor `partOf`. */
+  content(i: number): RecordData {
+    if (!(i >= 0 && i < this.count)) throw new RangeError(`record ${i} of a set of ${this.count}`)
+    const scheduledFor = this.scheduledFor(i)
     return {
       key: this.key(i),
       value: this.value(i),
@@ -108,8 +115,6 @@ export class RecordSetReader implements Iterable<RecordData> {
       contentType: this.contentType(i),
       createTime: this.createTime(i),
       ...(scheduledFor !== undefined && { scheduledFor }),
-      ...(id !== undefined && { id }),
-      ...(partOf !== undefined && { partOf }),
       ...(this.index.isControl(i) && { isControl: true }),
     }
   }

@@ -375,3 +375,11 @@ test('a reader gets the ids of producers, but not the one that forwarded a sched
   const { bytes } = encodeRecordSet(inputs.map(input => ({ ...input, value: '', createTime: 1 })))
   expect(Array.from(new RecordSetReader(bytes), ({ id }) => id)).toEqual(['\uFEFFa', undefined, undefined, 'b'])
 })
+
+test('the content of a record is readable even if its id is not UTF-8', () => {
+  const bytes = Buffer.from(encodeRecordSet([{ id: 'ZZZZ', value: 'a', createTime: 1 }]).bytes)
+  bytes[bytes.indexOf('ZZZZ')] = 0xff
+  const set = new RecordSetReader(bytes)
+  expect(() => set.record(0)).toThrow('not UTF-8')
+  expect([...set.content(0).value!]).toEqual([97])
+})

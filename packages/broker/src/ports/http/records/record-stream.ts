@@ -209,7 +209,7 @@ function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
       if (!withControl && set.isControl(i)) continue
       const offset = baseOffset + i
       positions.set(partition, offset + 1)
-      text += format.record(renderRecord({ topic, partition, offset, timestamp, record: set.record(i) }), positions)
+      text += format.record(renderRecord({ topic, partition, offset, timestamp, record: set.content(i) }), positions)
       records++
       total++
       if (text.length < CHUNK_CHARS) continue
