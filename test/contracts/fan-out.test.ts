@@ -143,6 +143,25 @@ test('nothing leaves the outbox before the home of the flow has the totals, and 
   await expect.poll(() => handled).toEqual(['file', 'row', 'merge a'])
 })
 
+test.for(['rows', 'files'])(
+  'a child in transit is missing for its own group, and removed with the topic %s',
+  async lost => {
+    const { client, topics, topic, row, work } = await start()
+    vi.spyOn(topics.peers, 'transfer').mockRejectedValue(DOWN)
+    const after = [
+      { group: 'files', jobs: 1 },
+      { group: 'rows', jobs: 0 },
+    ]
+    await topic('reports').schedule({ id: OUTER.id, value: 'report', after })
+    const worker = work('files', () => [row('a', OUTER), row('b', OUTER)])
+    await topic('files').append({ value: 'file', partOf: OUTER })
+    await expect.poll(() => client.flows.get(OUTER)).toMatchObject({ after: [{ needed: 1 }, { needed: 2, ended: 0 }] })
+    await worker.stop()
+    await client.topics.delete(lost)
+    await expect.poll(async () => (await client.flows.get(OUTER))!.after[1]).toMatchObject({ needed: 2, removed: 2 })
+  },
+)
+
 test('the jobs of inner flows add to the outer flow without taking the place of a job of the caller', async () => {
   const { client, topic, last, row, schedule, work, handled } = await start()
   const deepest = { topic: 'merges', id: 'b' }

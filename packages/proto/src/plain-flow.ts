@@ -21,15 +21,17 @@ export type OnParked = 'wait' | 'count'
 
 /** A flow's job counts. Each ended job counts once, under its first outcome. */
 export interface JobCounts {
+  /** Jobs that were added to the flow so far. */
   readonly appended: number
   /** The sum of `done`, `dropped`, `cancelled`, `removed` and `failed`. */
   readonly ended: number
+  /** Jobs that a worker has completed. */
   readonly done: number
   /** Jobs that were parked and then dropped. */
   readonly dropped: number
   /** Jobs that were cancelled, or skipped by a seek. */
   readonly cancelled: number
-  /** Jobs that retention removed, or that lie before the consumer group's start. */
+  /** Jobs that retention or a topic's deletion removed, or that lie before the consumer group's start. */
   readonly removed: number
   /** Jobs that are currently parked. They have not ended, unless they count as `failed`. */
   readonly parked: number

@@ -36,6 +36,14 @@ interface Share {
   readonly counts: JobCounts
 }
 
+/** Child jobs that one partition has sent to another, which has not reported them. */
+interface Unreceived {
+  readonly topicId: number
+  readonly jobs: bigint
+  /** Whether the topic of either partition was deleted, so that the flow no longer waits for them. */
+  readonly isLost: boolean
+}
+
 const NO_JOBS = create(JobCountsSchema)
 const COUNTS = ['appended', 'done', 'dropped', 'cancelled', 'removed', 'parked'] as const
 
@@ -59,11 +67,18 @@ export class FlowTotals {
 
   /** The flow's progress per condition or, if it has none, per topic and consumer group that has reported jobs. */
   get progress(): FlowProgress[] {
+    const unreceived = this.#unreceived()
     return (this.#after.length > 0 ? this.#after : this.#seen()).map(condition => {
       const shares = this.#sharesOf(condition)
       const total = create(JobCountsSchema)
       for (const { counts } of shares) for (const name of COUNTS) total[name] += counts[name]
-      if (condition.awaitsAll) total.missing = excess(condition.done, sum(shares, callersJobs)) + this.#unreceived()
+      if (condition.awaitsAll) {
+        const own = unreceived.filter(({ topicId }) => !this.#isLeftToOthers(condition, topicId))
+        const lost = sum(own, ({ jobs, isLost }) => (isLost ? jobs : 0n))
+        total.missing = excess(condition.done, sum(shares, callersJobs)) + sum(own, ({ jobs }) => jobs) - lost
+        total.appended += lost
+        total.removed += lost
+      }
       const open = shares
         .filter(({ counts }) => endedFor(condition, counts) < counts.appended)
         .map(({ source: { topic, partition }, counts }) => ({ topic, partition, counts }))
@@ -87,7 +102,7 @@ export class FlowTotals {
     if (!condition.awaitsAll) return sum(shares, ({ counts }) => endedFor(condition, counts)) >= condition.done
     if (shares.some(({ counts }) => endedFor(condition, counts) < counts.appended)) return false
     const named = shares.filter(({ source }) => this.#names(condition, source))
-    return sum(named, callersJobs) >= condition.done && this.#unreceived() === 0n && this.#hasSenderReported
+    return sum(named, callersJobs) >= condition.done && !this.#hasJobsInTransit && this.#hasSenderReported
   }
 
   /** The sender's report precedes the last record, but a restore drops all reports. */
@@ -101,16 +116,31 @@ export class FlowTotals {
     return wasDeleted(this.#catalogue, Number.parseInt(key, 10))
   }
 
-  /** Counts the child jobs that were sent but that their target partitions have not reported yet. */
-  #unreceived(): bigint {
+  get #hasJobsInTransit(): boolean {
+    return this.#unreceived().some(({ isLost }) => !isLost)
+  }
+
+  #unreceived(): readonly Unreceived[] {
     const received = new Map<string, bigint>()
     for (const source of this.#sources)
       for (const { key, jobs } of source.report.received) received.set(`${key} ${targetKey(source)}`, jobs)
-    return sum(this.#sources, source => {
+    return this.#sources.flatMap(source => {
       const from = targetKey(source)
-      const sent = this.#isDeleted(from) ? [] : source.report.sent.filter(({ key }) => !this.#isDeleted(key))
-      return sum(sent, ({ key, jobs }) => excess(jobs, received.get(`${from} ${key}`) ?? 0n))
+      return source.report.sent.flatMap(({ key, jobs: sent }) => {
+        const jobs = excess(sent, received.get(`${from} ${key}`) ?? 0n)
+        if (jobs === 0n) return []
+        return { topicId: Number.parseInt(key, 10), jobs, isLost: this.#isDeleted(from) || this.#isDeleted(key) }
+      })
     })
+  }
+
+  /** Whether only other conditions cover a topic. None covers one that was deleted before its first report. */
+  #isLeftToOthers(condition: FlowCondition, topicId: number): boolean {
+    const source = this.#sources.find(source => Number(source.topicId) === topicId) ?? {
+      topicId: BigInt(topicId),
+      topic: this.#catalogue.topicById(topicId)?.info.name ?? '',
+    }
+    return !this.#names(condition, source) && this.#after.some(other => other.awaitsAll && this.#names(other, source))
   }
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
@@ -172,7 +202,7 @@ export class FlowTotals {
   }
 
   /** Whether a flow condition names the partition's topic or one of its consumer groups. */
-  #names({ topic, group }: FlowCondition, source: JobSource): boolean {
+  #names({ topic, group }: FlowCondition, source: Pick<JobSource, 'topic' | 'topicId' | 'report'>): boolean {
     if (topic !== '') return topic === source.topic
     const hasReported = source.report?.groups.some(jobs => jobs.group === group) === true
     return hasReported || this.#catalogue.consumers.named(Number(source.topicId), group) !== undefined
