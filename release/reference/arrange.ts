@@ -12,7 +12,8 @@ const INTRODUCTION = `# SDK reference
 
 Every export of the package \`millrace\`. \`connect\` returns a \`Client\`, and \`client.topic()\` returns a \`Topic\`, which
 appends, reads and consumes. \`millrace/web\` has the exports of \`millrace\`, with its own \`connect\` and without
-\`signStreamToken\`. \`millrace/broker\` includes \`millrace/testing\`. [Errors](../errors.md) explains the codes.
+\`signStreamToken\`. \`millrace/broker\` includes \`millrace/testing\`. [Errors](../errors.md) explains the codes. A new
+cluster has every [feature level](../../operate/upgrade.md#feature-levels) that these pages name.
 
 \`pnpm reference\` generates these pages from the declarations.`
 

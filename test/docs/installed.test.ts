@@ -1,6 +1,6 @@
 // @module-tag turbofan
 /** Runs the tutorial and the manual's programs in a project that has installed the package, as the tutorial says. */
-import { globSync, mkdirSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { packMillrace } from '../../release/pack.ts'
@@ -32,9 +32,9 @@ beforeEach(({ skip }) => {
 
 /** Compiles with the options that docs/install.md recommends. */
 async function compile(pattern: string): Promise<void> {
-  const options = '--noEmit --strict --module nodenext --target esnext --types node --allowImportingTsExtensions'
-  const libraries = ['--skipLibCheck', '--typeRoots', join(TOOLS, '@types')]
-  const args = [...options.split(' '), ...libraries, ...globSync(pattern, { cwd: project })]
+  const page = readFileSync(join(import.meta.dirname, '../../docs/install.md'), 'utf8')
+  const options = /--noEmit[^`]*/.exec(page)![0].split(/\s/)
+  const args = [...options, '--typeRoots', join(TOOLS, '@types'), ...globSync(pattern, { cwd: project })]
   await run(project, process.execPath, join(TOOLS, 'typescript/bin/tsc'), ...args)
 }
 

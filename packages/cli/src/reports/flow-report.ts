@@ -64,7 +64,7 @@ function missingLines({ topic, id, state, after }: Flow, known: GroupsByTopic): 
 function innerFlowLines({ innerFlows = [] }: Flow): readonly string[] {
   if (innerFlows.length === 0) return []
   return [
-    'Waiting inner flows, at most ten for each partition. millrace flows cancel TOPIC ID ends one:',
+    'Waiting inner flows, at most ten for each partition. millrace flows describe TOPIC ID says why one waits:',
     ...innerFlows.map(({ topic, id }) => `  ${topic} ${shellWord(id)}`),
   ]
 }
