@@ -62,17 +62,17 @@ export async function* chunksOf(owner: string, id: string, options: StreamReadOp
   let finish: Extract<Chunk, { type: 'finish' }> | undefined
   try {
     for await (const { value } of answerOf(owner, id).read({ ...options, waitMs: 0 })) {
-      if (value.type === 'finish') [finish, note] = [value, note ?? '']
+      if (value.type === 'finish') finish = value
       else if (value.type === 'error') note = value.errorText
       else yield value
     }
   } catch (error) {
     const code = codeOf(error)
-    if (code === 'STREAM_ABANDONED') note ??= 'This answer was interrupted. Please ask again.'
+    if (code === 'STREAM_ABANDONED') note ??= finish ? '' : 'This answer was interrupted. Please ask again.'
     else if (code === 'UNKNOWN_STREAM' || code === 'STREAM_GONE') note = 'This answer is not stored.'
     else throw error
   }
-  yield { ...finish, type: 'finish', messageMetadata: { note: note ?? 'Stopped.' } }
+  yield { ...finish, type: 'finish', messageMetadata: { note: note ?? (finish ? '' : 'Stopped.') } }
 }
 
 /** POST starts the answer `?id=`, GET resumes it, and DELETE stops it. */
