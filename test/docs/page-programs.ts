@@ -16,7 +16,7 @@ const URL_IN_DOCS = 'http://127.0.0.1:7070'
 
 /** The programs of this page need providers; service-accounts.test.ts runs them. */
 const ACCOUNTS_PAGE = 'docs/operate/sign-in.md'
-/** Its examples are fragments; sdk-examples.test.ts compiles them. */
+/** Its examples are fragments; sdk-examples.test.ts runs them. */
 const SDK_REFERENCE = 'docs/reference/sdk/'
 
 function pages(): readonly string[] {

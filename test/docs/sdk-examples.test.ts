@@ -1,46 +1,47 @@
-/** The examples of the SDK reference are fragments from docstrings, so they are compiled instead of run. */
+/** Compiles and runs the examples of the SDK reference, each against a broker of its own. */
 import { spawnSync } from 'node:child_process'
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { openScope } from './sdk-example-scope.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** The names that examples use without defining them. */
-const SURROUNDINGS = `
-import type { Client, GroupDelivery, StandardSchema, Stream, StreamItem, Topic } from 'millrace'
+const IMPORTS = `
 import { connect, json, signStreamToken } from 'millrace'
 import { openTelemetry } from 'millrace/opentelemetry'
 import { startBroker } from 'millrace/testing'
-
-type Order = { total: number }
-type Note = { text: string }
-declare const client: Client, delivery: GroupDelivery<Order>, counters: Topic<number>
-declare const orders: Topic<Order>, paid: Topic<Order>, order: Order, value: Order, rows: Order[]
-declare const audit: Topic<Note>, mails: Topic<Note>, reports: Topic<Note>, urgent: Topic<Note>, normal: Topic<Note>
-declare const entry: Note, mail: Note, summary: Note, key: string, name: string, saved: string
-declare const chats: Topic<Note>, chat: Stream<Note>, question: StreamItem<Note>, answer: AsyncIterable<string>
-declare const z: { number(): number; object<T>(shape: T): StandardSchema<T> }
-declare function charge(order: Order): Promise<void>
-declare function send(mail: Note): Promise<void>
-declare function show(note: Note, offset: string): void
-declare function write(stream: Stream<Note>, signal: AbortSignal): Promise<void>
+import { type Order, openScope } from '../sdk-example-scope.ts'
 `
 
-it('the examples of the SDK reference compile', { tags: ['slow'] }, () => {
-  const examples = globSync(join(ROOT, 'docs/reference/sdk/*.md')).flatMap(page =>
-    Array.from(readFileSync(page, 'utf8').matchAll(/^```ts\n(.*?)^```$/gms), ([, code]) => `;{\n${code}}\n`),
-  )
+function inScope(example: string, names: readonly string[]): string {
+  return `{
+    await using scope = await openScope()
+    const { ${names} } = scope.names
+    ;{\n${example.replace("'http://127.0.0.1:7070'", 'scope.url')}}
+    ${example.includes('.run(') ? 'await scope.handled' : ''}
+  }\n`
+}
+
+it('the examples of the SDK reference compile, and run to their end', { tags: ['slow'] }, async () => {
+  await using scope = await openScope()
+  const examples = globSync(join(ROOT, 'docs/reference/sdk/*.md'))
+    .flatMap(page => [...readFileSync(page, 'utf8').matchAll(/^```ts\n(.*?)^```$/gms)])
+    .map(([, code]) => inScope(code!, Object.keys(scope.names)))
   expect(examples.length).toBeGreaterThan(20)
   // Inside the workspace, where its packages can be imported.
-  const folder = mkdtempSync(join(import.meta.dirname, '.snippet-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  writeFileSync(join(folder, 'examples.ts'), SURROUNDINGS + examples.join(''))
+  const cwd = mkdtempSync(join(import.meta.dirname, '.snippet-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  writeFileSync(join(cwd, 'examples.ts'), IMPORTS + examples.join(''))
   writeFileSync(
-    join(folder, 'tsconfig.json'),
+    join(cwd, 'tsconfig.json'),
     JSON.stringify({ extends: '../../tsconfig.json', include: ['examples.ts'] }),
   )
-  const args = [join(ROOT, 'test/node_modules/typescript/bin/tsc'), '--pretty', '-p', folder]
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
-  expect(status, stdout + stderr).toBe(0)
+  for (const args of [
+    [join(ROOT, 'test/node_modules/typescript/bin/tsc'), '--pretty'],
+    ['--conditions=millrace-source', 'examples.ts'],
+  ]) {
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 100_000 })
+    expect(status, stdout + stderr).toBe(0)
+  }
 })
