@@ -7,7 +7,8 @@ import { RecordSetReader } from './record-set-reader.ts'
 export function recordInputs(bytes: Uint8Array): readonly RecordInput[] {
   const set = new RecordSetReader(bytes)
   const { ids = [], idWindowMs } = (set.index.hasNotes && recordSetNotes(bytes)) || { idWindowMs: 0 }
-  return Array.from(set, (record, i) => {
+  return Array.from({ length: set.count }, (_, i) => {
+    const record = set.recordWithoutId(i)
     const id = ids[i]
     return id === undefined ? record : { ...record, id: utf8.decode(id), idWindowMs }
   })

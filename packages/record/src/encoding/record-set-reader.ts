@@ -97,11 +97,16 @@ export class RecordSetReader implements Iterable<RecordData> {
    * @throws RangeError if the record set has no record `i`; CORRUPT_BATCH if the value block is not valid
    */
   record(i: number): RecordData {
-    const content = this.content(i)
+    const record = this.recordWithoutId(i)
     const id = this.id(i)
+    return id === undefined ? record : { ...record, id }
+  }
+
+  /** Like {@link record}, but does not decode `id`. */
+  recordWithoutId(i: number): RecordData {
+    const content = this.content(i)
     const partOf = this.partOf(i)
-    if (id === undefined && partOf === undefined) return content
-    return { ...content, ...(id !== undefined && { id }), ...(partOf !== undefined && { partOf }) }
+    return partOf === undefined ? content : { ...content, partOf }
   }
 
   /** Like {@link record}, but decodes neither `id` nor `partOf`. */

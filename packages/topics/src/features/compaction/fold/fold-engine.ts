@@ -192,9 +192,8 @@ export class LocalFoldEngine implements FoldEngine {
       const kept: KeptRecord[] = []
       for (let i = records.indexFrom(this.#plan.start); i < records.count; i++) {
         if (isRemoved[i] === 1) continue
-        const record = records.set.record(i)
         // Compacted frames store no deduplication ids.
-        const data = record.id === undefined ? record : { ...record, id: undefined }
+        const data = records.set.recordWithoutId(i)
         checkRecordBytes(checkRecordParts(data) + (data.key?.length ?? 0) + (data.value?.length ?? 0))
         kept.push({
           offset: records.offset(i),
