@@ -26,3 +26,16 @@ export function useRates(totals: Totals | undefined, atMs: number): Partial<Tota
   }
   return rates
 }
+
+/**
+ * Measures a rate for each row of a list. Rows with missing partitions are skipped, since their counters are too low.
+ * @param totalOf returns a row's key and its record counter
+ */
+export function useRowRates<Row extends { readonly partitionsMissing: number }>(
+  rows: readonly Row[],
+  atMs: number,
+  totalOf: (row: Row) => readonly [key: string, total: string],
+): Partial<Totals> {
+  const whole = rows.filter(({ partitionsMissing }) => partitionsMissing === 0).map(totalOf)
+  return useRates(Object.fromEntries(whole.map(([key, total]) => [key, Number(total)])), atMs)
+}

@@ -4,7 +4,7 @@ import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import { about, count, rate, size } from '../base/quantities.ts'
 import { usePoll } from '../base/use-poll.ts'
-import { useRates } from '../base/use-rates.ts'
+import { useRowRates } from '../base/use-rates.ts'
 import { numbersOfRow } from '../groups/group-state.ts'
 import { Heads } from '../parts/heads.tsx'
 import { unlessLost } from '../parts/row-list.tsx'
@@ -16,7 +16,7 @@ const SHOWN = 8
  * Number of busiest topics or consumer groups to fetch. Nodes rank by the last minute's rate, and the console reranks
  * by fresher rates.
  */
-export const ASKED = 30
+export const BUSIEST_FETCHED = 30
 const POLL_MS = 5_000
 
 const TOPIC_COLUMNS = [
@@ -48,7 +48,7 @@ export function Busiest(props: BusiestProps): VNode {
 }
 
 function BusiestTopics(): VNode {
-  const page = { order: '-rate,-newest', size: ASKED }
+  const page = { order: '-rate,-newest', size: BUSIEST_FETCHED }
   const polled = usePoll(signal => call('ConsoleService', 'listTopicRows', { page }, signal), 'topics', POLL_MS)
   const rows = useBusiest(polled.data?.topics, polled.atMs, ({ name, appended }) => [name, appended])
   const all = <a href={link(['topics'], { order: '-rate' })}>All {count(polled.data?.total ?? 0)}</a>
@@ -121,8 +121,7 @@ function useBusiest<Row extends { readonly rate: number; readonly partitionsMiss
   atMs: number,
   totalOf: (row: Row) => readonly [key: string, total: string],
 ): readonly { readonly row: Row; readonly perSecond: number | undefined }[] {
-  const whole = (rows ?? []).filter(({ partitionsMissing }) => partitionsMissing === 0).map(totalOf)
-  const rates = useRates(Object.fromEntries(whole.map(([key, total]) => [key, Number(total)])), atMs)
+  const rates = useRowRates(rows ?? [], atMs, totalOf)
   return (rows ?? [])
     .map(row => ({ row, perSecond: rates[totalOf(row)[0]] ?? (row.rate || undefined) }))
     .sort((a, b) => (b.perSecond ?? 0) - (a.perSecond ?? 0))

@@ -13,7 +13,7 @@ import { fittingSpan } from '../parts/scale.ts'
 import { missingIn, useCaller, useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Sheet, Title } from '../parts/sheet.tsx'
 import type { TopicRow } from '../topics/topics-page.tsx'
-import { ASKED, Busiest } from './busiest.tsx'
+import { BUSIEST_FETCHED, Busiest } from './busiest.tsx'
 import { type JudgedGroup, judgeGroups } from './overview-groups.ts'
 import { ProblemText } from './problem-text.tsx'
 import { errorsFirst, lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
@@ -33,7 +33,7 @@ export function OverviewPage(): VNode {
     const page = (order: string) => ({ order, size: PROBLEMS_MAX })
     const [troubled, busiest] = await Promise.all([
       call('ConsoleService', 'listGroupRows', { page: page('-parked'), needsAttention: true }, signal),
-      call('ConsoleService', 'listGroupRows', { page: { order: '-rate,-open', size: ASKED } }, signal),
+      call('ConsoleService', 'listGroupRows', { page: { order: '-rate,-open', size: BUSIEST_FETCHED } }, signal),
     ])
     const groups = judgeGroups({ troubled, busiest }, nowMs())
     return { ...groups, topics: await call('ConsoleService', 'listTopicRows', { page: page('-missing') }, signal) }

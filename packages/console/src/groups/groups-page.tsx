@@ -6,7 +6,7 @@ import type { Place } from '../base/place.ts'
 import { count, duration, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import { useRates } from '../base/use-rates.ts'
+import { useRowRates } from '../base/use-rates.ts'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
 import { changed, Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
@@ -53,8 +53,7 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
   )
   const rows = polled.data?.groups ?? []
   // Measure rates as a group's page does. Those that nodes report are a minute old.
-  const whole = rows.filter(({ partitionsMissing }) => partitionsMissing === 0)
-  const rates = useRates(Object.fromEntries(whole.map(({ group, done }) => [group!.id, Number(done)])), polled.atMs)
+  const rates = useRowRates(rows, polled.atMs, ({ group, done }) => [group!.id, done])
   const history = useHistory(rows.slice(0, 100).map(seriesOf), 3)
   const span = fittingSpan(history?.values() ?? [], nowMs(), 3)
   const columns = [

@@ -7,7 +7,7 @@ import { go, type Place } from '../base/place.ts'
 import { about, count, counted, duration, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import { useRates } from '../base/use-rates.ts'
+import { useRowRates } from '../base/use-rates.ts'
 import type { Answer } from '../base/wire.ts'
 import { Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
@@ -45,8 +45,7 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
     POLL_MS,
   )
   const rows = polled.data?.topics ?? []
-  const whole = rows.filter(({ partitionsMissing }) => partitionsMissing === 0)
-  const rates = useRates(Object.fromEntries(whole.map(({ name, appended }) => [name, Number(appended)])), polled.atMs)
+  const rates = useRowRates(rows, polled.atMs, ({ name, appended }) => [name, appended])
   const columns = [
     { title: 'Topic', order: 'name' },
     { title: 'Records', order: 'records', isNumber: true, isDescending: true },

@@ -89,3 +89,8 @@ export function sendError(
   const answer = errorAnswer(reason)
   sendJson(response, answer.status, answer.body, { ...answer.headers, ...headers })
 }
+
+/** The error as one line of JSON, for a response that has already begun. */
+export function errorLine(error: MillraceError): string {
+  return escapeLineSeparators(JSON.stringify(errorBody(error)))
+}

@@ -7,8 +7,7 @@ import type { MillraceError } from '@millrace/record'
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { header, type NodeRequest, type NodeResponse, writeAll } from '../../../base/support/node-http.ts'
-import { escapeLineSeparators } from '../../../base/text/line-separators.ts'
-import { errorBody, sendError } from '../http-error.ts'
+import { errorLine, sendError } from '../http-error.ts'
 
 export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   'content-type': 'text/event-stream; charset=utf-8',
@@ -47,7 +46,7 @@ export function accepts(accept: string | undefined, type: string): boolean {
  * @param id read position at which the client resumes. Default: it keeps its last event id
  */
 export function errorEvent(error: MillraceError, id?: string): string {
-  return `${id === undefined ? '' : `id: ${id}\n`}event: error\ndata: ${escapeLineSeparators(JSON.stringify(errorBody(error)))}\n\n`
+  return `${id === undefined ? '' : `id: ${id}\n`}event: error\ndata: ${errorLine(error)}\n\n`
 }
 
 /** How long the client waits before it reconnects. */

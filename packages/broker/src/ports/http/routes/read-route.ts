@@ -7,7 +7,6 @@ import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { closedSignal, header, type NodeRequest, type NodeResponse, writeAll } from '../../../base/support/node-http.ts'
-import { escapeLineSeparators } from '../../../base/text/line-separators.ts'
 import { requireKeys } from '../../../core/catalogue/keyed-topic.ts'
 import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
@@ -19,7 +18,7 @@ import { formatPositions, type PositionVector } from '../../../core/read/positio
 import { ReadBudget } from '../../../core/read/read-budget.ts'
 import { batchBytesMax, shareBuffer } from '../../../core/read/read-buffer.ts'
 import { checkTimeline } from '../../../core/read/start-position.ts'
-import { errorBody } from '../http-error.ts'
+import { errorLine } from '../http-error.ts'
 import { type ReadQuery, type RequestedTopic, readQuery, requestedTopic } from '../read-request.ts'
 import { eventQuery, type OpenPartition, openEvents } from '../records/event-start.ts'
 import { EVENT_STREAM_HEADERS, EventStream, errorEvent, retryField, wantsEvents } from '../records/event-stream.ts'
@@ -102,7 +101,7 @@ async function answerLines(call: ReadCall): Promise<void> {
   if (request.method !== 'HEAD') {
     const format: RecordFormat = {
       record: line => `${line}\n`,
-      error: error => `${escapeLineSeparators(JSON.stringify(errorBody(error)))}\n`,
+      error: error => `${errorLine(error)}\n`,
       write: text => writeAll(response, text),
     }
     await sendRecords(context, { access, topic: topic.name, reads, added, ...asked }, format)

@@ -11,8 +11,7 @@ import {
   type NodeRequest,
   type NodeResponse,
 } from '../../../base/support/node-http.ts'
-import { escapeLineSeparators } from '../../../base/text/line-separators.ts'
-import { errorBody, RouteError, sendError, sendJson, statusHeaders } from '../http-error.ts'
+import { errorBody, errorLine, RouteError, sendError, sendJson, statusHeaders } from '../http-error.ts'
 import { EVENT_STREAM_HEADERS, errorEvent, retryField, wantsEvents } from '../records/event-stream.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
 
@@ -46,7 +45,7 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
  * fail on unknown ones.
  */
 export function lastEvents(request: NodeRequest, error: MillraceError): string {
-  return `${retryField()}${wantsEvents(request) ? errorEvent(error) : ''}: ${escapeLineSeparators(JSON.stringify(errorBody(error)))}\n\n`
+  return `${retryField()}${wantsEvents(request) ? errorEvent(error) : ''}: ${errorLine(error)}\n\n`
 }
 
 function statusOf({ code, retryable, details }: MillraceError, isProducer: boolean): number {
