@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { startBroker } from '@millrace/broker'
 import { type Client, connect, json } from '@millrace/client'
 import { expect, onTestFinished } from 'vitest'
+import { userEnvironment } from '../end-to-end/registry.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const URL_IN_DOCS = 'http://127.0.0.1:7070'
@@ -43,10 +44,13 @@ export const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/streams.md': /^world\nHello\nagain\n.*\/answer-1 Hello$.*\/answer-2 true$/ms,
   'docs/concepts/append.md': /^true$/m,
   'docs/concepts/outbox.md': /^relayed to ann: Welcome!$/m,
-  'docs/concepts/reading.md': /^caught up: (19|38)$/m,
+  'docs/concepts/reading.md': /^caught up: 19$/m,
   'docs/concepts/later.md': /^How was it\?$/m,
   'docs/concepts/traces.md': /^12$/m,
 }
+
+/** Pages whose second run prints something else, because it builds on the first. */
+const PRINTS_AGAIN: Readonly<Record<string, RegExp>> = { 'docs/concepts/reading.md': /^caught up: 38$/m }
 
 /** These have no end, and are killed when they have printed what they should. */
 const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/reading.md']
@@ -68,9 +72,7 @@ export interface Runtime {
 
 function start(cwd: string, { node, flags = [] }: Runtime): Running {
   const args = [...flags, '--disable-warning=ExperimentalWarning', 'page.mts']
-  // The options of the test runner's Node may not suit another version.
-  const { NODE_OPTIONS, ...env } = process.env
-  const child = spawn(node, args, { cwd, env, timeout: 60_000, killSignal: 'SIGKILL' })
+  const child = spawn(node, args, { cwd, env: userEnvironment(), timeout: 60_000, killSignal: 'SIGKILL' })
   let output = ''
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => {
@@ -107,8 +109,8 @@ export async function runTwice(page: string, runtime: Runtime): Promise<void> {
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   writeFileSync(join(cwd, 'page.mts'), `${program.replaceAll(URL_IN_DOCS, broker.url)}\nconsole.log('${LAST_LINE}')`)
   const isEndless = ENDLESS.includes(page)
-  const printed = PRINTS[page] ?? /^/
-  for (const run of ['first', 'second']) {
+  const first = PRINTS[page] ?? /^/
+  for (const [run, printed] of Object.entries({ first, second: PRINTS_AGAIN[page] ?? first })) {
     await client.topic('orders', { value: json() }).append({ key: 'c-1', value: { total: 7 } })
     const { child, output, ended } = start(cwd, runtime)
     const report = (): string => `the ${run} run has printed:\n${output()}`

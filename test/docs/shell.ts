@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect } from 'vitest'
+import { userEnvironment } from '../end-to-end/registry.ts'
 import { isAlive } from '../end-to-end/testkit.ts'
 
 export class Shell {
@@ -10,9 +11,7 @@ export class Shell {
   readonly #closed: Promise<unknown[]>
 
   constructor(cwd: string, commands: string) {
-    // The settings of the test runner are not the reader's.
-    const { NODE_OPTIONS, npm_config_user_agent, npm_command, FORCE_COLOR, ...inherited } = process.env
-    const env = { ...inherited, NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
+    const env = { ...userEnvironment(), NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
     const shell = spawn('bash', ['--norc', '-ec', `exec 2>&1\n${commands}`], { cwd, env, detached: true })
     shell.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.output += text

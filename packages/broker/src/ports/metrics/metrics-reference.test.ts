@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { BrokerCounters } from '../../base/support/counters.ts'
+import { COMMIT, VERSION } from '../../base/support/version.ts'
 import { createMetrics, type MetricSources } from './metrics.ts'
 
 const reference = readFileSync(new URL('../../../../../docs/reference/metrics.md', import.meta.url), 'utf8')
@@ -75,4 +76,9 @@ test('new names follow the conventions of Prometheus, and old names keep their t
     expect(name.endsWith('_total'), name).toBe(type === 'counter')
     expect(name, name).not.toMatch(/milliseconds|_bytes_(?!total$)/)
   }
+})
+
+test('the build info names the version and the commit', async () => {
+  const [, labels] = /^millrace_build_info\{(.*)\} 1$/m.exec(await page(false))!
+  expect(labels).toContain(`version="${VERSION}",commit="${COMMIT || 'unknown'}"`)
 })
