@@ -71,7 +71,7 @@ export type ErrorCode =
   | 'SHUTTING_DOWN'
   | 'INTERNAL'
 
-/** What each error code implies, such as its outcome, its HTTP status and whether a retry can help. */
+/** The properties of each error code, such as its outcome, its HTTP status and whether a retry can help. */
 export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
   INVALID_ARGUMENT: {
     outcome: 'not_stored',
@@ -434,9 +434,9 @@ export interface MillraceErrorOptions {
 
 /** The only public error class of Millrace. `instanceof` also works between several installed copies of the package. */
 export class MillraceError extends Error {
-  /** What went wrong. Compare this instead of the message. */
+  /** The kind of error. Compare this code instead of the message. */
   readonly code: ErrorCode
-  /** What is known about whether a write was stored. */
+  /** The outcome of a failed write: `not_stored`, or `unknown` if it may be stored. */
   readonly outcome: Outcome
   /** Whether the same call may succeed later. */
   readonly retryable: boolean

@@ -50,7 +50,7 @@ interface Refused {
   readonly reason: string
 }
 
-/** What the surviving node holds of one Raft group. */
+/** The state of one Raft group on the surviving node. */
 export type SurvivingGroup = {
   readonly group: number
   /** Topic name; empty for the catalogue. */
