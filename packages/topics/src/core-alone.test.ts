@@ -11,10 +11,12 @@ import { CatalogueMachine } from './catalogue/catalogue-machine.ts'
 import { CatalogueProposals } from './catalogue/catalogue-proposals.ts'
 import { WantedReplicas } from './catalogue/wanted-replicas.ts'
 import { MemoryStateStore } from './checkpoints/memory-state-store.ts'
+import { Admission } from './partition/admission.ts'
 import { CoreMachine } from './partition/core-machine.ts'
 import { CoreReplica } from './partition/core-replica.ts'
 import type { FeatureState } from './partition/feature-state.ts'
 import type { Appended } from './partition/partition.ts'
+import { producerKey } from './partition/producer-table.ts'
 import { NoticedGroups } from './replicas/noticed-groups.ts'
 import type { ReplicaFactory } from './replicas/replica-opener.ts'
 import { ReplicaSet } from './replicas/replica-set.ts'
@@ -94,7 +96,10 @@ function append(replica: CoreReplica, text: string, sequence: number): Promise<A
   const payload = Buffer.from(text)
   const producer = { id: new Uint8Array(16).fill(7), epoch: 0, sequence }
   const batch = { payload, payloadCrc: crc32(payload), codec: 0, count: payload.length, producer } as const
-  return new Promise((stored, failed) => replica.append(batch, { stored, failed }))
+  const admission = new Admission(replica, [({ batch, producer }) => replica.machine.decide(batch, producer)], {})
+  return new Promise((stored, failed) =>
+    admission.admit({ sent: batch, batch, producer: producerKey(producer.id), done: { stored, failed } }),
+  )
 }
 
 async function read(replica: CoreReplica, offset: number): Promise<string[]> {

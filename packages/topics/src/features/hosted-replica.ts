@@ -1,8 +1,6 @@
 /** A replica together with the hosts that do the leader's work for consumer groups, schedules, results and erasures. */
 
 import type { GroupHandle } from '@millrace/raft-node'
-import type { MillraceError } from '@millrace/record'
-import type { AppendBatch } from '../partition/partition.ts'
 import { ErasureHost, type ErasureHostOptions } from './erasure/erasure-host.ts'
 import type { Partition } from './full-partition.ts'
 import type { ConsumerGroups } from './groups/leader/consumer-groups.ts'
@@ -38,9 +36,6 @@ export class HostedReplica extends PartitionReplica implements Partition {
     this.schedules = options.schedules.open(this, this.groups)
     this.results = options.results.open(this, this.groups)
     this.erasures = new ErasureHost(this, options)
-  }
-
-  protected override catalogueRefusal(batch: AppendBatch): MillraceError | undefined {
-    return super.catalogueRefusal(batch) ?? (batch.hasFlows === true ? this.results.staleTopicsRefusal() : undefined)
+    this.staleTopicsRefusal = () => this.results.staleTopicsRefusal()
   }
 }

@@ -100,8 +100,7 @@ function decideRetry(
 ): AppendDecision {
   const inFlight = pending?.find(p => p.epoch === at.epoch && p.sequence === at.sequence)
   if (inFlight !== undefined) {
-    const { payloadCrc, count } = inFlight.sent
-    const same = payloadCrc === batch.payloadCrc && count === batch.count
+    const same = inFlight.sentCrc === batch.payloadCrc && inFlight.sentCount === batch.count
     return same ? { type: 'join', pending: inFlight } : { ...conflict(at), cause: inFlight }
   }
   const stored = known?.epoch === at.epoch ? known.batches.find(b => b.sequence === at.sequence) : undefined

@@ -13,6 +13,7 @@ import {
   MillraceError,
   recordSetFlows,
 } from '@millrace/record'
+import type { Verdict } from '../../partition/admission.ts'
 import type { AppendBatch } from '../../partition/partition.ts'
 import { flowKey } from '../results/state/flow-names.ts'
 import type { Duplicate } from './batch-ids.ts'
@@ -33,12 +34,6 @@ interface Options {
   readonly inFlight: (id: string) => Promise<void> | undefined
 }
 
-export type JobsDecision =
-  | { readonly type: 'accept' }
-  | { readonly type: 'refuse'; readonly error: MillraceError }
-  /** The batch must wait for this promise, and then be checked again. */
-  | { readonly type: 'wait'; readonly over: Promise<void> }
-
 const UNREADABLE: readonly ErrorCode[] = ['OFFSET_OUT_OF_RANGE', 'RANGE_DAMAGED']
 /**
  * Maximum refused records listed in one error. The client learns of further ones when it resends the rest of the batch.
@@ -57,7 +52,7 @@ export class DuplicateJobs {
     this.#options = options
   }
 
-  decide(batch: AppendBatch, { ids, flowsElsewhere }: Identified): JobsDecision {
+  decide(batch: AppendBatch, { ids, flowsElsewhere }: Identified): Verdict {
     const duplicates = ids.duplicates()
     if (duplicates.length === 0) return { type: 'accept' }
     const flows = recordSetFlows(batch.payload) ?? []
