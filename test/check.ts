@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packageProblems } from '../release/check.ts'
 import { brokenArrows } from './arrows.ts'
-import { defectMisfits } from './chaos/planted-defects.ts'
+import { DISK_DEFECTS } from './chaos/planted-defects.ts'
+import { misfitsOf } from './defects/defect.ts'
 import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
-import { GUARDS } from './guards/guards.ts'
+import { KEY_VALUE_DEFECTS } from './linearizability/planted-defects.ts'
 import { MEETING_DEFECTS } from './meetings/defects.ts'
-import { misfitsOf } from './simulation/mutant-copy.ts'
 import { MUTANTS } from './simulation/mutants/all.ts'
 
 interface Step {
@@ -108,12 +108,9 @@ function problems(name: string, find: () => readonly string[]): Step {
  * The text that a defect replaces must still exist. Only a few defects are planted for each commit, so their runs would
  * notice late.
  */
-const mutantsFit = problems('every mutant and every planted defect still applies', () => [
-  ...[...MUTANTS, ...GUARDS, ...MEETING_DEFECTS].flatMap(mutant =>
-    misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`),
-  ),
-  ...defectMisfits(),
-])
+const mutantsFit = problems('every mutant and every planted defect still applies', () =>
+  [...MUTANTS, ...DISK_DEFECTS, ...KEY_VALUE_DEFECTS, ...MEETING_DEFECTS].flatMap(misfitsOf),
+)
 
 const STEPS: readonly Step[] = [
   command('tsc', ['-p', 'test/tsconfig.json']),

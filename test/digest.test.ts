@@ -1,20 +1,19 @@
 // @module-tag slow
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
-import { MutantCopy } from './simulation/mutant-copy.ts'
-import { CHECKOUT } from './simulation/sources.ts'
+import { expect, test } from 'vitest'
+import { CHECKOUT, type Defect, misfitsOf } from './defects/defect.ts'
+import { environmentWith } from './defects/detect.ts'
 
-async function digestsOf(checkout: string): Promise<string[]> {
-  const options = ['--only', 'partitions', '--seeds', '8', '--digest', '--checkout', checkout]
+async function digestsOf(env: NodeJS.ProcessEnv): Promise<string[]> {
+  const options = ['--only', 'partitions', '--seeds', '8', '--digest', '--checkout', CHECKOUT]
   const args = ['--conditions=millrace-source', `${CHECKOUT}/test/simulation/main.ts`, ...options]
-  return (await promisify(execFile)(process.execPath, args)).stdout.trimEnd().split('\n')
+  return (await promisify(execFile)(process.execPath, args, { env })).stdout.trimEnd().split('\n')
 }
 
 test('digests repeat, and show a change of apply that breaks no invariant', async () => {
-  const copy = new MutantCopy({
+  const defect: Defect = {
     name: 'commands-are-not-counted',
-    description: 'consumer groups do not count the bytes of commands in the log',
     edits: [
       {
         file: 'topics/features/partition-machine.ts',
@@ -22,9 +21,11 @@ test('digests repeat, and show a change of apply that breaks no invariant', asyn
         to: '',
       },
     ],
-  })
-  onTestFinished(() => copy.remove())
-  const [first, second, changed] = await Promise.all([CHECKOUT, CHECKOUT, copy.sources].map(digestsOf))
+  }
+  expect(misfitsOf(defect)).toEqual([])
+  const [first, second, changed] = await Promise.all(
+    [process.env, process.env, environmentWith(defect.edits)].map(digestsOf),
+  )
   expect(first).toHaveLength(9)
   expect(second).toEqual(first)
   expect(changed!.at(-1)).toBe('8 passed, 0 failed')

@@ -6,7 +6,6 @@ import { Worker } from 'node:worker_threads'
 import type { ExplorerReport, ExplorerTask } from './explorer.ts'
 import { failed, type Part, passed } from './verdict.ts'
 
-const SOURCES: string = new URL('../../packages/log-store/src', import.meta.url).pathname
 const STATES_MIN = 20_000
 const THREADS = 2
 const TIMEOUT_MS = 600_000
@@ -17,12 +16,11 @@ export function explorationPart(seedsPerThread: number): Part {
     name: 'crash at every operation of recorded workloads',
     async run() {
       const tasks = Array.from({ length: THREADS }, (_, thread) => ({
-        sources: SOURCES,
         seeds: Array.from({ length: seedsPerThread }, (_unused, at) => 1_000 + thread * 100_000 + at),
         damagesPerSeed: 500,
         ...(thread === 0 && { journalStep: 1 }),
       }))
-      const reports = await Promise.all(tasks.map(exploreInThread))
+      const reports = await Promise.all(tasks.map(task => exploreInThread(task)))
       const states = reports.reduce((sum, report) => sum + report.crashStates, 0)
       const damaged = reports.reduce((sum, report) => sum + report.damagedDisks, 0)
       const violations = reports.flatMap(report => report.violation ?? [])
@@ -34,9 +32,9 @@ export function explorationPart(seedsPerThread: number): Part {
 }
 
 /** @throws Error if the thread fails or takes too long */
-export function exploreInThread(task: ExplorerTask): Promise<ExplorerReport> {
+export function exploreInThread(task: ExplorerTask, env: NodeJS.ProcessEnv = process.env): Promise<ExplorerReport> {
   return new Promise((resolve, reject) => {
-    const worker = new Worker(new URL('./explorer.ts', import.meta.url), { workerData: task })
+    const worker = new Worker(new URL('./explorer.ts', import.meta.url), { workerData: task, env })
     const timer = setTimeout(() => {
       reject(new Error(`an exploration took longer than ${TIMEOUT_MS / 1_000} s`))
       void worker.terminate()

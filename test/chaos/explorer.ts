@@ -1,14 +1,11 @@
-/** A thread that explores crashes or damage with the sources of one folder: the checkout's, or a copy with a defect. */
-import { pathToFileURL } from 'node:url'
+/** A thread that explores crashes or damage. */
 import { parentPort, workerData } from 'node:worker_threads'
-import type * as crashes from '../../packages/log-store/src/testing/crash-exploration.ts'
-import type * as workloads from '../../packages/log-store/src/testing/crash-workloads.ts'
-import type * as damage from '../../packages/log-store/src/testing/damage-exploration.ts'
-import type * as journal from '../../packages/log-store/src/testing/journal-damage.ts'
+import { CRASH_MODES, exploreCrashes } from '../../packages/log-store/src/testing/crash-exploration.ts'
+import { WORKLOAD_NAMES } from '../../packages/log-store/src/testing/crash-workloads.ts'
+import { exploreDamage } from '../../packages/log-store/src/testing/damage-exploration.ts'
+import { exploreJournalDamage } from '../../packages/log-store/src/testing/journal-damage.ts'
 
 export interface ExplorerTask {
-  /** Folder of the sources of log-store. */
-  readonly sources: string
   readonly seeds: readonly number[]
   /** Damaged disks to open per seed. */
   readonly damagesPerSeed: number
@@ -25,15 +22,7 @@ export interface ExplorerReport {
 
 const task = workerData as ExplorerTask
 
-async function load<T>(module: string): Promise<T> {
-  return (await import(pathToFileURL(`${task.sources}/testing/${module}`).href)) as T
-}
-
 async function explore(): Promise<ExplorerReport> {
-  const { CRASH_MODES, exploreCrashes } = await load<typeof crashes>('crash-exploration.ts')
-  const { WORKLOAD_NAMES } = await load<typeof workloads>('crash-workloads.ts')
-  const { exploreDamage } = await load<typeof damage>('damage-exploration.ts')
-  const { exploreJournalDamage } = await load<typeof journal>('journal-damage.ts')
   let crashStates = 0
   let damagedDisks = 0
   try {

@@ -1,123 +1,129 @@
-/**
- * Defects known from other logs, each planted in a copy of the sources. The exploration must find all of them. A defect
- * that can no longer be planted, because the source has changed, is a failure, too.
- */
-
-import { readFileSync } from 'node:fs'
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+/** Defects of the log store. The exploration of crashes and damage must find all of them. */
+import type { Defect } from '../defects/defect.ts'
+import { detect } from '../defects/detect.ts'
 import { exploreInThread } from './exploration.ts'
-import { JOURNAL_DEFECTS } from './journal-defects.ts'
-import { failed, type Part, passed } from './verdict.ts'
+import { type Part, passed } from './verdict.ts'
 
-interface Defect {
-  readonly name: string
-  /** Path in the sources of log-store. */
-  readonly file: string
-  /** Source text to replace. It must occur exactly once. */
-  readonly sound: string
-  readonly defective: string
-}
+type Row = readonly [name: string, file: string, from: string, to: string]
 
-const DEFECTS: readonly Defect[] = [
-  {
-    name: 'a new segment is acknowledged without an fsync of its folder',
-    file: 'log/new-segment.ts',
-    sound: 'return faults.sync(folder, () => disk.syncFolder(folder))',
-    defective: 'return true',
-  },
-  {
-    name: 'the log is cut at a bad checksum',
-    file: 'segments/segment-scanner.ts',
-    sound: "return { kind: 'damaged', position, detail, nextRecord: at }",
-    defective: "return { kind: 'incomplete', position, detail }",
-  },
-  {
-    name: 'frames that fit only one end of a hole are accepted for it',
-    file: 'contract/frame-sequence.ts',
-    sound: 'return isSamePosition(at, part.last) && isPartOf(hole, part)',
-    defective: 'return at.index === part.last.index',
-  },
-  {
-    name: 'a read skips a hole without an error',
-    file: 'segments/segment-reader.ts',
-    sound:
-      'if (gap === undefined || (entry !== undefined && entry.index > gap.last.index)) return leadsPast ? undefined : entry',
-    defective: 'if (gap === undefined || (entry !== undefined && entry.index > gap.last.index)) return entry',
-  },
-  {
-    name: 'a round is acknowledged before its fdatasync',
-    file: 'log/log-writer.ts',
-    sound: "disk.open(segment.path, 'writeThrough')",
-    defective: "disk.open(segment.path, 'write')",
-  },
-  {
-    name: 'space after a round is preallocated by a write that is not awaited',
-    file: 'log/log-writer.ts',
-    sound: 'await file.writev([...round.buffers, zeroes], segment.end)',
-    defective: 'await file.writev(round.buffers, segment.end); void file.writev([zeroes], round.end)',
-  },
-  {
-    name: 'only one copy of a vote is written',
-    file: 'files/vote-file.ts',
-    sound: 'for (const copy of [0, 1])',
-    defective: 'for (const copy of [0])',
-  },
-  {
-    name: 'the end of the log is trusted after a kill without being made durable again',
-    file: 'recovery/recovery.ts',
-    sound: "const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index",
-    defective: 'const rewrites = false',
-  },
-  ...JOURNAL_DEFECTS.map(([name, file, sound, defective]) => ({ name: `journal: ${name}`, file, sound, defective })),
+/** Defects known from other logs. */
+const KNOWN: readonly Row[] = [
+  [
+    'a new segment is acknowledged without an fsync of its folder',
+    'log/new-segment.ts',
+    'return faults.sync(folder, () => disk.syncFolder(folder))',
+    'return true',
+  ],
+  [
+    'the log is cut at a bad checksum',
+    'segments/segment-scanner.ts',
+    "return { kind: 'damaged', position, detail, nextRecord: at }",
+    "return { kind: 'incomplete', position, detail }",
+  ],
+  [
+    'frames that fit only one end of a hole are accepted for it',
+    'contract/frame-sequence.ts',
+    'return isSamePosition(at, part.last) && isPartOf(hole, part)',
+    'return at.index === part.last.index',
+  ],
+  [
+    'a read skips a hole without an error',
+    'segments/segment-reader.ts',
+    'if (gap === undefined || (entry !== undefined && entry.index > gap.last.index)) return leadsPast ? undefined : entry',
+    'if (gap === undefined || (entry !== undefined && entry.index > gap.last.index)) return entry',
+  ],
+  [
+    'a round is acknowledged before its fdatasync',
+    'log/log-writer.ts',
+    "disk.open(segment.path, 'writeThrough')",
+    "disk.open(segment.path, 'write')",
+  ],
+  [
+    'space after a round is preallocated by a write that is not awaited',
+    'log/log-writer.ts',
+    'await file.writev([...round.buffers, zeroes], segment.end)',
+    'await file.writev(round.buffers, segment.end); void file.writev([zeroes], round.end)',
+  ],
+  ['only one copy of a vote is written', 'files/vote-file.ts', 'for (const copy of [0, 1])', 'for (const copy of [0])'],
+  [
+    'the end of the log is trusted after a kill without being made durable again',
+    'recovery/recovery.ts',
+    "const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index",
+    'const rewrites = false',
+  ],
 ]
 
-const PACKAGE: string = new URL('../../packages/log-store', import.meta.url).pathname
-const SEEDS: readonly number[] = [2, 1, 3, 4]
+/** One defect for each rule of the journal. */
+const JOURNAL: readonly Row[] = [
+  ['a record is acknowledged before its sync', 'journal/journal-file.ts', "'writeThrough'", "'write'"],
+  ['the name of a file is not durable', 'journal/journal-file.ts', 'await disk.syncFolder(folder)', ''],
+  ['a file is removed without a checkpoint', 'journal/journal.ts', '[...users]', '[]'],
+  ['a file is removed before the mark covers it', 'journal/journal.ts', 'await mark.writeBothCopies()', ''],
+  ['a start does not sync the removal of files', 'journal/journal.ts', 'if (stored.hasFolder)', 'if (false)'],
+  [
+    'the ring overwrites frames before their checkpoint',
+    'segments/group-tail.ts',
+    'index >= this.#pinnedFrom',
+    'false',
+  ],
+  [
+    'a checkpoint takes replaced frames from the tail',
+    'log/journaled-writes.ts',
+    'this.#detached = this.#storedFrames()',
+    '',
+  ],
+  ['the salt is not compared', 'files/journal-record.ts', 'salt) !== 0', 'salt) === 2'],
+  ['the position is not compared', 'files/journal-record.ts', ' || getU64(header, 32) !== position', ''],
+  ['the claims have no checksum', 'files/journal-record.ts', 'crc32(body) !== header.getUint32(40, true)', 'false'],
+  [
+    'a record does not repeat the claims before it',
+    'journal/journal-writer.ts',
+    'this.#previous, batch)',
+    '[], batch)',
+  ],
+  ['frames of a dropped replica are redone', 'journal/stored-journal.ts', 'claim.replicaId === replicaId', 'true'],
+  [
+    'frames of an earlier generation are redone',
+    'journal/stored-journal.ts',
+    'claim.generation === generation',
+    'true',
+  ],
+  [
+    'the scan ends at damage',
+    'journal/stored-journal.ts',
+    'if (record === null) continue',
+    'if (record === null) return',
+  ],
+  ['several lost records go unnoticed', 'journal/stored-journal.ts', 'record.number - 2', '0'],
+  ['a header proves nothing', 'journal/stored-journal.ts', 'journal.#lastBegun - 1', '0'],
+  [
+    'the mark leaves out journaled entries',
+    'log/log-writer.ts',
+    'lastIndex: this.acknowledged.index',
+    'lastIndex: this.#end.index',
+  ],
+  [
+    'a checkpoint in the page cache is trusted',
+    'recovery/recovery.ts',
+    "'rewriteLastRound' || isUnproven",
+    "'rewriteLastRound'",
+  ],
+]
 
-/** Defects whose source text no longer occurs exactly once. */
-export function defectMisfits(): readonly string[] {
-  return DEFECTS.flatMap(({ name, file, sound }) => {
-    const places = placesOf(sound, readFileSync(join(PACKAGE, 'src', file), 'utf8'))
-    return places === 1 ? [] : [`${name}: ${file} contains the text to replace ${places} times, not once`]
-  })
+function defectsOf(prefix: string, rows: readonly Row[]): readonly Defect[] {
+  return rows.map(([name, file, from, to]) => ({
+    name: prefix + name,
+    edits: [{ file: `log-store/${file}`, from, to }],
+  }))
 }
 
-function placesOf(text: string, source: string): number {
-  return source.split(text).length - 1
+export const DISK_DEFECTS: readonly Defect[] = [...defectsOf('', KNOWN), ...defectsOf('journal: ', JOURNAL)]
+
+async function explore(env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  return (await exploreInThread({ seeds: [2, 1, 3, 4], damagesPerSeed: 500 }, env)).violation
 }
 
-export const DEFECT_PARTS: readonly Part[] = DEFECTS.map(defect => ({
+export const DEFECT_PARTS: readonly Part[] = DISK_DEFECTS.map(defect => ({
   name: `planted defect: ${defect.name}`,
-  async run() {
-    const copy = await mkdtemp(join(tmpdir(), 'millrace-defect-'))
-    try {
-      const sources = await copySources(copy)
-      const path = join(sources, defect.file)
-      const sound = await readFile(path, 'utf8')
-      const places = placesOf(defect.sound, sound)
-      if (places !== 1)
-        return failed(`cannot be planted: ${defect.file} contains the text to replace ${places} times, not once`)
-      await writeFile(
-        path,
-        sound.replace(defect.sound, () => defect.defective),
-      )
-      const { violation, crashStates } = await exploreInThread({ sources, seeds: SEEDS, damagesPerSeed: 500 })
-      return violation === undefined
-        ? failed(`not found in ${crashStates} crash states`)
-        : passed(`found: ${violation}`)
-    } finally {
-      await rm(copy, { recursive: true })
-    }
-  },
+  run: async () => passed(`found: ${await detect(defect, explore)}`),
 }))
-
-async function copySources(folder: string): Promise<string> {
-  const sources = join(folder, 'src')
-  await mkdir(sources)
-  await cp(join(PACKAGE, 'src'), sources, { recursive: true })
-  await cp(join(PACKAGE, 'package.json'), join(folder, 'package.json'))
-  await symlink(join(PACKAGE, 'node_modules'), join(folder, 'node_modules'))
-  return sources
-}

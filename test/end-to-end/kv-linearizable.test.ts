@@ -1,9 +1,10 @@
 import { sampleVariants, testSeed } from '@millrace/log-store/testing'
 import { describe, expect, it } from 'vitest'
+import { detect } from '../defects/detect.ts'
 import { DISTURBANCES } from '../linearizability/disturbances.ts'
 import { NODES } from '../linearizability/kv-processes.ts'
 import { KeyValueRun } from '../linearizability/kv-run.ts'
-import { DefectiveStore, PLANTED_DEFECTS } from '../linearizability/planted-defects.ts'
+import { KEY_VALUE_DEFECTS } from '../linearizability/planted-defects.ts'
 import { seededRandom, shuffled } from '../linearizability/random-history.ts'
 
 /** Decides the operations of the clients and the order of the disturbances, but not their timing. */
@@ -43,18 +44,20 @@ describe('examples/kv', () => {
     expect(refused).toBeGreaterThan(0)
   })
 
-  for (const defect of sampleVariants(PLANTED_DEFECTS)) {
+  for (const defect of sampleVariants(KEY_VALUE_DEFECTS)) {
     // Concurrent, since these tests mostly wait for elections.
-    it.concurrent(`the check finds: ${defect.description}`, async () => {
-      using store = new DefectiveStore(defect)
-      await using run = await KeyValueRun.start(SEED, store.main)
-      await run.progress(10)
-      for (let tries = 1; run.check().type !== 'violation' && tries <= TRIES_MAX; tries++) {
-        await DISTURBANCES[defect.shownBy](run)
-      }
-      const verdict = run.check()
-      expect(verdict.type, `TEST_SEED=${SEED}`).toBe('violation')
-      if ('message' in verdict) print(`  ${defect.description}: ${verdict.message}`)
+    it.concurrent(`the check finds: ${defect.name}`, async () => {
+      print(`TEST_SEED=${SEED}`)
+      const finding = await detect(defect, async env => {
+        await using run = await KeyValueRun.start(SEED, env)
+        await run.progress(10)
+        for (let tries = 1; run.check().type !== 'violation' && tries <= TRIES_MAX; tries++) {
+          await DISTURBANCES[defect.shownBy](run)
+        }
+        const verdict = run.check()
+        return verdict.type === 'violation' ? verdict.message : undefined
+      })
+      print(`  ${defect.name}: ${finding}`)
     })
   }
 })

@@ -13,7 +13,7 @@ import {
 } from '../end-to-end/testkit.ts'
 
 /** The program of the example. */
-export const KEY_VALUE_MAIN: string = join(import.meta.dirname, '../../examples/kv/src/main.ts')
+const KEY_VALUE_MAIN: string = join(import.meta.dirname, '../../examples/kv/src/main.ts')
 
 const TIMEOUT_MS = 40_000
 /** Timeout of a request for the leader, since a paused node does not respond. */
@@ -33,7 +33,7 @@ interface Link {
 }
 
 export class KeyValueProcesses {
-  readonly #main: string
+  readonly #env: NodeJS.ProcessEnv
   readonly #folder: TemporaryFolder
   readonly #links: readonly Link[]
   readonly #httpPorts: readonly number[]
@@ -43,15 +43,20 @@ export class KeyValueProcesses {
   /** Processes that ended without being killed. */
   readonly failures: string[] = []
 
-  private constructor(main: string, folder: TemporaryFolder, links: readonly Link[], httpPorts: readonly number[]) {
-    this.#main = main
+  private constructor(
+    env: NodeJS.ProcessEnv,
+    folder: TemporaryFolder,
+    links: readonly Link[],
+    httpPorts: readonly number[],
+  ) {
+    this.#env = env
     this.#folder = folder
     this.#links = links
     this.#httpPorts = httpPorts
   }
 
   /** Creates the cluster and waits until all nodes agree on a leader. */
-  static async found(main: string = KEY_VALUE_MAIN): Promise<KeyValueProcesses> {
+  static async found(env: NodeJS.ProcessEnv = process.env): Promise<KeyValueProcesses> {
     const folder = temporaryFolder('kv')
     const ports = await freePorts(6)
     const pairs = NODES.flatMap(from => NODES.filter(to => to !== from).map(to => ({ from, to })))
@@ -67,7 +72,7 @@ export class KeyValueProcesses {
       const nodes = Object.fromEntries(NODES.map(id => [id, node(id)]))
       writeFileSync(join(folder.path, `${own}.json`), JSON.stringify({ clusterId: 'kv-test', nodes }))
     }
-    const processes = new KeyValueProcesses(main, folder, links, httpPorts)
+    const processes = new KeyValueProcesses(env, folder, links, httpPorts)
     for (const id of NODES) processes.start(id, '--init')
     try {
       await processes.leaderOf(NODES)
@@ -85,7 +90,8 @@ export class KeyValueProcesses {
   start(id: number, ...more: readonly string[]): void {
     const { path } = this.#folder
     const args = ['--id', String(id), '--data', join(path, String(id)), '--cluster', join(path, `${id}.json`), ...more]
-    const child = spawn(process.execPath, ['--conditions=millrace-source', this.#main, ...args], {
+    const child = spawn(process.execPath, ['--conditions=millrace-source', KEY_VALUE_MAIN, ...args], {
+      env: this.#env,
       stdio: ['ignore', 'ignore', 'pipe'],
     })
     child.stderr.setEncoding('utf8').on('data', (text: string) => {

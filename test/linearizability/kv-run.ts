@@ -18,8 +18,8 @@ export class KeyValueRun {
   }
 
   /** Creates a cluster, clients that write, and clients that read from each node in both modes. */
-  static async start(seed: number, main?: string): Promise<KeyValueRun> {
-    const processes = await KeyValueProcesses.found(main)
+  static async start(seed: number, env?: NodeJS.ProcessEnv): Promise<KeyValueRun> {
+    const processes = await KeyValueProcesses.found(env)
     const clients = new KeyValueClients(KEYS, seed)
     for (const id of NODES) {
       clients.reader(id, processes.url(id), 'index')

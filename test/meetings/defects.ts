@@ -1,7 +1,7 @@
 /** Planted defects, each with the row of the table that must find it. */
-import type { Mutant } from '../simulation/mutants/mutant.ts'
+import type { Defect } from '../defects/defect.ts'
 
-export interface MeetingDefect extends Pick<Mutant, 'name' | 'edits'> {
+export interface MeetingDefect extends Defect {
   readonly row: string
 }
 

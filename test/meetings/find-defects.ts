@@ -3,6 +3,7 @@
  * the defect, and a cell must fail with it. Ends with `N passed, N failed`.
  */
 import { type ChaosRun, type Findings, printVerdicts } from '../../packages/testkit/src/chaos/index.ts'
+import { detect } from '../defects/detect.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { MEETING_DEFECTS, type MeetingDefect } from './defects.ts'
 import { meet, violationsIn } from './meeting.ts'
@@ -10,14 +11,15 @@ import { TABLE } from './table.ts'
 
 const { NODE_OPTIONS = '' } = process.env
 
-async function find({ name, row }: MeetingDefect): Promise<Findings> {
+async function find(defect: MeetingDefect): Promise<Findings> {
   process.env.NODE_OPTIONS = NODE_OPTIONS
-  const anyway = violationsIn(await meet(TABLE[row]!))
+  const anyway = violationsIn(await meet(TABLE[defect.row]!))
   if (anyway.length > 0) return { violations: ['the row fails without the defect too', ...anyway] }
-  process.env.NODE_OPTIONS = `${NODE_OPTIONS} --import=${new URL('plant.ts', import.meta.url)}`
-  process.env.PLANTED_DEFECT = name
-  const found = violationsIn(await meet(TABLE[row]!))
-  return { violations: found.length > 0 ? [] : [`"${row}" passes with the defect`], details: found.slice(0, 3) }
+  const finding = await detect(defect, async env => {
+    Object.assign(process.env, env)
+    return violationsIn(await meet(TABLE[defect.row]!))[0]
+  })
+  return { violations: [], details: [finding] }
 }
 
 const chosen = MEETING_DEFECTS.filter(({ name }) => scriptArguments.length === 0 || scriptArguments.includes(name))

@@ -32,7 +32,7 @@ export function nightTestSeed(commit: string): number {
   return 1 + draw(commit, 'tests', 999_999_999)
 }
 
-/** Chooses among the mutants whose whole budget of seeds takes about a minute of one core, or less. */
+/** Chooses among the mutants whose test, or whole budget of seeds, takes about a minute of one core, or less. */
 export function mutantsOf(commit: string): readonly string[] {
   const names = MUTANTS.filter(isShort).map(({ name }) => name)
   return Array.from(
@@ -41,6 +41,8 @@ export function mutantsOf(commit: string): readonly string[] {
   )
 }
 
-function isShort({ simulation, seeds = SEEDS }: Mutant): boolean {
-  return seeds <= (simulation === undefined || simulation === 'elections' ? LONG_SEEDS_MAX : SEEDS)
+function isShort({ test, simulation, seeds = SEEDS }: Mutant): boolean {
+  return (
+    test !== undefined || seeds <= (simulation === undefined || simulation === 'elections' ? LONG_SEEDS_MAX : SEEDS)
+  )
 }

@@ -80,5 +80,4 @@ export const SUITES: readonly Suite[] = [
   { name: 'elections-long', run: 'night', command: simulation('--only elections --seeds 24') },
   { name: 'mutants-all', run: 'night', command: mutants() },
   { name: 'meeting-defects', run: 'night', command: script('test/meetings/find-defects.ts') },
-  { name: 'guards', run: 'night', command: script('test/guards/main.ts') },
 ]

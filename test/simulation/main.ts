@@ -21,13 +21,14 @@ import {
   simulate,
   withSealedGlobals,
 } from '../../packages/testkit/src/simulation/index.ts'
+import { CHECKOUT } from '../defects/defect.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { digests } from './digest.ts'
 import { coverageText, failureText } from './report.ts'
 import { seedPool } from './seed-pool.ts'
 import type { SeedReport } from './seed-worker.ts'
 import { runSmall } from './small-runs.ts'
-import { CHECKOUT, loadSmall, SMALL_SIMULATIONS, type SmallSimulation } from './sources.ts'
+import { loadSmall, SMALL_SIMULATIONS, type SmallSimulation } from './sources.ts'
 
 /** Number of failures that are shrunk and shown with their events. More would fill the screen. */
 const SHOWN_MAX = 3
@@ -152,7 +153,7 @@ function schedulesOf(from: number, count: number): Schedule[] {
 /** @param endMs no seed starts after it (performance.now()) */
 async function runMany(from: number, count: number, endMs: number): Promise<boolean> {
   const tally = new Tally()
-  const pool = seedPool(CHECKOUT)
+  const pool = seedPool()
   const schedules = schedulesOf(from, count)
   const planned = endMs === Number.POSITIVE_INFINITY ? schedules.length : 'as many as fit'
   let printedMs = performance.now()

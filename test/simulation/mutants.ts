@@ -1,23 +1,21 @@
 /**
- * `pnpm sim:mutants [NAME…]`: plants one defect after the other in a copy of the sources and runs seeds
- * until it is found. A defect that is not found, or an edit that no longer applies, is a failure.
- * Ends with `N passed, N failed`.
+ * `pnpm sim:mutants [NAME…]`: plants one defect after the other, and runs its test, or seeds until it is found. A defect
+ * that is not found, or an edit that no longer applies, is a failure. Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
+import { CHECKOUT } from '../defects/defect.ts'
+import { detect } from '../defects/detect.ts'
+import { detectByTest } from '../defects/detect-by-test.ts'
 import { scriptArguments } from '../script-arguments.ts'
-import { MutantCopy } from './mutant-copy.ts'
 import { MUTANTS } from './mutants/all.ts'
 import { type Mutant, SEEDS } from './mutants/mutant.ts'
 import { type SeedPool, seedPool, smallSeedPool } from './seed-pool.ts'
-import { CHECKOUT, load, loadSmall, type Sources } from './sources.ts'
+import { loadSmall, type SmallRun } from './sources.ts'
+
+type SeedEnd = Pick<SmallRun, 'seed' | 'failure'>
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`)
-}
-
-interface Find {
-  readonly seed: number
-  readonly invariant: string
 }
 
 /**
@@ -31,16 +29,16 @@ async function hunt<Task, Report>(
   pool: SeedPool<Task, Report>,
   seeds: number,
   taskOf: (seed: number) => Task,
-  endOf: (report: Report) => { readonly seed: number; readonly failure: { readonly invariant: string } | undefined },
-): Promise<Find | undefined> {
+  endOf: (report: Report) => SeedEnd,
+): Promise<SeedEnd | undefined> {
   let next = 1
-  let found: Find | undefined
+  let found: SeedEnd | undefined
   try {
     await pool.run(
       () => (next <= seeds ? taskOf(next++) : undefined),
       report => {
-        const { seed, failure } = endOf(report)
-        if (failure !== undefined) found ??= { seed, invariant: failure.invariant }
+        const end = endOf(report)
+        if (end.failure !== undefined) found ??= end
         return found === undefined
       },
     )
@@ -51,18 +49,18 @@ async function hunt<Task, Report>(
 }
 
 function huntMutant(
-  sources: Sources,
+  env: NodeJS.ProcessEnv,
   { seeds = SEEDS, hosted = false, simulation }: Mutant,
-): Promise<Find | undefined> {
+): Promise<SeedEnd | undefined> {
   if (simulation !== undefined)
     return hunt(
-      smallSeedPool(sources, simulation),
+      smallSeedPool(simulation, env),
       seeds,
       seed => seed,
       run => run,
     )
   return hunt(
-    seedPool(sources),
+    seedPool(env),
     seeds,
     seed => ({ schedule: { seed, without: [], hosted }, twice: false, shrink: false }),
     ({ result }) => ({ seed: result.schedule.seed, failure: result.failure }),
@@ -72,33 +70,17 @@ function huntMutant(
 /** Whether the seed also fails without the defect. Then it does not show that the defect was found. */
 async function failsAnyway(seed: number, { hosted = false, simulation: name }: Mutant): Promise<boolean> {
   if (name !== undefined) return (await (await loadSmall(CHECKOUT, name))(seed)).failure !== undefined
-  const simulation = await load(CHECKOUT)
-  return (await simulation.simulate({ seed, without: [], hosted })).failure !== undefined
+  const { simulate } = await import('../../packages/testkit/src/simulation/index.ts')
+  return (await simulate({ seed, without: [], hosted })).failure !== undefined
 }
 
-/** Plants a defect, runs seeds and prints the result. @returns whether the defect was found */
-async function run(mutant: Mutant): Promise<boolean> {
-  const started = performance.now()
-  const seconds = () => `${((performance.now() - started) / 1000).toFixed(1)} s`
-  let copy: MutantCopy
-  try {
-    copy = new MutantCopy(mutant)
-  } catch (error) {
-    print(`FAILED  ${mutant.name}: ${error instanceof Error ? error.message : String(error)}`)
-    return false
-  }
-  try {
-    const found = await huntMutant(copy.sources, mutant)
-    if (found === undefined)
-      print(`FAILED  ${mutant.name} (${mutant.description}): not found in ${mutant.seeds ?? SEEDS} seeds, ${seconds()}`)
-    else if (await failsAnyway(found.seed, mutant)) {
-      print(`FAILED  ${mutant.name}: seed ${found.seed} also fails without the defect; fix \`pnpm sim\` first`)
-      return false
-    } else print(`found   ${mutant.name}: seed ${found.seed}, "${found.invariant}", ${seconds()}`)
-    return found !== undefined
-  } finally {
-    copy.remove()
-  }
+function detectBySeeds(mutant: Mutant): Promise<string> {
+  return detect(mutant, async env => {
+    const { seed, failure } = (await huntMutant(env, mutant)) ?? {}
+    if (seed === undefined || failure === undefined) return undefined
+    if (await failsAnyway(seed, mutant)) throw new Error(`seed ${seed} also fails without the defect`)
+    return `seed ${seed}, ${failure.message.split('\n')[0]}`
+  })
 }
 
 function chosen(names: readonly string[]): readonly Mutant[] {
@@ -109,12 +91,18 @@ function chosen(names: readonly string[]): readonly Mutant[] {
   return names.length === 0 ? MUTANTS : MUTANTS.filter(({ name }) => names.includes(name))
 }
 
-const { positionals } = parseArgs({ args: scriptArguments, allowPositionals: true })
-let passed = 0
+const mutants = chosen(parseArgs({ args: scriptArguments, allowPositionals: true }).positionals)
 let failed = 0
-for (const mutant of chosen(positionals)) {
-  if (await run(mutant)) passed++
-  else failed++
+for (const mutant of mutants) {
+  const started = performance.now()
+  const seconds = (): string => `${((performance.now() - started) / 1000).toFixed(1)} s`
+  try {
+    const finding = await (mutant.test === undefined ? detectBySeeds(mutant) : detectByTest(mutant, mutant.test))
+    print(`found   ${mutant.name}, ${seconds()}: ${finding.slice(0, 240)}`)
+  } catch (error) {
+    print(`FAILED  ${mutant.name} (${mutant.description}), ${seconds()}: ${String(error)}`)
+    failed++
+  }
 }
-print(`${passed} passed, ${failed} failed`)
+print(`${mutants.length - failed} passed, ${failed} failed`)
 process.exitCode = failed === 0 ? 0 : 1

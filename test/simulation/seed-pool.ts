@@ -1,28 +1,29 @@
 /** Runs seeds on several threads, one seed per thread at a time. */
 import { availableParallelism } from 'node:os'
-import { Worker } from 'node:worker_threads'
+import { Worker, type WorkerOptions } from 'node:worker_threads'
 import type { SeedReport, SeedTask } from './seed-worker.ts'
-import type { SmallWorkerData } from './small-seed-worker.ts'
-import type { SmallRun, SmallSimulation, Sources } from './sources.ts'
+import type { SmallRun, SmallSimulation } from './sources.ts'
 
 /** Threads for the simulation of Raft groups. */
-export function seedPool(sources: Sources): SeedPool<SeedTask, SeedReport> {
-  return new SeedPool(new URL('./seed-worker.ts', import.meta.url), sources)
+export function seedPool(env: NodeJS.ProcessEnv = process.env): SeedPool<SeedTask, SeedReport> {
+  return new SeedPool(new URL('./seed-worker.ts', import.meta.url), { env })
 }
 
 /** Threads for the simulation of one mechanism. A task is a seed. */
-export function smallSeedPool(sources: Sources, simulation: SmallSimulation): SeedPool<number, SmallRun> {
-  const workerData: SmallWorkerData = { sources, simulation }
-  return new SeedPool(new URL('./small-seed-worker.ts', import.meta.url), workerData)
+export function smallSeedPool(
+  simulation: SmallSimulation,
+  env: NodeJS.ProcessEnv = process.env,
+): SeedPool<number, SmallRun> {
+  return new SeedPool(new URL('./small-seed-worker.ts', import.meta.url), { workerData: simulation, env })
 }
 
 export class SeedPool<Task, Report> {
   readonly #workers: readonly Worker[]
 
   /** @param program answers each message, a task, with one message, its report */
-  constructor(program: URL, workerData: unknown) {
+  constructor(program: URL, options: WorkerOptions) {
     const length = Math.max(1, availableParallelism())
-    this.#workers = Array.from({ length }, () => new Worker(program, { workerData }))
+    this.#workers = Array.from({ length }, () => new Worker(program, options))
   }
 
   /**

@@ -1,7 +1,12 @@
 /** A thread that runs seeds once or twice, and shrinks those that fail. */
-import { parentPort, workerData } from 'node:worker_threads'
-import type { RunResult, Schedule } from '../../packages/testkit/src/simulation/index.ts'
-import { load, type Sources } from './sources.ts'
+import { parentPort } from 'node:worker_threads'
+import {
+  type RunResult,
+  type Schedule,
+  shrink,
+  simulate,
+  withSealedGlobals,
+} from '../../packages/testkit/src/simulation/index.ts'
 
 export interface SeedTask {
   readonly schedule: Schedule
@@ -19,16 +24,14 @@ export interface SeedReport {
   readonly smallest: RunResult | undefined
 }
 
-const simulation = await load(workerData as Sources)
-
 function run(schedule: Schedule): Promise<RunResult> {
-  return simulation.withSealedGlobals(() => simulation.simulate(schedule))
+  return withSealedGlobals(() => simulate(schedule))
 }
 
 parentPort?.on('message', async (task: SeedTask) => {
   const result = await run(task.schedule)
   const secondHash = task.twice ? (await run(task.schedule)).hash : undefined
-  const smallest = task.shrink && result.failure !== undefined ? await simulation.shrink(result, run) : undefined
+  const smallest = task.shrink && result.failure !== undefined ? await shrink(result, run) : undefined
   const report: SeedReport = { result, secondHash, smallest }
   parentPort?.postMessage(report)
 })

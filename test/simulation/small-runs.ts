@@ -1,6 +1,6 @@
 /** Runs seeds of the simulations beside that of Raft groups. A seed takes a tenth of a second or less, one of elections seconds. */
 import { smallSeedPool } from './seed-pool.ts'
-import { CHECKOUT, type SmallSimulation } from './sources.ts'
+import type { SmallSimulation } from './sources.ts'
 
 export interface SmallTally {
   readonly passed: number
@@ -37,7 +37,7 @@ export async function runSmall(
   count: number,
   endMs: number = Number.POSITIVE_INFINITY,
 ): Promise<SmallTally> {
-  const pool = smallSeedPool(CHECKOUT, name)
+  const pool = smallSeedPool(name)
   const counts: Record<string, number> = {}
   let next = from
   let passed = 0

@@ -1,23 +1,12 @@
-/** Loads the simulations from the checkout, or from a copy with a planted defect. */
+/** Loads the simulations from the checkout, or from another one to compare digests. */
 import { pathToFileURL } from 'node:url'
 import type * as changes from '../../packages/testkit/src/change-simulation/index.ts'
 import type * as elections from '../../packages/testkit/src/election-simulation/index.ts'
 import type * as partitions from '../../packages/testkit/src/partition-simulation/index.ts'
-import type * as simulation from '../../packages/testkit/src/simulation/index.ts'
 import { checkLinearizable } from '../linearizability/check-linearizable.ts'
 
 /** Absolute path of a folder that contains `packages`. */
 export type Sources = string
-
-/** The root of this repository. */
-export const CHECKOUT: Sources = new URL('../..', import.meta.url).pathname.replace(/\/$/, '')
-
-export type Library = typeof simulation
-
-export async function load(sources: Sources): Promise<Library> {
-  const index = `${sources}/packages/testkit/src/simulation/index.ts`
-  return (await import(pathToFileURL(index).href)) as Library
-}
 
 /** The simulations beside that of Raft groups. Those from `appends` to `mixed` are one focus of the first. */
 export const SMALL_SIMULATIONS = [

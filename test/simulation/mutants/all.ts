@@ -1,4 +1,4 @@
-/** All defects that the simulator must find. */
+/** All defects that a simulation or a test must find. */
 import { APPENDS } from './appends.ts'
 import { CHANGES } from './changes.ts'
 import { COMPACTION } from './compaction.ts'
@@ -7,6 +7,7 @@ import { ELECTION } from './election.ts'
 import { FAN_OUT } from './fan-out.ts'
 import { FLOW_IDS } from './flow-ids.ts'
 import { FLOWS } from './flows.ts'
+import { GUARDS } from './guards.ts'
 import { HOST } from './host.ts'
 import { JOB_ENDS } from './job-ends.ts'
 import { KEY_LIMITS } from './key-limits.ts'
@@ -50,4 +51,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...RESULT_SIZES,
   ...CHANGES,
   ...MANY_ELECTIONS,
+  ...GUARDS,
 ]
