@@ -6,7 +6,7 @@ import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput, val
 import { checkCronLength } from '@millrace/topics'
 import { mapped, type Steps } from '../../../base/slicing/run-sliced.ts'
 import { parseTime } from '../../../base/text/time.ts'
-import type { PlainSchedule } from '../../../core/append/plain-schedule.ts'
+import type { PlainSchedule } from '../../../features/schedules/plain-schedule.ts'
 import { numberParameter, type Query, withPlus } from '../query.ts'
 
 /** Limit on the key and cron bytes that are repeated across all records of one request: four maximum batches. */

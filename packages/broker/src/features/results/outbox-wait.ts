@@ -10,9 +10,9 @@ import { LIMITS, MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
 import { CHECK_TOPIC_NAME, type TopicInfo } from '@millrace/topics'
 import { mapConcurrently } from '../../base/support/map-concurrently.ts'
-import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { HandledCall, RoutedCall, Run } from '../cluster/node-call.ts'
-import { findTopicOrAdvise, knownTopic } from './topic-lookup.ts'
+import { findTopicOrAdvise, knownTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { HandledCall, RoutedCall, Run } from '../../core/cluster/node-call.ts'
 
 type DeleteTopic = typeof TopicService.method.deleteTopic
 

@@ -9,10 +9,10 @@ import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import { encodeSliced } from '../../base/slicing/encode-sliced.ts'
 import { mapped, runSliced } from '../../base/slicing/run-sliced.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { AppendCall } from './append-router.ts'
-import { checkBatch } from './partition-append.ts'
-import { appendBatches, encodeRecords } from './plain-append.ts'
+import type { AppendCall } from '../../core/append/append-router.ts'
+import { checkBatch } from '../../core/append/partition-append.ts'
+import { appendBatches, encodeRecords } from '../../core/append/plain-append.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 export interface PlainSchedule {
   readonly record: RecordInput
