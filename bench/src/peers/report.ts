@@ -2,28 +2,9 @@
 import { availableParallelism, cpus, release, totalmem } from 'node:os'
 import { describeFaults, type Faults, type Latency } from '@millrace/cli/bench'
 import { grouped, median, threeDigits } from '../statistics.ts'
-import type { WorkloadName } from './options.ts'
 import type { Durability, Measured, SystemName } from './orders.ts'
+import type { Row } from './row.ts'
 import { summaryOf } from './summary.ts'
-
-/** One turn of one system in one contest. */
-export interface Turn {
-  readonly measured: Measured
-  /** The highest resident memory of any node during this run. */
-  readonly peakRssBytes: number | undefined
-}
-
-export interface Row {
-  readonly workload: WorkloadName
-  readonly title: string
-  readonly system: SystemName
-  readonly way: string
-  readonly turns: readonly Turn[]
-  /** Why there are no turns, or fewer than there should be. */
-  readonly notRun?: string
-  /** It began and could not go on. */
-  readonly failed?: boolean
-}
 
 export interface Report {
   readonly startedAt: string

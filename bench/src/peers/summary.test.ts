@@ -1,7 +1,7 @@
 import { NO_FAULTS } from '@millrace/cli/bench'
 import { expect, test } from 'vitest'
 import type { Measured } from './orders.ts'
-import type { Row } from './report.ts'
+import type { Row } from './row.ts'
 import { summaryOf } from './summary.ts'
 
 function row(figures: Partial<Measured>[], rest: Partial<Row>): Row {

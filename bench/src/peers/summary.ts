@@ -1,7 +1,7 @@
 /** The short table: of each system its best way, and how Millrace compares with it. */
 import { grouped, median, threeDigits } from '../statistics.ts'
 import type { SystemName } from './orders.ts'
-import type { Row, Turn } from './report.ts'
+import type { Row, Turn } from './row.ts'
 
 /** What a contest is about: more is better of rates, less of times. */
 interface Figure {

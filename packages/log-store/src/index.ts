@@ -1,5 +1,6 @@
 export { frameMisfit, isSamePosition, positionAfter } from './contract/frame-sequence.ts'
 export { LogDamaged, LogError, type LogErrorCode, REPLACE_NODE_ADVICE } from './contract/log-error.ts'
+export * from './contract/log-position.ts'
 export * from './contract/log-store.ts'
 export { readPosition } from './contract/read-position.ts'
 export type {

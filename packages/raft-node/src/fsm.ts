@@ -4,8 +4,8 @@
  */
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import { FrameKind, framePayload } from '@millrace/record'
-import type { MachineSnapshots, StateView } from './group/machine-snapshots.ts'
-import type { AppliedPosition, StateMachine } from './group/state-machine.ts'
+import type { AppliedPosition, MachineSnapshots, StateView } from './group/machine-snapshots.ts'
+import type { StateMachine } from './group/state-machine.ts'
 import { contentOf } from './snapshots/snapshot-content.ts'
 
 /** A point-in-time view of the state, created by {@link Fsm.snapshot}. */

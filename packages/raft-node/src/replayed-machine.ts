@@ -3,7 +3,8 @@
  * never writes a checkpoint, so the log must keep everything from its first entry on.
  */
 import { FrameKind, framePayload } from '@millrace/record'
-import type { AppliedPosition, StateMachine } from './group/state-machine.ts'
+import type { AppliedPosition } from './group/machine-snapshots.ts'
+import type { StateMachine } from './group/state-machine.ts'
 
 const NOTHING: AppliedPosition = { index: 0, term: 0 }
 

@@ -1,7 +1,8 @@
 import { recordInputs } from '@millrace/record'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type AppendBatch, type AppendWaiter, BatchBuilder } from './append-batch.ts'
+import { type AppendBatch, BatchBuilder } from './append-batch.ts'
+import type { AppendWaiter } from './append-waiter.ts'
 import { defaultPartitioner } from './route.ts'
 
 const route = { partition: 0, expect: undefined, partitioner: defaultPartitioner }

@@ -6,20 +6,10 @@ import { encodeScheduleCommand } from '@millrace/proto'
 import { crc32, LIMITS, MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
 import type { LaneBatch } from '../lane/lane-slot.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
-import type { Appended } from './append-input.ts'
+import { RECORD_OVERHEAD_BYTES } from './append-input.ts'
+import type { AppendWaiter } from './append-waiter.ts'
 import type { RecordSchedule, Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
-
-/** Receives the outcome of appended records. `index` is the record's index within its call. */
-export interface AppendWaiter {
-  stored(index: number, place: StoredRecord): void
-  failed(index: number, error: MillraceError): void
-}
-
-export interface StoredRecord extends Appended {
-  /** When a scheduled record is due, milliseconds since 1970. */
-  readonly due?: number
-}
 
 export interface AppendBatch extends LaneBatch {
   readonly expect: PartitionExpectation | undefined
@@ -295,9 +285,6 @@ function pack(batch: AppendBatch): void {
   batch.bytes = isScheduled(batch) ? encodeScheduleCommand({ recordSet, schedules }) : recordSet
   batch.crc = crc32(batch.bytes)
 }
-
-/** Estimated bookkeeping memory per record: its promise and its entry in the batch. */
-export const RECORD_OVERHEAD_BYTES = 64
 
 /**
  * Removes a waiter's records from an unsent batch and re-encodes it. Returns false, changing nothing, if the rest does

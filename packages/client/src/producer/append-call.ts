@@ -1,8 +1,8 @@
 /** The promises that append calls return, one per call. */
 import { MillraceError, type Outcome } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
-import type { AppendWaiter, StoredRecord } from './append-batch.ts'
 import type { Appended } from './append-input.ts'
+import type { AppendWaiter, StoredRecord } from './append-waiter.ts'
 
 /** The pending result of a single-record append. */
 export class AppendOne implements AppendWaiter {

@@ -1,7 +1,6 @@
 /** The input of `topic.append()`, and its validation and encoding. */
 import { type FlowName, MillraceError, optionsError, type RecordHeader, type RecordInput } from '@millrace/record'
 import { bytes as bytesCodec, type Codec, text } from '../base/codec.ts'
-import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
 import type { Expectation } from './expectation.ts'
 
 /**
@@ -219,3 +218,6 @@ export function estimateBytes(record: RecordInput): number {
   if (record.headers !== undefined) for (const { name, value } of record.headers) bytes += name.length + value.length
   return bytes
 }
+
+/** Estimated bookkeeping memory per record: its promise and its entry in the batch. */
+export const RECORD_OVERHEAD_BYTES = 64

@@ -1,9 +1,9 @@
 /** Passes the record of one `append` or `schedule` call to the producer. */
 import type { RecordInput } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
-import type { StoredRecord } from './append-batch.ts'
 import { AppendOne } from './append-call.ts'
 import { estimateBytes } from './append-input.ts'
+import type { StoredRecord } from './append-waiter.ts'
 import type { Route } from './route.ts'
 import type { TopicProducer } from './topic-producer.ts'
 

@@ -22,7 +22,6 @@ import { LeaderSearch, type LeaderSearchContext } from '../links/leader-search.t
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
 import {
   type AppendBatch,
-  type AppendWaiter,
   BatchBuilder,
   type Compression,
   isScheduled,
@@ -33,6 +32,7 @@ import {
 } from './append-batch.ts'
 import type { AppendBuffer } from './append-buffer.ts'
 import { notStored } from './append-call.ts'
+import type { AppendWaiter } from './append-waiter.ts'
 import { conditionsOf, refusalsOf, withRefused, withUnchecked } from './key-conditions.ts'
 import { withRefusedJobs } from './refused-jobs.ts'
 import type { Route } from './route.ts'

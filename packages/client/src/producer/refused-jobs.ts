@@ -2,7 +2,8 @@
 import { type FlowName, type MillraceError, recordSetFlows } from '@millrace/record'
 import type { Failure } from '../lane/answer.ts'
 import { failureError } from '../links/append-failure.ts'
-import { type AppendBatch, type AppendWaiter, keepRecords } from './append-batch.ts'
+import { type AppendBatch, keepRecords } from './append-batch.ts'
+import type { AppendWaiter } from './append-waiter.ts'
 import { numbers } from './key-conditions.ts'
 
 /**

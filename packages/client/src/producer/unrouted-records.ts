@@ -1,8 +1,8 @@
 /** Queues a topic's records in call order until its partitions are known. They count against the append buffer. */
 import type { MillraceError, RecordInput } from '@millrace/record'
-import type { AppendWaiter } from './append-batch.ts'
 import type { AppendBuffer } from './append-buffer.ts'
 import { estimateBytes } from './append-input.ts'
+import type { AppendWaiter } from './append-waiter.ts'
 import type { Route } from './route.ts'
 
 export interface UnroutedRecord {

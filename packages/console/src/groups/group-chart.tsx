@@ -6,7 +6,7 @@ import { nowMs } from '../base/time.ts'
 import { Chart, type Mark, type Point } from '../parts/chart.tsx'
 import { useHistory, useTail } from '../parts/history.ts'
 import { fittingSpan, HOUR_MS, SPANS, type Span } from '../parts/scale.ts'
-import type { GroupName } from './group-page.tsx'
+import type { GroupName } from './group-name.ts'
 import type { GroupNumbers } from './group-state.ts'
 
 interface GroupChartProps {

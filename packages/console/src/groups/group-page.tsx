@@ -8,24 +8,17 @@ import { count, counted, duration, named, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { type Polled, usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import type { Answer } from '../base/wire.ts'
 import { ActionButton, Button } from '../parts/button.tsx'
 import { type Missing, useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { GroupChart } from './group-chart.tsx'
+import type { Described, GroupName } from './group-name.ts'
 import { GroupSettingsDialog } from './group-settings.tsx'
 import { type GroupNumbers, type GroupRow, mayDelay, numbersOf, stateOf } from './group-state.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { ParkedRecords } from './parked-records.tsx'
 import { WaitingRecords } from './waiting-records.tsx'
 import { Workers } from './workers.tsx'
-
-export interface GroupName {
-  readonly topic: string
-  readonly group: string
-}
-
-export type Described = Answer<'GroupService', 'describeGroup'>
 
 export function GroupPage({ topic, group }: GroupName): VNode {
   const name = { topic, group }

@@ -8,7 +8,7 @@ import { go } from '../base/place.ts'
 import { durationWord, parseDuration, shortDuration } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
-import type { Described, GroupName } from './group-page.tsx'
+import type { Described, GroupName } from './group-name.ts'
 
 interface GroupSettingsProps {
   readonly name: GroupName

@@ -8,7 +8,7 @@ import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field, Freshness } from '../parts/sheet.tsx'
-import type { GroupName } from './group-page.tsx'
+import type { GroupName } from './group-name.ts'
 
 interface Sought {
   readonly partitions: readonly { readonly partition: number; readonly from: number; readonly to: number }[]

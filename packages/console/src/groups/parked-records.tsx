@@ -13,7 +13,7 @@ import { Heads } from '../parts/heads.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import { type FoundRecord, keyText, nameOf, valueText } from '../records/record-text.ts'
-import type { GroupName } from './group-page.tsx'
+import type { GroupName } from './group-name.ts'
 import { listParked, listWithoutReason, type Parked, reasonsOf } from './list-parked.ts'
 
 const COLUMNS = [

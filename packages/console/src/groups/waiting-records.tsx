@@ -14,7 +14,7 @@ import { ACTIONS, Heads } from '../parts/heads.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import { nameOf } from '../records/record-text.ts'
-import type { GroupName } from './group-page.tsx'
+import type { GroupName } from './group-name.ts'
 
 const COLUMNS = [
   { title: 'Record' },

@@ -15,7 +15,7 @@ import { ACTIONS, Heads } from '../parts/heads.tsx'
 import { Report } from '../parts/report.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
-import type { Described, GroupName } from './group-page.tsx'
+import type { Described, GroupName } from './group-name.ts'
 
 const WORKER_COLUMNS = [
   { title: 'Worker' },

@@ -1,8 +1,8 @@
 /** Formats and edits a topic's retention settings. */
 import type { VNode } from 'preact'
 import { duration, parseDuration, parseSize, shortDuration, size } from '../base/quantities.ts'
+import type { Answer } from '../base/wire.ts'
 import { Field } from '../parts/sheet.tsx'
-import type { TopicRow } from './topics-page.tsx'
 
 type Config = NonNullable<TopicRow['config']>
 
@@ -19,6 +19,8 @@ export interface RetentionInput {
   /** Which records of a key the topic keeps: `all` or `latest`. The retention `consumed` requires `all`. */
   readonly keep: string
 }
+
+export type TopicRow = Answer<'ConsoleService', 'listTopicRows'>['topics'][number]
 
 /** Describes a topic's retention, such as `7 days`, to follow the word "kept". */
 export function keptText(config: Config): string {

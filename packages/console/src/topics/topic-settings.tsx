@@ -9,8 +9,8 @@ import { durationWord } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
 import { KeysField } from './keys-field.tsx'
+import type { TopicRow } from './retention.tsx'
 import { RetentionFields, retentionInput, retentionOf } from './retention.tsx'
-import type { TopicRow } from './topics-page.tsx'
 
 /** Must equal `LIMITS.outboxWaitMs`, the time for which deleting a topic waits for its outboxes. */
 const OUTBOX_WAIT_MS = 60_000

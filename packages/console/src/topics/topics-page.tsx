@@ -8,16 +8,13 @@ import { about, count, counted, duration, rate, size } from '../base/quantities.
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRowRates } from '../base/use-rates.ts'
-import type { Answer } from '../base/wire.ts'
 import { Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
 import { useSeesAllTopics } from '../parts/session.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
 import { KeysField } from './keys-field.tsx'
-import { keptText, RetentionFields, type RetentionInput, retentionOf } from './retention.tsx'
-
-export type TopicRow = Answer<'ConsoleService', 'listTopicRows'>['topics'][number]
+import { keptText, RetentionFields, type RetentionInput, retentionOf, type TopicRow } from './retention.tsx'
 
 const POLL_MS = 5_000
 

@@ -3,7 +3,8 @@
  * check this before they accept a write, so an out-of-sequence frame fails an assertion and never reaches the disk.
  */
 import { chainOf, decodeFrame, type Frame, nextOffsetAfter } from '@millrace/record'
-import type { Hole, LogPosition, StoredTermRun } from './log-store.ts'
+import type { Hole, LogPosition } from './log-position.ts'
+import type { StoredTermRun } from './log-store.ts'
 
 /** The position of the log after `frame`. */
 export function positionAfter(frame: Frame): LogPosition {

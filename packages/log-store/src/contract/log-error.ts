@@ -1,5 +1,5 @@
 /** Errors of the log store. Their messages say which file or Raft group is meant, and what to do. */
-import type { Hole } from './log-store.ts'
+import type { Hole } from './log-position.ts'
 
 export type LogErrorCode =
   | 'COMPACTED'

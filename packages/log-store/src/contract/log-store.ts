@@ -8,17 +8,7 @@
  */
 import type { Frame } from '@millrace/record'
 import type { LogError } from './log-error.ts'
-
-/** The position of a log after its entry `index`: everything needed to check the next frame. */
-export interface LogPosition {
-  readonly index: number
-  readonly term: number
-  readonly chain: number
-  /** Timestamp of the frame at `index`, milliseconds. */
-  readonly timestamp: number
-  /** The offset that the next record will get. */
-  readonly nextOffset: number
-}
+import type { Hole, LogPosition } from './log-position.ts'
 
 /** Where a log starts, when it is created and after each trim. Entries up to `index` are not in the log. */
 export interface BaseRecord extends LogPosition {
@@ -30,15 +20,6 @@ export interface BaseRecord extends LogPosition {
    * new generation.
    */
   readonly voidBelow: number
-}
-
-/**
- * A range of entries that cannot be read: those after `before`, up to and including `last`. The positions at both ends
- * are known. If their terms differ, the terms of the entries between them are unknown.
- */
-export interface Hole {
-  readonly before: LogPosition
-  readonly last: LogPosition
 }
 
 /** Term and vote of a replica. `vote` 0 means that it has not voted in this term. */

@@ -1,6 +1,7 @@
 import { positionAfter } from './frame-sequence.ts'
 import { LogDamaged } from './log-error.ts'
-import type { GroupLog, LogPosition } from './log-store.ts'
+import type { LogPosition } from './log-position.ts'
+import type { GroupLog } from './log-store.ts'
 
 /**
  * Reads the log position after an entry. The position is also known for the log's base and for the last entry of a hole.

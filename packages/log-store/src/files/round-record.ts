@@ -3,7 +3,7 @@
  * was durable, and identifies exactly which frames must follow. It is local to the replica: salt and record never leave
  * the node.
  */
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import {
   alignToSector,
   type FormatFault,

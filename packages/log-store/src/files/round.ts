@@ -4,7 +4,8 @@
  */
 import type { Frame } from '@millrace/record'
 import { positionAfter } from '../contract/frame-sequence.ts'
-import type { Ballot, LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { Ballot } from '../contract/log-store.ts'
 import { SECTOR_BYTES } from '../disk/disk.ts'
 import { alignToSector } from './format.ts'
 import { encodeRoundRecord, ROUND_RECORD_BYTES, type UnreadRange } from './round-record.ts'

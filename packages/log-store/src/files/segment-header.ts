@@ -4,7 +4,7 @@
  * base was durable.
  */
 import { crc32, decodeFrame, type Frame } from '@millrace/record'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import {
   alignToSector,
   allZero,

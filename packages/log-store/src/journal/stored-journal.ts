@@ -1,7 +1,7 @@
 /** Reads the journal that a stopped process has left, and decides what it adds to each log. Changes nothing. */
 import { decodeFrame, FRAME_HEADER_BYTES, type Frame } from '@millrace/record'
 import { frameMisfit, positionAfter } from '../contract/frame-sequence.ts'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { type Disk, listIfExists, readWhole } from '../disk/disk.ts'
 import {
   decodeJournalRecord,

@@ -4,7 +4,7 @@
  */
 import { type Frame, nextOffsetAfter } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import type { LogRange } from '../segments/log-ranges.ts'
 import type { FrameSearch, SegmentReader } from '../segments/segment-reader.ts'
 import type { ReadableRange } from './log-repair.ts'

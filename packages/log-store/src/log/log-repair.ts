@@ -6,7 +6,7 @@
  */
 import { isSamePosition, type PatchFrames, positionAfter, repairedRange } from '../contract/frame-sequence.ts'
 import { LogDamaged, LogError } from '../contract/log-error.ts'
-import type { Hole, LogPosition } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
 import { errnoOf } from '../disk/disk.ts'
 import type { RoundContent } from '../files/round.ts'
 import { SALT_BYTES } from '../files/round-record.ts'

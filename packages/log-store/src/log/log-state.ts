@@ -1,6 +1,7 @@
 /** The state in which a log starts, after recovery or after the creation of a replica. */
 import type { Frame } from '@millrace/record'
-import type { Ballot, BaseRecord, LogPosition, RecoveredLog } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { Ballot, BaseRecord, RecoveredLog } from '../contract/log-store.ts'
 import type { Patch } from '../segments/log-ranges.ts'
 import type { Segment } from '../segments/segment.ts'
 

@@ -8,7 +8,8 @@
 
 import { type Frame, FrameKind } from '@millrace/record'
 import { lastUnreadable, type PatchFrames } from '../contract/frame-sequence.ts'
-import type { Ballot, BaseRecord, LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { Ballot, BaseRecord } from '../contract/log-store.ts'
 import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
 import { zeroesAfter } from '../files/prepared-space.ts'

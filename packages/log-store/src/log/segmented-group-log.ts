@@ -8,12 +8,11 @@
 import type { Frame } from '@millrace/record'
 import { assertJoined, positionAfter } from '../contract/frame-sequence.ts'
 import { asError, LogDamaged, LogError } from '../contract/log-error.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
 import type {
   Ballot,
   BaseRecord,
   GroupLog,
-  Hole,
-  LogPosition,
   LogWrite,
   RecoveredLog,
   SegmentExtent,

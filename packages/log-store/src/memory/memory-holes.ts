@@ -1,7 +1,7 @@
 /** Holes in an in-memory log, as set by tests. Pure functions on immutable states. */
 import type { Frame } from '@millrace/record'
 import { positionAfter } from '../contract/frame-sequence.ts'
-import type { Hole, LogPosition } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
 
 /** Frames of the entries above `base`. */
 export interface FramesAbove {

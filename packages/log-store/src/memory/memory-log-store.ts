@@ -8,11 +8,10 @@ import { type Frame, firstWhere, nextOffsetAfter } from '@millrace/record'
 import { setImmediate } from '@millrace/record/real-timers'
 import { assertJoined, holeAt, positionAfter, repairedRange } from '../contract/frame-sequence.ts'
 import { LogDamaged, LogError } from '../contract/log-error.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
 import type {
   BaseRecord,
   GroupLog,
-  Hole,
-  LogPosition,
   LogStore,
   LogStoreStats,
   LogWrite,

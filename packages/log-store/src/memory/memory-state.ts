@@ -2,7 +2,8 @@
 
 import { type Frame, FrameKind } from '@millrace/record'
 import { extendTerms, holeAt, positionAfter } from '../contract/frame-sequence.ts'
-import type { Ballot, BaseRecord, Hole, LogPosition, RecoveredLog, StoredTermRun } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
+import type { Ballot, BaseRecord, RecoveredLog, StoredTermRun } from '../contract/log-store.ts'
 
 /** The durable state of one Raft group. */
 export interface StoredGroup {

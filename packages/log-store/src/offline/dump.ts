@@ -6,7 +6,7 @@
 import { type Frame, type FrameHeader, FrameKind } from '@millrace/record'
 import { positionAfter } from '../contract/frame-sequence.ts'
 import { LogError } from '../contract/log-error.ts'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { type DiskFile, openIfExists } from '../disk/disk.ts'
 import { readMark } from '../files/mark-file.ts'
 import { ROUND_RECORD_BYTES, type RoundRecord } from '../files/round-record.ts'

@@ -1,7 +1,8 @@
 /** Verifies that intact files fit together: each segment with the one before, and the base record with the log. */
 import { isDeepStrictEqual } from 'node:util'
 import { positionAfter } from '../contract/frame-sequence.ts'
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord } from '../contract/log-store.ts'
 import { ReadFiles } from '../resources/read-files.ts'
 import { SegmentReader } from '../segments/segment-reader.ts'
 import type { VerifyContext } from './verify-context.ts'

@@ -2,7 +2,7 @@
  * Verifies one segment: its header, every round and every frame, with the scanner that recovery uses. Missing entries
  * are damage, unless they were superseded, trimmed or patched.
  */
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { openIfExists } from '../disk/disk.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'

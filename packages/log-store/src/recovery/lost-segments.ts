@@ -7,7 +7,9 @@
  * certainly belong to the log are kept. The rest is fetched from other replicas, and accepted only if it fits on both
  * sides.
  */
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord } from '../contract/log-store.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { FILE_MISSING, type OpenedSegment } from '../segments/live-segments.ts'

@@ -3,7 +3,8 @@
  * docs/internals/log-format.md, "Recovery", row by row. Nothing else decides what damage means.
  */
 import { lastUnreadable } from '../contract/frame-sequence.ts'
-import type { Ballot, Hole, LogPosition } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
+import type { Ballot } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import { ReplicaState, type VoteSlot } from '../files/vote-slot.ts'

@@ -5,7 +5,8 @@
  */
 
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
-import type { BaseRecord, LogPosition, RecoveredLog } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord, RecoveredLog } from '../contract/log-store.ts'
 import { type Disk, listIfExists } from '../disk/disk.ts'
 import { readBaseFile } from '../files/base-file.ts'
 import type { MarkEntry } from '../files/mark-file.ts'

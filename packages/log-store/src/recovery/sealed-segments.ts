@@ -2,7 +2,9 @@
  * Recovers all segments before the newest one, oldest first: decides which must be scanned, finds missing entries and
  * collects the terms. The rules are in docs/internals/log-format.md, "The log".
  */
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord } from '../contract/log-store.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged, type OpenedSegment } from '../segments/live-segments.ts'

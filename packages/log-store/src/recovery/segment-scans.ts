@@ -1,5 +1,5 @@
 /** Scans segment files for recovery. */
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { type Disk, openIfExists } from '../disk/disk.ts'
 import type { StoreContext } from '../log/store-context.ts'
 import { damaged } from '../segments/live-segments.ts'

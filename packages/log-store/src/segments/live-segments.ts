@@ -4,7 +4,8 @@
  * starts.
  */
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord } from '../contract/log-store.ts'
 import { type Disk, openIfExists } from '../disk/disk.ts'
 import type { FormatFault } from '../files/format.ts'
 import {

@@ -4,7 +4,7 @@
  * patches are taken into account. Pure functions, without any I/O.
  */
 import type { Frame } from '@millrace/record'
-import type { Hole, LogPosition } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-position.ts'
 import { type Segment, segmentOf } from './segment.ts'
 
 /**

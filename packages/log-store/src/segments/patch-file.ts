@@ -5,7 +5,7 @@
  * A patch supersedes no other entries and is immutable. A damaged patch is ignored, but not removed.
  */
 import { positionAfter } from '../contract/frame-sequence.ts'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { type Disk, type DiskFile, openIfExists, removeIfExists, SECTOR_BYTES } from '../disk/disk.ts'
 import {
   allZero,

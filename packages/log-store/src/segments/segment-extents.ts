@@ -1,5 +1,7 @@
 /** Describes the segments of a log without reading them, so that callers can decide how much of it to trim. */
-import type { LogPosition, SegmentExtent } from '../contract/log-store.ts'
+
+import type { LogPosition } from '../contract/log-position.ts'
+import type { SegmentExtent } from '../contract/log-store.ts'
 import { alignToSector } from '../files/format.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LogParts } from './log-ranges.ts'

@@ -5,7 +5,7 @@
  */
 import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES, type Frame, FrameKind, frameBytes } from '@millrace/record'
 import { frameMisfit, positionAfter } from '../contract/frame-sequence.ts'
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import { type DiskFile, SECTOR_BYTES } from '../disk/disk.ts'
 import { FileWindow } from '../disk/file-window.ts'
 import { alignToSector, allZero } from '../files/format.ts'

@@ -1,5 +1,5 @@
 /** The in-memory state of a live segment: its header, its limits and its sparse index. */
-import type { LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
 import type { SegmentHeader, SegmentName } from '../files/segment-header.ts'
 import { segmentFileName } from '../files/segment-header.ts'
 import type { IndexOwner, SegmentIndex } from './segment-index.ts'

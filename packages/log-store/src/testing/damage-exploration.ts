@@ -6,7 +6,8 @@
  */
 import { decodeFrame, type Frame } from '@millrace/record'
 import { LogDamaged } from '../contract/log-error.ts'
-import type { GroupLog, Hole } from '../contract/log-store.ts'
+import type { Hole } from '../contract/log-position.ts'
+import type { GroupLog } from '../contract/log-store.ts'
 import { decodeRoundRecord } from '../files/round-record.ts'
 import { CRASH_GROUP, CrashModel, CrashViolation } from './crash-model.ts'
 import { type CrashOptions, crashOptions, runUntilStop, WORKLOAD_NAMES, type WorkloadName } from './crash-workloads.ts'

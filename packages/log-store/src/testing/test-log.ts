@@ -1,7 +1,8 @@
 /** Creates frames like a leader, for tests of stores: consecutive, with advancing terms, offsets and timestamps. */
 import { type Frame, FrameCodec, FrameKind, NO_PRODUCER, sealFrame } from '@millrace/record'
 import { positionAfter } from '../contract/frame-sequence.ts'
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+import type { LogPosition } from '../contract/log-position.ts'
+import type { BaseRecord } from '../contract/log-store.ts'
 
 /** The base of a new group. */
 export function testBase(over: Partial<BaseRecord> = {}): BaseRecord {

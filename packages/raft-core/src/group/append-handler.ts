@@ -2,7 +2,8 @@
  * Replication on a follower: handles appends, heartbeats and snapshots from the leader. Raft paper, sections 5.3 and 7.
  * Every acknowledgement is sent only when the acknowledged entries are durable.
  */
-import { type HoleRange, type LogIndex, NONE } from '../interface/entry.ts'
+import type { HoleRange } from '../interface/entry.ts'
+import { type LogIndex, NONE } from '../interface/ids.ts'
 import type { AppendRequest, Heartbeat, InstallSnapshot, SnapshotMeta } from '../interface/message.ts'
 import type { GroupState } from './group-state.ts'
 import { adoptSnapshotConfiguration } from './membership.ts'

@@ -2,7 +2,7 @@
  * Campaigns and votes. Raft paper, sections 5.2 and 5.4.1; pre-vote and leader stickiness: Raft thesis, sections 9.6
  * and 4.2.3. Every vote, including the candidate's own, is sent only when it is durable.
  */
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { VoteRequest, VoteResponse } from '../interface/message.ts'
 import type { CampaignRefusal } from '../interface/trace.ts'
 import type { GroupState } from './group-state.ts'

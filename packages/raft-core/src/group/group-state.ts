@@ -2,12 +2,13 @@
  * The complete state of a replica; the other files in this folder are functions over it. This class only has data and
  * simple operations. Role, term and vote are changed in roles.ts and election.ts.
  */
-import type { InitialState, RandomInt } from '../interface/config.ts'
+import type { HardState, InitialState, RandomInt } from '../interface/config.ts'
 import type { Configuration } from '../interface/configuration.ts'
-import { type Entry, type LogIndex, NONE, type ReplicaId, type Term } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import { type LogIndex, NONE, type ReplicaId, type Term } from '../interface/ids.ts'
 import type { FetchRequest, RestoredState } from '../interface/input.ts'
 import type { Message, SnapshotMeta } from '../interface/message.ts'
-import type { HardState, ReadState, Role, SoftState } from '../interface/output.ts'
+import type { ReadState, Role, SoftState } from '../interface/output.ts'
 import type { Settings } from '../interface/settings.ts'
 import type { TraceEvent } from '../interface/trace.ts'
 import { ApplyCursor } from '../log/apply-cursor.ts'

@@ -1,7 +1,8 @@
 /** Logs with ranges that storage cannot read: what the replica may still do, and what it must not. */
 import { describe, expect, it } from 'vitest'
 import type { InitialHole } from '../interface/config.ts'
-import type { Entry, Term } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { Term } from '../interface/ids.ts'
 import type { AppendRequest, Message } from '../interface/message.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 import type { TestReplica } from '../testing/test-replica.ts'

@@ -2,7 +2,7 @@
  * Handles the responses of a leader's peers. See replication.ts for what a leader sends. Raft paper, sections 5.3 and
  * 5.4.
  */
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { AppendResponse, HeartbeatResponse } from '../interface/message.ts'
 import type { Progress } from '../quorum/progress.ts'
 import type { GroupState } from './group-state.ts'

@@ -3,7 +3,8 @@
  * when it is committed and applied, not when it is appended.
  */
 import type { ConfigChange, Configuration } from '../interface/configuration.ts'
-import { type Entry, type LogIndex, NONE } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import { type LogIndex, NONE } from '../interface/ids.ts'
 import type { DropReason, StepResult } from '../interface/input.ts'
 import type { SnapshotMeta } from '../interface/message.ts'
 import { applyChange } from '../membership/changer.ts'

@@ -3,7 +3,7 @@
  * appended, or none.
  */
 import type { ConfigChange } from '../interface/configuration.ts'
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { DropReason, StepResult } from '../interface/input.ts'
 import type { ForwardedProposal } from '../interface/message.ts'
 import { bytesOf } from '../log/entry-window.ts'

@@ -1,5 +1,5 @@
 /** Linearizable reads: Raft thesis, section 6.4. See read-queue.ts for rounds and lease.ts for leases. */
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { StepResult } from '../interface/input.ts'
 import type { ReadIndexResponse } from '../interface/message.ts'
 import type { ConfirmedRead, ReadRequest } from '../quorum/read-queue.ts'

@@ -3,7 +3,8 @@
  * 5.4.2. Messages are sent in parallel with the leader's own write. The leader counts its own entries only when they
  * are durable.
  */
-import type { Entry, LogIndex, ReplicaId } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 import type { ProposedEntry } from '../interface/input.ts'
 import type { SnapshotMeta } from '../interface/message.ts'
 import { bytesOf } from '../log/entry-window.ts'

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { InitialHole } from '../interface/config.ts'
 import type { Configuration } from '../interface/configuration.ts'
-import type { Term } from '../interface/entry.ts'
+import type { Term } from '../interface/ids.ts'
 import type { RestoredState } from '../interface/input.ts'
 import type { Message } from '../interface/message.ts'
 import { TestCluster } from '../testing/test-cluster.ts'

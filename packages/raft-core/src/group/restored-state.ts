@@ -3,7 +3,8 @@
  * is unchanged and its entries are still delivered for apply; the caller ignores those that the state covers. This file
  * skips only the unreadable entries that the state covers.
  */
-import { type HoleRange, NONE } from '../interface/entry.ts'
+import type { HoleRange } from '../interface/entry.ts'
+import { NONE } from '../interface/ids.ts'
 import type { RestoredState } from '../interface/input.ts'
 import type { GroupState } from './group-state.ts'
 import { configurationOutsideLog, leaveJointWhenApplied } from './membership.ts'

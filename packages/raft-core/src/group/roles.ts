@@ -2,7 +2,7 @@
  * Changes of role. Each function sets term, vote, leader and timers together, so that they are always consistent. Raft
  * paper, figure 4; pre-candidates: Raft thesis, section 9.6.
  */
-import { NONE, type ReplicaId, type Term } from '../interface/entry.ts'
+import { NONE, type ReplicaId, type Term } from '../interface/ids.ts'
 import type { GroupState } from './group-state.ts'
 import { appendEmpty } from './replication.ts'
 

@@ -3,7 +3,7 @@
  * that handles it.
  */
 
-import { NONE } from '../interface/entry.ts'
+import { NONE } from '../interface/ids.ts'
 import type { Input, StepResult } from '../interface/input.ts'
 import type { AppendRequest, Heartbeat, InstallSnapshot, Message } from '../interface/message.ts'
 import { requireCheckQuorum } from '../interface/settings.ts'

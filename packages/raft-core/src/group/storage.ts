@@ -2,7 +2,8 @@
  * Handles the responses of storage and state machine to append and apply tasks, fetched entries, and the compaction of
  * the log.
  */
-import { type Entry, NONE } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import { NONE } from '../interface/ids.ts'
 import type { FetchRequest, Input } from '../interface/input.ts'
 import type { SnapshotMeta, StorageAppended, StorageApplied } from '../interface/message.ts'
 import { bytesOf } from '../log/entry-window.ts'

@@ -1,6 +1,8 @@
 /** Collects everything that the caller must do since the last call into one {@link Output}. */
+
+import type { HardState } from '../interface/config.ts'
 import type { Entry } from '../interface/entry.ts'
-import type { AppendTask, ApplyTask, HardState, Output } from '../interface/output.ts'
+import type { AppendTask, ApplyTask, Output } from '../interface/output.ts'
 import { bytesOf } from '../log/entry-window.ts'
 import type { GroupState } from './group-state.ts'
 import { sendReadRound } from './reads.ts'

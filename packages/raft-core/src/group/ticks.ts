@@ -1,6 +1,6 @@
 /** Handles logical clock ticks: election timeouts, heartbeats, quorum checks, and the expiry of reads and transfers. */
 
-import { NONE } from '../interface/entry.ts'
+import { NONE } from '../interface/ids.ts'
 import { isPromotable, startElection } from './election.ts'
 import type { GroupState } from './group-state.ts'
 import { electionTimeoutOf } from './initial-leader.ts'

@@ -2,7 +2,7 @@
  * Leadership transfer (Raft thesis, section 3.10): brings the target up to date, and then tells it to campaign
  * immediately.
  */
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { StepResult } from '../interface/input.ts'
 import type { GroupState } from './group-state.ts'
 import { sendAppend } from './replication.ts'

@@ -3,8 +3,8 @@
  * (`DEFAULTS`).
  */
 import type { Configuration } from './configuration.ts'
-import type { Entry, HoleRange, LogIndex, ReplicaId, Term } from './entry.ts'
-import type { HardState } from './output.ts'
+import type { Entry, HoleRange } from './entry.ts'
+import type { LogIndex, ReplicaId, Term } from './ids.ts'
 import type { TraceEvent } from './trace.ts'
 
 export interface RaftConfig {
@@ -135,3 +135,14 @@ export interface InitialState<P = unknown> {
 
 /** Returns a uniform random integer in [0, bound). This is the only randomness of the core. */
 export type RandomInt = (bound: number) => number
+
+/**
+ * Term and vote must be durable before any message that depends on them is sent. A new commit index alone needs no
+ * sync.
+ */
+export interface HardState {
+  readonly term: Term
+  /** The candidate voted for in `term`, or NONE. */
+  readonly vote: ReplicaId
+  readonly commit: LogIndex
+}

@@ -2,7 +2,7 @@
  * The members of a group, and changes to them: joint consensus, learners, and the entry for a change.
  * Source: Raft thesis, chapter 4 (joint consensus, learners); the shapes follow etcd-io/raft's ConfState.
  */
-import type { LogIndex, ReplicaId } from './entry.ts'
+import type { LogIndex, ReplicaId } from './ids.ts'
 
 /**
  * A configuration. It is joint while `votersOutgoing` is not empty: then both voter sets must agree. All ids are

@@ -2,11 +2,14 @@
  * Describes every value of the core's interface in one line of text, for logs, traces and failed tests. The format may
  * change.
  */
+
+import type { HardState } from './config.ts'
 import type { ConfigChange, Configuration } from './configuration.ts'
-import type { Entry, ReplicaId } from './entry.ts'
+import type { Entry } from './entry.ts'
+import type { ReplicaId } from './ids.ts'
 import type { FetchRequest, Input, StepResult } from './input.ts'
 import type { Message, SnapshotMeta } from './message.ts'
-import type { AppendTask, ApplyTask, HardState, Output, ReadState, SoftState } from './output.ts'
+import type { AppendTask, ApplyTask, Output, ReadState, SoftState } from './output.ts'
 import type { GroupStatus, PeerStatus } from './status.ts'
 import type { TraceEvent } from './trace.ts'
 

@@ -2,7 +2,8 @@
 
 import type { TermRun } from './config.ts'
 import type { ConfigChange, Configuration } from './configuration.ts'
-import type { Entry, HoleRange, LogIndex, ReplicaId, Term } from './entry.ts'
+import type { Entry, HoleRange } from './entry.ts'
+import type { LogIndex, ReplicaId, Term } from './ids.ts'
 import type { Message, SnapshotMeta } from './message.ts'
 
 export type Input<P = unknown> =

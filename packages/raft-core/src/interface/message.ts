@@ -4,7 +4,8 @@
  * sender's term (for `preVote` the term that the sender would campaign for).
  */
 import type { Configuration } from './configuration.ts'
-import type { Entry, LogIndex, ReplicaId, Term } from './entry.ts'
+import type { Entry } from './entry.ts'
+import type { LogIndex, ReplicaId, Term } from './ids.ts'
 
 interface Envelope {
   readonly from: ReplicaId

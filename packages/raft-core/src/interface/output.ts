@@ -1,18 +1,10 @@
 /** The output of a Raft group: everything that its caller must do. */
-import type { Entry, LogIndex, ReplicaId, Term } from './entry.ts'
+
+import type { HardState } from './config.ts'
+import type { Entry } from './entry.ts'
+import type { LogIndex, ReplicaId } from './ids.ts'
 import type { FetchRequest } from './input.ts'
 import type { Message, SnapshotMeta } from './message.ts'
-
-/**
- * Term and vote must be durable before any message that depends on them is sent. A new commit index alone needs no
- * sync.
- */
-export interface HardState {
-  readonly term: Term
-  /** The candidate voted for in `term`, or NONE. */
-  readonly vote: ReplicaId
-  readonly commit: LogIndex
-}
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 

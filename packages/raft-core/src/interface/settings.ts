@@ -1,6 +1,6 @@
 /** Adds the defaults to a {@link RaftConfig}, and refuses values out of range. */
 import type { RaftConfig } from './config.ts'
-import type { ReplicaId } from './entry.ts'
+import type { ReplicaId } from './ids.ts'
 import type { TraceEvent } from './trace.ts'
 
 /** A {@link RaftConfig} with its defaults filled in. */

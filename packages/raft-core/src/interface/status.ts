@@ -1,6 +1,7 @@
 /** The status of a Raft group, for operators, tests and the caller. */
 import type { Configuration } from './configuration.ts'
-import type { HoleRange, LogIndex, ReplicaId, Term } from './entry.ts'
+import type { HoleRange } from './entry.ts'
+import type { LogIndex, ReplicaId, Term } from './ids.ts'
 import type { Role } from './output.ts'
 
 /** How a leader sends to a member: one message per round trip, pipelined, or nothing until a snapshot has arrived. */

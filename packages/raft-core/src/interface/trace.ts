@@ -1,6 +1,6 @@
 /** Trace events: one per transition of a Raft group, for logs and tests. Never needed for correctness. */
 import type { Configuration } from './configuration.ts'
-import type { LogIndex, ReplicaId, Term } from './entry.ts'
+import type { LogIndex, ReplicaId, Term } from './ids.ts'
 
 export type TraceEvent =
   | { readonly type: 'becameFollower'; readonly id: ReplicaId; readonly term: Term; readonly leader: ReplicaId }

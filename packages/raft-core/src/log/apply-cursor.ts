@@ -2,7 +2,7 @@
  * Counts which committed entries are part of an apply task (`applying`) and which are applied (`applied`), and limits
  * the bytes in between. Invariant: applied ≤ applying ≤ commit.
  */
-import type { LogIndex } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export class ApplyCursor {
   applied: LogIndex

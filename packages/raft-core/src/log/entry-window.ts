@@ -2,7 +2,8 @@
  * The newest entries of a log, contiguous and by reference. Never copies a payload. Entries that leave the window are
  * on disk, and are fetched from there when they are needed again.
  */
-import type { Entry, LogIndex } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export class EntryWindow<P> {
   /** The in-memory log entries start at array index `#head`; the elements before it are empty. */

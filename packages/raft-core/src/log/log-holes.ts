@@ -7,7 +7,8 @@
  * known.
  */
 import type { InitialHole } from '../interface/config.ts'
-import type { HoleRange, LogIndex } from '../interface/entry.ts'
+import type { HoleRange } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export class LogHoles {
   #ranges: readonly HoleRange[]

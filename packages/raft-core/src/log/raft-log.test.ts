@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { Entry, Term } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { Term } from '../interface/ids.ts'
 import { RaftLog } from './raft-log.ts'
 
 function log(): RaftLog<string> {

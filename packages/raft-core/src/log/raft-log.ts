@@ -9,7 +9,8 @@
  * not on this disk yet. Such entries are applied only when they are durable here.
  */
 import type { InitialHole, TermRun } from '../interface/config.ts'
-import type { Entry, LogIndex, Term } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { LogIndex, Term } from '../interface/ids.ts'
 import type { SnapshotMeta } from '../interface/message.ts'
 import { EntryWindow } from './entry-window.ts'
 import { LogHoles } from './log-holes.ts'

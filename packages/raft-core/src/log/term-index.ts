@@ -3,7 +3,7 @@
  * of millions of entries. Has no terms for entries outside of (base, last].
  */
 import type { TermRun } from '../interface/config.ts'
-import type { LogIndex, Term } from '../interface/entry.ts'
+import type { LogIndex, Term } from '../interface/ids.ts'
 
 export class TermIndex {
   /** Runs of entries with the same term. Both `first` and `term` are strictly increasing. */

@@ -1,5 +1,5 @@
 /** Counts and limits the bytes that this leader has accepted and not committed. */
-import type { LogIndex } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export class UncommittedTail {
   readonly #bytesMax: number

@@ -3,7 +3,7 @@
  * time) and 4.3 (joint consensus). An impossible change is returned as a refusal with the reason, not thrown.
  */
 import type { ConfigChange, ConfigChangeStep, Configuration } from '../interface/configuration.ts'
-import { NONE, type ReplicaId } from '../interface/entry.ts'
+import { NONE, type ReplicaId } from '../interface/ids.ts'
 
 export type ChangeResult =
   | {

@@ -5,7 +5,7 @@
  */
 import type { InitialState } from '../interface/config.ts'
 import type { Configuration } from '../interface/configuration.ts'
-import type { LogIndex } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export interface DatedConfiguration {
   /** Log index at which the configuration took effect. */

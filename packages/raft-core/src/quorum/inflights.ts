@@ -2,7 +2,7 @@
  * The append messages in flight to one peer, limited in number and bytes. They are removed in the order in which they
  * were added, by the index of their last entry.
  */
-import type { LogIndex } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 
 export class Inflights {
   readonly #messagesMax: number

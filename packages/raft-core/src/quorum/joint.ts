@@ -1,5 +1,5 @@
 /** Decisions by a joint quorum, which need both voter sets. Raft thesis, section 4.3; Raft paper, section 6. */
-import type { LogIndex, ReplicaId } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 import { majorityCommitted, majorityVote, type VoteResult } from './majority.ts'
 
 /** The two voter sets of a configuration; `votersOutgoing` is empty unless the configuration is joint. */

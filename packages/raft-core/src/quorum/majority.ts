@@ -1,5 +1,5 @@
 /** Decisions by a majority of one set of voters. Raft paper, sections 5.2 (votes) and 5.3 (commitment). */
-import type { LogIndex, ReplicaId } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 
 export type VoteResult = 'pending' | 'lost' | 'won'
 

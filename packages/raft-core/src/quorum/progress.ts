@@ -3,7 +3,7 @@
  * because the match is unknown), `replicate` (pipelined within a window), `snapshot` (nothing until the snapshot has
  * arrived). Invariant: match < next. The states are those of etcd-io/raft's tracker.
  */
-import type { LogIndex } from '../interface/entry.ts'
+import type { LogIndex } from '../interface/ids.ts'
 import type { ProgressState } from '../interface/status.ts'
 import { Inflights } from './inflights.ts'
 

@@ -4,7 +4,7 @@
  * which proves that there was no other leader when the read arrived. Contexts are increasing and used only once, so a
  * late acknowledgement of an old round can never confirm a new read.
  */
-import { type LogIndex, NONE, type ReplicaId } from '../interface/entry.ts'
+import { type LogIndex, NONE, type ReplicaId } from '../interface/ids.ts'
 import { jointCommitted, type VoterSets } from './joint.ts'
 
 /** A read from a peer or from the local replica (NONE), with the requester's context. */

@@ -1,6 +1,6 @@
 /** The configuration in force, the progress of every member, and the votes of the running campaign. */
 import type { Configuration } from '../interface/configuration.ts'
-import type { LogIndex, ReplicaId } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 import { jointCommitted, jointVote } from './joint.ts'
 import type { VoteResult } from './majority.ts'
 import { Progress, type ProgressLimits } from './progress.ts'

@@ -3,7 +3,7 @@
  * Raft paper (election safety, log matching, leader completeness, state machine safety) and that reads are
  * linearizable.
  */
-import type { LogIndex, ReplicaId, Term } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId, Term } from '../interface/ids.ts'
 import type { TestCluster } from './test-cluster.ts'
 
 export class Oracle {

@@ -1,6 +1,6 @@
 /** Runs a cluster through a random schedule of all possible events, from one seed. */
 import type { ConfigChangeKind } from '../interface/configuration.ts'
-import type { ReplicaId } from '../interface/entry.ts'
+import type { ReplicaId } from '../interface/ids.ts'
 import type { Message } from '../interface/message.ts'
 import { Oracle } from './oracle.ts'
 import { TestCluster } from './test-cluster.ts'

@@ -1,7 +1,7 @@
 /** A cluster of {@link TestReplica}s with a network, which a test runs step by step. */
 import type { RaftConfig, RandomInt } from '../interface/config.ts'
 import type { Configuration } from '../interface/configuration.ts'
-import type { ReplicaId } from '../interface/entry.ts'
+import type { ReplicaId } from '../interface/ids.ts'
 import type { StepResult } from '../interface/input.ts'
 import type { Message } from '../interface/message.ts'
 import { EMPTY_CONFIGURATION } from '../membership/changer.ts'

@@ -2,13 +2,14 @@
  * A replica with an in-memory disk and state machine, for tests of the core. Its storage completes a task when the test
  * says so, so that the test decides what is durable.
  */
-import type { InitialState, RaftConfig, RandomInt } from '../interface/config.ts'
+import type { HardState, InitialState, RaftConfig, RandomInt } from '../interface/config.ts'
 import type { Configuration } from '../interface/configuration.ts'
-import type { Entry, LogIndex, ReplicaId, Term } from '../interface/entry.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { LogIndex, ReplicaId, Term } from '../interface/ids.ts'
 import type { FetchRequest, Input, StepResult } from '../interface/input.ts'
 import { checkInvariants } from '../interface/invariants.ts'
 import type { Message, SnapshotMeta } from '../interface/message.ts'
-import type { AppendTask, ApplyTask, HardState, Output, ReadState } from '../interface/output.ts'
+import type { AppendTask, ApplyTask, Output, ReadState } from '../interface/output.ts'
 import { RaftGroup } from '../raft-group.ts'
 
 /** The data that survives a restart. */

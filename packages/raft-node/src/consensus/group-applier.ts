@@ -5,7 +5,8 @@
 import type { ApplyTask, LogIndex } from '@millrace/raft-core'
 import { FRAME_VERSION, type Frame, FrameKind } from '@millrace/record'
 import { type EntryPayload, isKnownKind, isSealed } from '../group/entry-frame.ts'
-import type { AppliedPosition, StateMachine } from '../group/state-machine.ts'
+import type { AppliedPosition } from '../group/machine-snapshots.ts'
+import type { StateMachine } from '../group/state-machine.ts'
 
 /** The result of one apply task. */
 export interface AppliedBatch {

@@ -8,7 +8,7 @@ import { type EntryPayload, entriesOfFrames, plainBody } from '../group/entry-fr
 import { joinGroup } from '../group/group-founding.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 import { birthRecord } from '../group/initial-record.ts'
-import type { AppliedPosition } from '../group/state-machine.ts'
+import type { AppliedPosition } from '../group/machine-snapshots.ts'
 import type { RaftGroupHandle } from '../replica/raft-group-handle.ts'
 import { configurationOf, TestCluster } from '../testing/test-cluster.ts'
 import { until } from '../testing/until.ts'

@@ -21,7 +21,7 @@ import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 import { BIRTH_INDEX } from '../group/initial-record.ts'
-import type { AppliedPosition } from '../group/state-machine.ts'
+import type { AppliedPosition } from '../group/machine-snapshots.ts'
 import { LogTail } from './log-tail.ts'
 
 /** Bytes of recent entries handed to the core at start; older ones are fetched when they are needed. */

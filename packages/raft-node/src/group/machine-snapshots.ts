@@ -7,7 +7,6 @@
  * receiver stores the entries in between without applying them again.
  */
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
-import type { AppliedPosition } from './state-machine.ts'
 
 /** The state at one applied position. It does not change while entries are applied. */
 export interface StateView {
@@ -44,4 +43,10 @@ export interface MachineSnapshots {
    * @param snapshot the log's future base; owned by the node
    */
   restore(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<AppliedPosition>
+}
+
+/** The index and term of the last entry that a state covers. */
+export interface AppliedPosition {
+  readonly index: number
+  readonly term: number
 }

@@ -3,13 +3,7 @@
  * in log order, never concurrently.
  */
 import type { Frame, FrameBody } from '@millrace/record'
-import type { MachineSnapshots } from './machine-snapshots.ts'
-
-/** The index and term of the last entry that a state covers. */
-export interface AppliedPosition {
-  readonly index: number
-  readonly term: number
-}
+import type { AppliedPosition, MachineSnapshots } from './machine-snapshots.ts'
 
 /**
  * Classifies an entry for admission to a nearly full disk:

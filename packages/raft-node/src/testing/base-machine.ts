@@ -2,8 +2,8 @@
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import { expect } from 'vitest'
 import { BIRTH_INDEX, BIRTH_TERM } from '../group/initial-record.ts'
-import type { MachineSnapshots, StateView } from '../group/machine-snapshots.ts'
-import type { AppliedPosition, StateMachine } from '../group/state-machine.ts'
+import type { AppliedPosition, MachineSnapshots, StateView } from '../group/machine-snapshots.ts'
+import type { StateMachine } from '../group/state-machine.ts'
 import type { BlobFsm } from './blob-fsm.ts'
 
 /** What is left of a machine when its process ends. */

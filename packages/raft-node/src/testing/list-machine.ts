@@ -1,6 +1,7 @@
 /** A state machine for tests: remembers what it applied. Its checkpoint survives in a `ListCheckpoint`. */
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
-import type { AppliedPosition, LeadershipEvent, StateMachine } from '../group/state-machine.ts'
+import type { AppliedPosition } from '../group/machine-snapshots.ts'
+import type { LeadershipEvent, StateMachine } from '../group/state-machine.ts'
 
 /** What is left of a machine when its process ends. */
 export class ListCheckpoint {

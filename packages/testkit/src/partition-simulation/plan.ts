@@ -7,7 +7,7 @@ import type { RandomStream } from '../simulation/base/random-stream.ts'
 import { KeyLog } from './checks/key-log.ts'
 import { ResultLog } from './checks/result-log.ts'
 import type { FaultName } from './cluster/faults.ts'
-import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
+import type { FocusPlan, Plan } from './focus-plan.ts'
 import { fanOutPlan, flowIdsPlan, flowsPlan, resultCopiesPlan, resultsPlan } from './result-plans.ts'
 import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
@@ -23,7 +23,6 @@ import { Reminders } from './workloads/reminders.ts'
 import { Repeats } from './workloads/repeats.ts'
 import { Sessions } from './workloads/sessions.ts'
 import { Workers, type WorkersFault } from './workloads/workers.ts'
-import type { Workload } from './workloads/workload.ts'
 
 export const FOCUSES = [
   'appends',
@@ -46,23 +45,6 @@ export const FOCUSES = [
 
 /** What a run is mostly about. */
 export type Focus = (typeof FOCUSES)[number]
-
-export interface Plan extends ClusterSettings {
-  readonly faultsEndMs: number
-  /** One is drawn at a time, so a name that is there twice occurs twice as often. */
-  readonly faults: readonly FaultName[]
-  /** Between two faults, at most. */
-  readonly faultPauseMs: number
-  /** How many partitions are added each time, in the first half of the faults. */
-  readonly growths: readonly number[]
-  /** How often the setting `keys` is turned on or off, in the first half of the faults. */
-  readonly keySwitches: number
-  /** Whether the second topic is deleted and created again, in the first half of the faults. */
-  readonly replacesTopic: boolean
-  /** Limits of the product, and what they are in this run. */
-  readonly limits: readonly (readonly [limits: object, values: object])[]
-  readonly workloads: (cluster: SimCluster) => readonly Workload[]
-}
 
 /** Programs know new partitions after this time. */
 const SWITCH_MS = 2_000
@@ -90,9 +72,6 @@ export function drawPlan(focus: Focus, random: RandomStream): Plan {
   const sizes = random.chance(0.7) ? smallSizes(random) : {}
   return { ...plan, limits: [...plan.limits, [WORK_SIZES, sizes], [TOPIC_LIMITS, { newPartitionsKnownMs: SWITCH_MS }]] }
 }
-
-export type FocusPlan = Partial<Plan> &
-  Pick<Plan, 'partitions' | 'faultsEndMs' | 'faults' | 'faultPauseMs' | 'workloads'>
 
 const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
   appends(random) {

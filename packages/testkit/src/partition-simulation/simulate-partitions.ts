@@ -11,7 +11,8 @@ import type { CounterOperation } from './checks/counter-history.ts'
 import { FAULTS } from './cluster/faults.ts'
 import { SimCluster } from './cluster/sim-cluster.ts'
 import { World } from './cluster/world.ts'
-import { drawPlan, FOCUSES, type Focus, type Plan } from './plan.ts'
+import type { Plan } from './focus-plan.ts'
+import { drawPlan, FOCUSES, type Focus } from './plan.ts'
 import type { Workload } from './workloads/workload.ts'
 
 /** For how long clients may go on after the last fault: a member that is gone keeps its records for 45 s. */

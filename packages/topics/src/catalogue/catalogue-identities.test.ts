@@ -12,7 +12,7 @@ import { identityNamed } from '../testing/identity-fixture.ts'
 import { type CatalogueCommand, decodeCommand, encodeCommand } from './catalogue-command.ts'
 import { CatalogueIdentities } from './catalogue-identities.ts'
 import { CatalogueMachine } from './catalogue-machine.ts'
-import type { CatalogueResult } from './catalogue-state.ts'
+import type { CatalogueResult } from './catalogue-result.ts'
 
 type Create = CatalogueCommand & { type: 'createIdentity' }
 

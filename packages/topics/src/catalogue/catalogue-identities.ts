@@ -8,7 +8,7 @@ import type { RevokedAccount } from '../base/account-name.ts'
 import type { IdentityInfo } from '../base/identity-info.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueCommand } from './catalogue-command.ts'
-import type { CatalogueKey, CatalogueResult } from './catalogue-state.ts'
+import type { CatalogueKey, CatalogueResult } from './catalogue-result.ts'
 
 export interface CatalogueIdentityEntry {
   readonly info: IdentityInfo

@@ -10,7 +10,7 @@ import { identityNamed } from '../testing/identity-fixture.ts'
 import type { CatalogueCommand } from './catalogue-command.ts'
 import { encodeCommand } from './catalogue-command.ts'
 import { CatalogueMachine } from './catalogue-machine.ts'
-import type { CatalogueResult } from './catalogue-state.ts'
+import type { CatalogueResult } from './catalogue-result.ts'
 
 const NODES = [1, 2, 3]
 /** Members of group 0 according to its leader. */

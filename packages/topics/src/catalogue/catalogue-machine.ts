@@ -11,7 +11,7 @@ import { CheckpointedMachine } from '../checkpoints/checkpointed-machine.ts'
 import type { StateEntry, StateStore, StoredState } from '../checkpoints/state-store.ts'
 import { decodeCatalogue, encodeAll, encodeEntry, entryKey } from './catalogue-checkpoint.ts'
 import { decodeCommand } from './catalogue-command.ts'
-import type { CatalogueKey, CatalogueResult } from './catalogue-state.ts'
+import type { CatalogueKey, CatalogueResult } from './catalogue-result.ts'
 import { CatalogueState } from './catalogue-state.ts'
 
 export const CATALOGUE_GROUP = 0

@@ -6,7 +6,7 @@
  * A replica id belongs to one data folder. When the folder is lost, its ids are never used again: the folder that
  * replaces it gets new ones, and only after an operator has confirmed that the old folder is lost.
  */
-import type { CatalogueKey } from './catalogue-state.ts'
+import type { CatalogueKey } from './catalogue-result.ts'
 import type { DesiredMembers } from './desired-members.ts'
 import { extended, replaced, withoutNodes } from './desired-members.ts'
 

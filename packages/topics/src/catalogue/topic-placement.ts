@@ -6,10 +6,10 @@
  * replica from them and not from the current ones.
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
-import { grownReplication, type PartitionInfo } from '../base/topic-config.ts'
-import type { CatalogueTopicEntry } from './catalogue-state.ts'
+import { grownReplication, type PartitionInfo, type TopicInfo } from '../base/topic-config.ts'
 import type { DesiredMembers } from './desired-members.ts'
 import { extended, movedTo, nextReplicaAfter, replaced, shortened, withoutNodes } from './desired-members.ts'
+import type { Growth } from './partition-history.ts'
 import type { ReplicaLoad } from './replica-load.ts'
 
 /** The founding replicas of a partition whose replicas have changed since. */
@@ -18,6 +18,21 @@ export interface PartitionOrigin {
   readonly founding: readonly ReplicaPlace[]
   /** Id for the next new replica. */
   readonly nextReplica: number
+}
+
+/**
+ * A topic with the position of the catalogue entry that created it. Every replica derives the initial base of the
+ * partitions' logs from that entry.
+ */
+export interface CatalogueTopicEntry {
+  readonly info: TopicInfo
+  readonly createIndex: number
+  /** Timestamp of the create entry, milliseconds. */
+  readonly createTimestamp: number
+  /** The original replicas of those partitions whose replicas have changed since their creation, by partition. */
+  readonly originalReplicas: ReadonlyMap<number, PartitionOrigin>
+  /** The additions of partitions, oldest first. Below {@link JOBS_LEVEL} only the last one is kept. */
+  readonly growths: readonly Growth[]
 }
 
 export function desiredMembersOf(

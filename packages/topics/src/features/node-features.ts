@@ -27,7 +27,9 @@ import { logCopiesOf } from './log-copies.ts'
 import { PartitionMachine } from './partition-machine.ts'
 import type { PartitionPeers } from './partition-peers.ts'
 import { flowJobBytes, REPLICA_MEMORY } from './replica-memory.ts'
+import { ResultScopes } from './results/leader/result-scopes.ts'
 import { Results } from './results/leader/results.ts'
+import { RESULT_LIMITS } from './results/state/result-limits.ts'
 import { Schedules } from './schedules/leader/schedules.ts'
 
 export interface NodeFeaturesOptions {
@@ -106,6 +108,8 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       hasSpace,
       hasOutboxCapacity,
       areOutboxesCrowded: () => this.results.isCrowded,
+      scopesOf: replica => new ResultScopes(replica, { ...shared, timeMs }),
+      resultLimits: RESULT_LIMITS,
       memory,
     })
     this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
@@ -141,6 +145,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       seed: options.keys.seed,
       topicOf: replica => this.#topicOf(replica),
       whenCatalogueCurrent: options.whenCatalogueCurrent ?? (done => done()),
+      unreadTombstones: (replica, nowMs) => replica.erasures.unread(nowMs),
       trimLog: replica => this.retention.trimSoon(replica),
     })
     this.purger = new Purger({
@@ -200,7 +205,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       consumers,
       schedules,
       results,
-      purger: this.purger,
+      pendingPurge: () => this.purger.pending(replica),
       consumedTopic: () => {
         const info = this.#topicOf(replica)
         return info && { config: info.config, groups: this.#options.machine.state.consumers.ofTopic(info.id) }

@@ -2,7 +2,7 @@
  * Marks a frame of records as a transfer from another partition, as part of an `appendAll` call, or as an erasure. The
  * mark uses the frame's producer fields, so the record set stays as the client encoded it.
  */
-import type { FrameHeader } from '@millrace/record'
+import { type Frame, type FrameHeader, framePayload, recordSetIndex } from '@millrace/record'
 
 export type FrameMark = Pick<FrameHeader, 'producerId' | 'producerEpoch' | 'sequence'>
 
@@ -60,4 +60,9 @@ export function hasErasureMark(mark: FrameMark): boolean {
   if (!isMarked(mark.producerId)) return false
   const { source, number } = readMark(mark)
   return source === 0 && number > 0
+}
+
+/** A copy of the key that the frame erases; undefined if the frame is not an erasure. */
+export function erasedKeyOf(frame: Frame): Buffer | undefined {
+  return isErasure(frame.header) ? Buffer.from(recordSetIndex(framePayload(frame)).keys) : undefined
 }

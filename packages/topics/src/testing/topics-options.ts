@@ -1,5 +1,7 @@
 /** Options of `openTopics` for tests: a node that stores no notes, and whose peers have room and the same feature level. */
 import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
+import type { ConsumerHostOptions } from '../features/groups/leader/consumer-host.ts'
+import { RESULT_LIMITS } from '../features/results/state/result-limits.ts'
 import { ClusterTime } from '../time/cluster-time.ts'
 import type { TopicsOptions } from '../topic-host.ts'
 
@@ -55,4 +57,10 @@ export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOpti
     groupMembers: async () => new Map(),
     ...own,
   }
+}
+
+/** The options of a consumer host whose jobs belong to no flow. */
+export const NO_FLOWS: Pick<ConsumerHostOptions, 'scopesOf' | 'resultLimits'> = {
+  scopesOf: () => ({ refusal: () => undefined, decide: ({ results }) => results }),
+  resultLimits: RESULT_LIMITS,
 }

@@ -9,15 +9,9 @@ import { within } from '../../base/support/timing.ts'
 import { awaitFeatureLevel } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { RequestOf } from '../cluster/call-options.ts'
 import { confirmLeadership } from '../cluster/leader-confirmation.ts'
-import type {
-  HandledCall,
-  Handler,
-  PartitionMethod,
-  PerLeaderRead,
-  RequestOf,
-  ScatterGatherMethod,
-} from '../cluster/node-call.ts'
+import type { HandledCall, Handler, PartitionMethod, PerLeaderRead, ScatterGatherMethod } from '../cluster/node-call.ts'
 import { isLeaderMoved, LEADER_BACKOFF, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { atLeader } from './leader-call.ts'

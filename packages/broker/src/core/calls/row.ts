@@ -1,6 +1,7 @@
 /** An entry of the RPC routing table: how one unary method is run. */
 import type { DescMethodUnary } from '@bufbuild/protobuf'
-import type { RequestOf, Run } from '../cluster/node-call.ts'
+import type { RequestOf } from '../cluster/call-options.ts'
+import type { Run } from '../cluster/node-call.ts'
 
 export interface Row<M extends DescMethodUnary = DescMethodUnary> {
   readonly method: M

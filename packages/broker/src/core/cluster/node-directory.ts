@@ -17,7 +17,7 @@ import {
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { ClusterNodeConfig } from '../../base/config/node-config.ts'
-import type { AnswerOf } from './node-call.ts'
+import type { AnswerOf } from './call-options.ts'
 import { PeerSessions } from './peer-sessions.ts'
 
 /** Marks calls that another node forwarded: they are answered here or refused, never forwarded again. */

@@ -5,7 +5,7 @@
 import { create, type DescMethodUnary } from '@bufbuild/protobuf'
 import { type OpenRecord, Permission } from '@millrace/proto'
 import type { Row } from '../../core/calls/row.ts'
-import type { AnswerOf } from '../../core/cluster/node-call.ts'
+import type { AnswerOf } from '../../core/cluster/call-options.ts'
 
 /**
  * Below this feature level, some nodes may not know that handlers' progress notes need the read permission, and would

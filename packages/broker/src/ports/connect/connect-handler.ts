@@ -39,7 +39,7 @@ import {
 import { CALLS } from '../../calls/call-table.ts'
 import type { RoundRobin } from '../../core/append/plain-append.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { CallOptions } from '../../core/cluster/node-call.ts'
+import type { CallOptions } from '../../core/cluster/call-options.ts'
 import { backUpGroup } from '../../core/members/backup-stream.ts'
 import { readPartitions } from '../../core/read/read-partitions.ts'
 import { consumeStream } from '../../features/groups/consume-stream.ts'

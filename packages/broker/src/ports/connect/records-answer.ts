@@ -11,7 +11,7 @@ import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { checkRequest } from '../../calls/check-request.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { CallOptions } from '../../core/cluster/node-call.ts'
+import type { CallOptions } from '../../core/cluster/call-options.ts'
 import type { EncodedAnswer } from './large-messages.ts'
 
 const { getRecords } = ConsoleService.method

@@ -4,7 +4,7 @@ import type { CallAccess } from '../../access/call-access.ts'
 import type { NodeRequest, NodeResponse } from '../../base/support/node-http.ts'
 import type { RoundRobin } from '../../core/append/plain-append.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { AnswerOf } from '../../core/cluster/node-call.ts'
+import type { AnswerOf } from '../../core/cluster/call-options.ts'
 
 export interface RouteCall {
   readonly context: BrokerContext

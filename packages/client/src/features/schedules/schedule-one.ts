@@ -1,9 +1,9 @@
 /** Implements one call of `topic.schedule()`. */
 import type { RecordInput } from '@millrace/record'
 import { untilAborted } from '../../base/cancellation.ts'
-import type { StoredRecord } from '../../producer/append-batch.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { appendOne } from '../../producer/append-one.ts'
+import type { StoredRecord } from '../../producer/append-waiter.ts'
 import { routeOf } from '../../producer/expectation.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 import { owned } from '../../producer/unrouted-records.ts'

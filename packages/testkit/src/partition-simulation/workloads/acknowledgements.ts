@@ -4,7 +4,7 @@
  */
 import type { HeldRecord } from '@millrace/client/member'
 import { MillraceError } from '@millrace/record'
-import type { ConsumerGroupInfo, JobResults, MemberMessage } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, JobResults } from '@millrace/topics/consumers'
 import { JOB_ENDS_LEVEL } from '@millrace/topics/partitions'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import { changeOf } from '../checks/group-checks.ts'
@@ -13,10 +13,8 @@ import type { StoredRecord } from '../cluster/frames.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
+import type { EndedAs, Job, MemberResults } from './member.ts'
 import { addressed, type Outputs } from './outputs.ts'
-
-type EndedAs = Extract<MemberMessage, { type: 'ended' }>['as']
-type Job = Pick<HeldRecord, 'fence' | 'offset'>
 
 /** A handler that has ended with results. */
 interface Attempt {
@@ -24,16 +22,6 @@ interface Attempt {
   readonly results: JobResults['results']
   /** It may overtake what its member has said of earlier records. */
   readonly isAlsoCalled: boolean
-}
-
-/** What a member needs to acknowledge with results. */
-export interface MemberResults {
-  started(record: HeldRecord): void
-  /** A handler has succeeded. @returns whether it has results */
-  produce(record: HeldRecord): boolean
-  /** As a broker passes them on. Undefined: the record has none. */
-  sent(job: Job): JobResults | undefined
-  answered(job: Job, as: EndedAs): void
 }
 
 export class Acknowledgements {

@@ -11,7 +11,7 @@ import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
 import { appendTo, TOPIC } from '../cluster/sim-process.ts'
-import type { MemberResults } from './acknowledgements.ts'
+import type { MemberResults } from './member.ts'
 import { batchOf, Producer } from './producer.ts'
 import type { Workload } from './workload.ts'
 

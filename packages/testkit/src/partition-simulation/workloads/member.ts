@@ -9,10 +9,9 @@ import {
   type SettledRecord,
 } from '@millrace/client/member'
 import { FIRST_TIMELINE } from '@millrace/record'
-import type { ConsumerGroupInfo, MemberMessage, Settlement } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, JobResults, MemberMessage, Settlement } from '@millrace/topics/consumers'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
-import type { MemberResults } from './acknowledgements.ts'
 import { MemberStream, type StreamClient } from './member-stream.ts'
 
 const HEARTBEAT_MS = 400
@@ -44,6 +43,20 @@ export interface MemberOptions {
   readonly handlingMs: (offset: number) => number
   readonly result: () => HandledAs
 }
+
+/** What a member needs to acknowledge with results. */
+export interface MemberResults {
+  started(record: HeldRecord): void
+  /** A handler has succeeded. @returns whether it has results */
+  produce(record: HeldRecord): boolean
+  /** As a broker passes them on. Undefined: the record has none. */
+  sent(job: Job): JobResults | undefined
+  answered(job: Job, as: EndedAs): void
+}
+
+export type Job = Pick<HeldRecord, 'fence' | 'offset'>
+
+export type EndedAs = Extract<MemberMessage, { type: 'ended' }>['as']
 
 export class Member implements StreamClient {
   readonly id: number

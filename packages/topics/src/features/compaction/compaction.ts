@@ -41,6 +41,8 @@ export interface CompactionOptions
   readonly topicOf: (replica: HostedReplica) => TopicInfo | undefined
   /** Calls `done` once the local catalogue replica has caught up. */
   readonly whenCatalogueCurrent: (done: () => void) => void
+  /** The erasing tombstones that a fold must keep, because a consumer group has not read them. */
+  readonly unreadTombstones: (replica: HostedReplica, nowMs: number) => readonly { readonly offset: number }[]
   readonly trimLog: (replica: HostedReplica) => void
 }
 
@@ -201,7 +203,7 @@ export class Compaction {
       logStartOffset,
       highWatermark,
       erasures,
-      unreadTombstones: (nowMs: number) => replica.erasures.unread(nowMs),
+      unreadTombstones: (nowMs: number) => this.#options.unreadTombstones(replica, nowMs),
       isFirstFileDamaged,
     }
     if (isPurgeDue(partition, config, time.wallMs()))

@@ -7,10 +7,9 @@
  */
 
 import type { SegmentExtent } from '@millrace/log-store'
+import type { PurgeRow } from '@millrace/proto'
 import { TOPIC_FIELDS } from '@millrace/record'
 import type { TopicConfig } from '../../base/topic-config.ts'
-import type { ErasureState } from '../erasure/erasure-state.ts'
-import type { UnreadTombstone } from '../erasure/unread-tombstones.ts'
 import { keptBytes, type Manifest, satisfies } from './files/manifest.ts'
 import type { Aging, FoldRule } from './fold-state.ts'
 
@@ -21,8 +20,9 @@ export interface FoldedPartition {
   readonly segments: readonly SegmentExtent[]
   readonly logStartOffset: number
   readonly highWatermark: number
-  readonly erasures: Pick<ErasureState, 'size' | 'purge'>
-  readonly unreadTombstones: (nowMs: number) => readonly Pick<UnreadTombstone, 'offset'>[]
+  /** The number of erased keys, and the last purge. */
+  readonly erasures: { readonly size: number; readonly purge: PurgeRow }
+  readonly unreadTombstones: (nowMs: number) => readonly { readonly offset: number }[]
   readonly isFirstFileDamaged: boolean
 }
 

@@ -7,7 +7,17 @@ import { ERASABLE_PAGE } from '@millrace/proto'
 import { type Frame, FrameRecords, MillraceError, recordSetIndex } from '@millrace/record'
 import { isErasure } from '../../partition/frame-marks.ts'
 import { readableIndex } from '../compaction/files/readable-index.ts'
-import type { HostedReplica } from '../hosted-replica.ts'
+import type { PartitionGroups } from '../groups/leader/partition-groups.ts'
+import type { PartitionReplica } from '../partition-replica.ts'
+import type { ResultsHost } from '../results/leader/results-host.ts'
+import type { ScheduleHost } from '../schedules/leader/schedule-host.ts'
+
+/** A replica with the hosts that an erasure concerns. */
+export type ErasedReplica = PartitionReplica & {
+  readonly groups: PartitionGroups
+  readonly schedules: ScheduleHost
+  readonly results: ResultsHost
+}
 
 /** Where the search of one source continues. The protobuf message `ErasableCursor` documents the fields. */
 export interface SearchPosition {
@@ -22,7 +32,7 @@ export interface ErasableKeys {
   readonly next: SearchPosition | undefined
 }
 
-type Search = (replica: HostedReplica, prefix: Uint8Array, from: SearchPosition) => ErasableKeys | Promise<ErasableKeys>
+type Search = (replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition) => ErasableKeys | Promise<ErasableKeys>
 
 /**
  * The places of keys. A topic's logs are searched last, so that a record which is released during the search is found in
@@ -35,7 +45,7 @@ const READ_BYTES = 262_144
 const STEP_BYTES = 8 * 1_048_576
 
 /** The keys of the last records of the waiting flows. They are views of the replica's state. */
-export function flowKeys({ machine }: HostedReplica): readonly Uint8Array[] {
+export function flowKeys({ machine }: ErasedReplica): readonly Uint8Array[] {
   return Array.from(machine.results.tables.flows.waiting).flatMap(([, { recordSet }]) => {
     try {
       return recordSetIndex(recordSet).key(0) ?? []
@@ -72,7 +82,7 @@ class Page {
   }
 }
 
-function inFlows(replica: HostedReplica, prefix: Uint8Array, { afterKey }: SearchPosition): ErasableKeys {
+function inFlows(replica: ErasedReplica, prefix: Uint8Array, { afterKey }: SearchPosition): ErasableKeys {
   const page = new Page()
   const wanted = flowKeys(replica).filter(
     key => startsWith(key, prefix) && (afterKey === undefined || Buffer.compare(key, afterKey) > 0),
@@ -84,7 +94,7 @@ function inFlows(replica: HostedReplica, prefix: Uint8Array, { afterKey }: Searc
   return { keys: page.keys, next: undefined }
 }
 
-async function inSchedules(replica: HostedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
+async function inSchedules(replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
   if (replica.scheduled === 0) return { keys: [], next: undefined }
   const page = new Page()
   const hasKey = (key: Uint8Array): boolean => startsWith(key, prefix)
@@ -96,7 +106,7 @@ async function inSchedules(replica: HostedReplica, prefix: Uint8Array, from: Sea
   return { keys: page.keys, next: next === undefined ? undefined : { position: next } }
 }
 
-async function inLog(replica: HostedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
+async function inLog(replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
   const page = new Page()
   const end = Math.min(from.end ?? Number.POSITIVE_INFINITY, replica.highWatermark)
   let { position = 0 } = from
@@ -112,7 +122,7 @@ async function inLog(replica: HostedReplica, prefix: Uint8Array, from: SearchPos
 
 /** @returns the offset at which the search continues, if the page has become full */
 function addFrom(
-  { machine }: HostedReplica,
+  { machine }: ErasedReplica,
   frames: readonly Frame[],
   prefix: Uint8Array,
   from: number,
@@ -134,7 +144,7 @@ function addFrom(
 
 /** Reads the log. Skips what retention removes during the read, and a damaged range whose loss was accepted. */
 async function readOrSkip(
-  replica: HostedReplica,
+  replica: ErasedReplica,
   offset: number,
 ): Promise<{ readonly frames: readonly Frame[]; readonly nextOffset: number }> {
   try {

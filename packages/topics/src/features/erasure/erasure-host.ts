@@ -9,11 +9,16 @@ import type { TopicConfig } from '../../base/topic-config.ts'
 import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
 import { firstOffset } from '../groups/leader/first-offset.ts'
-import type { HostedReplica } from '../hosted-replica.ts'
 import type { CancelledPortion } from '../schedules/leader/schedule-search.ts'
-import { type ErasableKeys, flowKeys, KEY_SOURCES, nameOf, type SearchPosition } from './erasable-keys.ts'
+import {
+  type ErasableKeys,
+  type ErasedReplica,
+  flowKeys,
+  KEY_SOURCES,
+  nameOf,
+  type SearchPosition,
+} from './erasable-keys.ts'
 import type { ErasureState } from './erasure-state.ts'
-import type { PendingPurge, Purger } from './purger.ts'
 import { firstUnread, type TombstoneReader, type UnreadTombstone } from './unread-tombstones.ts'
 
 export interface Erasure {
@@ -29,7 +34,8 @@ export interface Erasure {
 }
 
 export interface ErasureHostOptions {
-  readonly purger: Purger
+  /** Undefined if the replica has no purge to finish. */
+  readonly pendingPurge: () => PendingPurge | undefined
   /** The settings and the consumer groups of the partition's topic; undefined if it was deleted. */
   readonly consumedTopic: () =>
     | { readonly config: TopicConfig; readonly groups: readonly ConsumerGroupInfo[] }
@@ -45,15 +51,21 @@ export interface Prepared {
 
 const READ_BYTES = 65_536
 
+export interface PendingPurge {
+  /** The replica has purged all erasures from before this time. */
+  readonly sinceMs: number
+  readonly reason: string
+}
+
 export class ErasureHost {
-  readonly #replica: HostedReplica
-  readonly #purger: Purger
+  readonly #replica: ErasedReplica
+  readonly #pendingPurge: ErasureHostOptions['pendingPurge']
   readonly #consumedTopic: ErasureHostOptions['consumedTopic']
   /** When the newest urgent erasure that this host has stored was requested. */
   #urgentMs = 0
 
-  constructor(replica: HostedReplica, { purger, consumedTopic }: ErasureHostOptions) {
-    this.#purger = purger
+  constructor(replica: ErasedReplica, { pendingPurge, consumedTopic }: ErasureHostOptions) {
+    this.#pendingPurge = pendingPurge
     this.#consumedTopic = consumedTopic
     this.#replica = replica
   }
@@ -63,7 +75,7 @@ export class ErasureHost {
   }
 
   get pending(): PendingPurge | undefined {
-    return this.#purger.pending(this.#replica)
+    return this.#pendingPurge()
   }
 
   /** For each consumer group that is behind, the first erasing tombstone that waits for it. */

@@ -14,8 +14,7 @@ import type { Frame, FrameHeader } from '@millrace/record'
 import { entryChanges, entryOfRow, messageCodec, RowTable, rowOfEntry } from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
-import { readMark } from '../../partition/frame-marks.ts'
-import { erasedKeyOf } from './erasing-tombstone.ts'
+import { erasedKeyOf, readMark } from '../../partition/frame-marks.ts'
 
 const KIND = { key: 'E', purge: 'U' } as const
 const NO_PURGE = create(PurgeRowSchema)

@@ -11,6 +11,7 @@ import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { StateStore } from '../../checkpoints/state-store.ts'
 import type { CompactionStatus } from '../compaction/compaction.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
+import type { PendingPurge } from './erasure-host.ts'
 
 export interface PurgedStores {
   readonly logStore: Pick<LogStore, 'purge' | 'trashedGroups'>
@@ -26,12 +27,6 @@ export interface PurgerOptions extends PurgedStores {
   readonly foldStatus: (replica: HostedReplica) => CompactionStatus | undefined
   readonly trimLog: (replica: HostedReplica) => void
   readonly log: (event: NodeEvent) => void
-}
-
-export interface PendingPurge {
-  /** The replica has purged all erasures from before this time. */
-  readonly sinceMs: number
-  readonly reason: string
 }
 
 const INTERVAL_MS = 1_000

@@ -17,7 +17,7 @@ import {
 } from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
-import { erasedKeyOf } from '../erasure/erasing-tombstone.ts'
+import { erasedKeyOf } from '../../partition/frame-marks.ts'
 import { controlRecordsIn, streamNameOf } from './control-records.ts'
 import { hasOpenLease } from './stream-state.ts'
 

@@ -5,8 +5,7 @@
 
 import { type Hole, LogDamaged } from '@millrace/log-store'
 import { type Frame, nextOffsetAfter } from '@millrace/record'
-import { isErasure } from '../../../partition/frame-marks.ts'
-import { erasedKeyOf } from '../../erasure/erasing-tombstone.ts'
+import { erasedKeyOf, isErasure } from '../../../partition/frame-marks.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import type { BuiltFile } from '../files/file-builder.ts'
 import { type KeptFile, keptBytes, type Manifest, neededLogEnd } from '../files/manifest.ts'

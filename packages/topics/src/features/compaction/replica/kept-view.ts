@@ -6,6 +6,7 @@
 import type { GroupLog, SegmentExtent } from '@millrace/log-store'
 import { type Frame, firstWhere, MillraceError } from '@millrace/record'
 import type { KeptRecords } from '../../../partition/kept-records.ts'
+import type { KeptKeys } from '../../keys/kept-keys.ts'
 import type { PartitionMachine } from '../../partition-machine.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
@@ -19,7 +20,7 @@ export interface KeptPartition {
   readonly log: GroupLog
 }
 
-export class KeptView implements KeptRecords {
+export class KeptView implements KeptRecords, KeptKeys {
   trimOffset = 0
   trimOffsetMax: number = Number.POSITIVE_INFINITY
   /** The newest manifest that is fully installed: the kept files that it replaced are deleted. */

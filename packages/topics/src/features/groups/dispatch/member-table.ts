@@ -11,7 +11,8 @@
  */
 import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
-import type { ConsumerGroupState, HandOut, OpenRecord } from '../state/consumer-group-state.ts'
+import type { ConsumerGroupState, HandOut } from '../state/consumer-group-state.ts'
+import type { OpenRecord } from '../state/hand-out-records.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { MemberCapacity } from './holders.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'

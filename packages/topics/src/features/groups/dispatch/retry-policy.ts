@@ -1,6 +1,6 @@
 /** Decides whether a record that a member has not completed is retried or parked. */
 import type { GroupSettings, PartitionSettings } from '../../../catalogue/group-settings.ts'
-import type { OpenRecord } from '../state/consumer-group-state.ts'
+import type { OpenRecord } from '../state/hand-out-records.ts'
 import type { RecordEnd, Settlement } from './settlements.ts'
 
 /** @param random returns a number from 0 to 1, for retry jitter */

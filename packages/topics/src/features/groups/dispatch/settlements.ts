@@ -6,7 +6,8 @@
  * settlements of the following records, and they would be handled again.
  */
 import type { HandOutEnd } from '../state/consumer-change.ts'
-import type { ConsumerGroupState, OpenRecord } from '../state/consumer-group-state.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import type { OpenRecord } from '../state/hand-out-records.ts'
 
 /** The outcome that a member reports for records that it holds. */
 export interface Settlement {

@@ -3,6 +3,7 @@ import { encodeRecordSet, FEATURE_LEVEL, FrameKind, firstWhere, sealSparseFrame 
 import { expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import { PartitionFixture } from '../../../testing/partition-fixture.ts'
+import { NO_FLOWS } from '../../../testing/topics-options.ts'
 import type { HandOut } from '../state/consumer-group-state.ts'
 import { PartitionConsumers } from '../state/partition-consumers.ts'
 import { ConsumerHost } from './consumer-host.ts'
@@ -51,7 +52,7 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
       groupOf: () => GROUP,
       places: () => undefined,
       partitions: () => 1,
-      findOuterFlow: async () => undefined,
+      ...NO_FLOWS,
       openKeys: () => Promise.reject(new Error('the topic has one partition')),
       hasSpace: () => true,
       done: () => undefined,

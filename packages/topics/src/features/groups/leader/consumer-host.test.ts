@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import { PartitionHistory } from '../../../catalogue/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
+import { NO_FLOWS } from '../../../testing/topics-options.ts'
 import type { MemberMessage } from '../dispatch/member-table.ts'
 import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -61,7 +62,7 @@ function newHost(): ConsumerHost {
     groupOf: () => info,
     places: () => places,
     partitions: () => 1,
-    findOuterFlow: async () => undefined,
+    ...NO_FLOWS,
     openKeys: async (_, question) => {
       questions.push(question)
       if (answer === undefined) throw new MillraceError('NO_LEADER', 'no leader')

@@ -2,7 +2,6 @@
  * Compact storage for the thousands of records of a hand-out: offsets, locks, and a bitmap of removed records. Attempt
  * counts are stored only for records that failed before.
  */
-import type { OpenRecord } from './consumer-group-state.ts'
 
 interface Tries {
   readonly attempts: number
@@ -10,6 +9,15 @@ interface Tries {
 }
 
 const FRESH: Tries = { attempts: 0, deaths: 0 }
+
+/** An unsettled record that is handed out, awaiting a retry, or parked. */
+export interface OpenRecord {
+  readonly lock: number
+  /** Times that a handler failed. */
+  readonly attempts: number
+  /** Times that the member was lost while it held the record. */
+  readonly deaths: number
+}
 
 export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
   readonly #offsets: readonly number[]

@@ -5,7 +5,7 @@
 
 import { FLOW_HEADER } from '@millrace/proto/plain-flow'
 import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, recordSetIndex } from '@millrace/record'
-import { isSameKey } from '../../keys/partition-keys.ts'
+import { isSameKey } from '../../../base/map-key.ts'
 import { flowsIn } from './flow-names.ts'
 
 /** The outer flow that an inner flow's last record belongs to, if any. */

@@ -9,21 +9,22 @@ import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import { type AddressedRecords, RecordSetSchema } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
+import type { JobResults } from '../../groups/dispatch/job-results.ts'
+import type { JobScopes } from '../../groups/leader/job-scopes.ts'
 import type { PartitionPeers } from '../../partition-peers.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
-import { flowKey, flowOfKey, flowStartedBy, flowsIn, jobsByFlow } from '../../results/state/flow-names.ts'
-import { flowBytes } from '../../results/state/flow-table.ts'
-import type { JobsOfFlow } from '../../results/state/jobs-of-flow.ts'
-import { FAN_OUT_LEVEL } from '../../results/state/result-levels.ts'
-import { RESULT_LIMITS } from '../../results/state/result-limits.ts'
-import type { JobResults } from '../dispatch/job-results.ts'
+import { flowKey, flowOfKey, flowStartedBy, flowsIn, jobsByFlow } from '../state/flow-names.ts'
+import { flowBytes } from '../state/flow-table.ts'
+import type { JobsOfFlow } from '../state/jobs-of-flow.ts'
+import { FAN_OUT_LEVEL } from '../state/result-levels.ts'
+import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { LoggedFlows } from './logged-flows.ts'
 
 export interface ResultScopesOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   /** Wall-clock time, as in entry timestamps. */
   readonly timeMs: () => number
-  readonly findOuterFlow: PartitionPeers['findOuterFlow']
+  readonly peers: Pick<PartitionPeers, 'findOuterFlow'>
   readonly log: (event: NodeEvent) => void
 }
 
@@ -33,7 +34,7 @@ type OuterFlows = Map<string, Promise<string | undefined>>
 
 const RETRY_MS = 250
 
-export class ResultScopes {
+export class ResultScopes implements JobScopes {
   readonly #replica: PartitionReplica
   readonly #options: ResultScopesOptions
   readonly #logged: LoggedFlows
@@ -65,7 +66,6 @@ export class ResultScopes {
     }
   }
 
-  /** @returns the results as the entry must store them; undefined once they are not wanted, or the leadership ends */
   decide(job: JobResults, isWanted: () => boolean): Results | Promise<Results | undefined> {
     if (this.#replica.level.current < FAN_OUT_LEVEL) return job.results
     const named = new Set(job.results.flatMap(({ recordSet }) => [...jobsByFlow(recordSet).keys()]))
@@ -125,7 +125,7 @@ export class ResultScopes {
 
   /** @returns empty if the flow has no outer flow; undefined, which is not cached, if it is not scheduled */
   async #outerOf(key: string, cache: OuterFlows): Promise<string | undefined> {
-    const lookup = cache.get(key) ?? this.#options.findOuterFlow(flowOfKey(key))
+    const lookup = cache.get(key) ?? this.#options.peers.findOuterFlow(flowOfKey(key))
     cache.set(key, lookup)
     let outer: string | undefined
     try {

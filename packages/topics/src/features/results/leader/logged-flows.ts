@@ -1,7 +1,7 @@
 /** Reads from the log which flow a record names, for records that the partition does not track as jobs. */
 import { type FlowName, FrameRecords, MillraceError } from '@millrace/record'
 import type { PartitionReplica } from '../../partition-replica.ts'
-import { flowsIn } from '../../results/state/flow-names.ts'
+import { flowsIn } from '../state/flow-names.ts'
 
 /** The flows of the records in [first, end). */
 interface BatchFlows {
