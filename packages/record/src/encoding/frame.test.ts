@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { crc32 } from '#crc32'
 import {
+  decodeFrame,
   decodeFrameHeader,
   FRAME_HEADER_BYTES,
   FRAME_PADDING,
@@ -73,4 +74,23 @@ test('refuses a frame with an unknown flag as one of a later version', () => {
   bytes[7] = 0x10
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(96, crc32(bytes.subarray(0, 96)), true)
   expect(decodeFrameHeader(bytes)).toBe('version')
+})
+
+/** A frame with one 32-bit word of its header replaced, and a correct header checksum. */
+function withWord(at: number, word: number): Uint8Array {
+  const { bytes } = sealFrame(body(new Uint8Array(0)), AT)
+  const view = new DataView(bytes.buffer, bytes.byteOffset)
+  view.setUint32(at, word, true)
+  view.setUint32(96, crc32(bytes.subarray(0, 96)), true)
+  return bytes
+}
+
+test.each([2 ** 31 - 104, 2 ** 31, 2 ** 32 - 104, 2 ** 32 - 1])('a frame that declares %i bytes is short', length => {
+  expect(frameBytes(length)).toBeGreaterThan(length)
+  expect(decodeFrame(withWord(12, length))).toBe('short')
+})
+
+test.each([24, 32, 40, 48, 56])('the number at byte %i of a header must be a safe integer', at => {
+  expect(decodeFrameHeader(withWord(at + 4, 2 ** 21 - 1))).toBeTypeOf('object')
+  expect(decodeFrameHeader(withWord(at + 4, 2 ** 21))).toBe('number')
 })

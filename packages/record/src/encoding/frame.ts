@@ -89,7 +89,8 @@ export interface Frame {
 
 /** Length of a whole frame with a payload of `payloadLength` bytes: a multiple of 8. */
 export function frameBytes(payloadLength: number): number {
-  return (FRAME_HEADER_BYTES + payloadLength + 7) & ~7
+  // A header may declare up to 2^32 − 1 bytes, which a bit mask would turn into a length of 0 or less.
+  return Math.ceil((FRAME_HEADER_BYTES + payloadLength) / 8) * 8
 }
 
 /** A frame's content, which is known before its log position is. */
@@ -223,7 +224,8 @@ export function nextOffsetAfter(header: FrameHeader): number {
   return header.baseOffset + header.recordCount
 }
 
-export type FrameFault = 'short' | 'magic' | 'version' | 'header-checksum' | 'length' | 'payload-checksum' | 'padding'
+export type FrameFault =
+  'short' | 'magic' | 'version' | 'header-checksum' | 'length' | 'number' | 'payload-checksum' | 'padding'
 
 /**
  * Reads the header at `start` and verifies its checksum, but not that of the payload. `producerId` in the result is a
@@ -239,7 +241,7 @@ export function decodeFrameHeader(bytes: Uint8Array, start = 0): FrameHeader | F
   // An unknown header flag may change the meaning of the rest of the frame.
   if (bytes[start + 4] !== FRAME_VERSION || bytes[start + 7] !== CHECKSUM_CRC32) return 'version'
   if (getU32(bytes, start + 8) !== FRAME_HEADER_BYTES) return 'length'
-  return {
+  const header: FrameHeader = {
     kind: bytes[start + 5] as FrameKind,
     codec: bytes[start + 6] as FrameCodec,
     flags: bytes[start + 7]!,
@@ -258,6 +260,8 @@ export function decodeFrameHeader(bytes: Uint8Array, start = 0): FrameHeader | F
     chain: getU32(bytes, start + 92),
     headerCrc,
   }
+  const { group, index, term, baseOffset, timestamp } = header
+  return Number.isNaN(group + index + term + baseOffset + timestamp) ? 'number' : header
 }
 
 /** Reads and verifies the whole frame at `start`. The bytes in the result are a view of `bytes`. */
@@ -290,7 +294,7 @@ function getU32(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 
-/** Reads a 64-bit unsigned integer as a number. Returns NaN above 2^53 − 1, which fails every comparison. */
+/** Reads a 64-bit unsigned integer as a number. Returns NaN above 2^53 − 1. */
 function getSafe(bytes: Uint8Array, at: number): number {
   const high = getU32(bytes, at + 4)
   return high > 0x1f_ffff ? Number.NaN : high * 0x1_0000_0000 + getU32(bytes, at)

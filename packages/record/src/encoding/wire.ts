@@ -227,8 +227,14 @@ export class WireReader {
   }
 }
 
+/** Refuses a count that the list's bytes cannot hold, before memory is allocated for it. */
+function checkCount(packed: Uint8Array, count: number, field: string): void {
+  if (count > packed.length) throw corruptBatch(field, `has fewer than ${count} items`)
+}
+
 /** A packed list of uint32 varints with exactly `count` items. */
 export function readPacked(packed: Uint8Array, count: number, field: string): Uint32Array {
+  checkCount(packed, count, field)
   const items = new Uint32Array(count)
   const { length } = packed
   let at = 0
@@ -250,6 +256,7 @@ export function readPacked(packed: Uint8Array, count: number, field: string): Ui
 
 /** A packed list of zigzag varints with exactly `count` items. */
 export function readSigned(packed: Uint8Array, count: number, field: string): Float64Array {
+  checkCount(packed, count, field)
   const items = new Float64Array(count)
   const reader = new WireReader(packed)
   for (let i = 0; i < count; i++) {
