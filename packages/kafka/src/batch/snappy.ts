@@ -10,6 +10,8 @@ import { BLOCK_PARTS, Output } from './output.ts'
 /** Magic bytes of snappy-java's framing. Two version numbers follow them. */
 const JAVA_MARK = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
 const JAVA_HEAD_BYTES = 16
+/** The densest element is a copy of 64 bytes, which takes three. */
+const EXPANSION_MAX = 22
 
 /** @throws BatchError if the data is corrupt, or decompresses to more than `bytesMax` */
 export function* openSnappy(packed: Uint8Array, bytesMax: number): Steps<Uint8Array> {
@@ -44,7 +46,8 @@ function* openBlock(packed: Uint8Array, out: Output): Steps<void> {
     return value
   }
   const length = readLength(next)
-  out.reserve(length)
+  // The declared length is trusted only as far as the block's bytes can produce it.
+  out.reserve(Math.min(length, packed.length * EXPANSION_MAX))
   const start = out.length
   const end = start + length
   while (at < packed.length) {
