@@ -5,7 +5,16 @@
 import { crc32 } from '@millrace/record'
 import type { BaseRecord } from '../contract/log-store.ts'
 import { type Disk, readWhole, replaceWhole } from '../disk/disk.ts'
-import { type FormatFault, getU64, Magic, openStructure, sealStructure, setU64, startStructure } from './format.ts'
+import {
+  type FormatFault,
+  getU64,
+  ifSafe,
+  Magic,
+  openStructure,
+  sealStructure,
+  setU64,
+  startStructure,
+} from './format.ts'
 
 export const BASE_FILE_NAME = 'base'
 const FIXED_BYTES = 128
@@ -55,7 +64,7 @@ export function decodeBaseFile(bytes: Uint8Array): BaseFile | FormatFault {
     voidBelow: view.getUint32(76, true),
     configuration,
   }
-  return { group: getU64(view, 16), replicaId: getU64(view, 24), base }
+  return ifSafe({ group: getU64(view, 16), replicaId: getU64(view, 24), base })
 }
 
 /** The base record in the folder of a Raft group, null if there is none, or the reason why it is not valid. */

@@ -48,6 +48,26 @@ export function getU64(view: DataView, at: number): number {
 }
 
 /**
+ * The limit of a stored counter that rises by one with each write. No node reaches it, and one that starts below it stays
+ * within safe integers.
+ */
+export const COUNTER_MAX: number = 2 ** 52
+
+/** Whether a decoded structure holds no NaN from {@link getU64}, which could not be written again. */
+export function hasSafeNumbers(fields: object): boolean {
+  return Object.values(fields).every((value: unknown) =>
+    typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)
+      ? hasSafeNumbers(value)
+      : !Number.isNaN(value),
+  )
+}
+
+/** Passes on a decoded structure if it {@link hasSafeNumbers}. */
+export function ifSafe<T extends object>(fields: T): T | FormatFault {
+  return hasSafeNumbers(fields) ? fields : 'invalid field or padding'
+}
+
+/**
  * Starts encoding an on-disk structure: writes magic number, format version and checksum algorithm. The last four bytes
  * are left for the CRC.
  */

@@ -1,6 +1,17 @@
 /** File names and records of the journal. Layout: docs/internals/log-format.md, "Journal". */
 import { crc32, type Frame } from '@millrace/record'
-import { getU64, hex16, Magic, openStructure, sealStructure, setU64, startStructure, viewOf } from './format.ts'
+import {
+  COUNTER_MAX,
+  getU64,
+  hasSafeNumbers,
+  hex16,
+  Magic,
+  openStructure,
+  sealStructure,
+  setU64,
+  startStructure,
+  viewOf,
+} from './format.ts'
 
 export const JOURNAL_FOLDER = 'journal'
 /** Journal records start at multiples of this size, so that one bad disk block damages only one record. */
@@ -95,12 +106,21 @@ export function decodeJournalRecord(file: Uint8Array, salt: Uint8Array, position
   if (Buffer.compare(file.subarray(position + 16, position + 24), salt) !== 0) return null
   const end = position + header.getUint32(8, true)
   const location = { number: getU64(header, 24), end: alignToBlock(end) }
+  if (!(location.number < COUNTER_MAX) || end < position + HEADER_BYTES) return null
   const body = file.subarray(position + HEADER_BYTES, end)
   if (end > file.length || crc32(body) !== header.getUint32(40, true)) return { ...location, claims: null }
+  return { ...location, claims: readClaims(file, position + HEADER_BYTES, end) }
+}
+
+/** @returns null unless valid claims fill the bytes [from, end) exactly */
+function readClaims(file: Uint8Array, from: number, end: number): StoredClaim[] | null {
   const claims: StoredClaim[] = []
-  for (let at = position + HEADER_BYTES; at < end; at += CLAIM_BYTES + claims.at(-1)!.frames.length)
+  let at = from
+  while (at + CLAIM_BYTES <= end) {
     claims.push(readClaim(file, at))
-  return { ...location, claims }
+    at += CLAIM_BYTES + viewOf(file).getUint32(at + 20, true)
+  }
+  return at === end && hasSafeNumbers(claims) ? claims : null
 }
 
 function writeClaim(view: DataView, at: number, claim: JournalClaim, framesLength: number): number {

@@ -9,7 +9,17 @@ import type { Clock, Timer } from '../disk/clock.ts'
 import { type Disk, type DiskFile, openIfExists, readWhole } from '../disk/disk.ts'
 import type { FlushScheduler, FlushTask } from '../resources/flush-scheduler.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
-import { getU64, Magic, openStructure, sealStructure, setU64, startStructure, viewOf } from './format.ts'
+import {
+  COUNTER_MAX,
+  getU64,
+  hasSafeNumbers,
+  Magic,
+  openStructure,
+  sealStructure,
+  setU64,
+  startStructure,
+  viewOf,
+} from './format.ts'
 
 export const MARK_HEADER_BYTES = 64
 const ENTRY_BYTES = 40
@@ -205,5 +215,7 @@ export function decodeMark(bytes: Uint8Array): Mark | null {
       lastTerm: getU64(all, start + 32),
     })
   }
-  return { sequence: getU64(view, 16), clean: view.getUint8(6) === 1, journalRecord: getU64(view, 32), entries }
+  const [sequence, journalRecord] = [getU64(view, 16), getU64(view, 32)]
+  if (!(sequence < COUNTER_MAX && journalRecord < COUNTER_MAX && hasSafeNumbers([...entries]))) return null
+  return { sequence, clean: view.getUint8(6) === 1, journalRecord, entries }
 }

@@ -8,6 +8,7 @@ import {
   alignToSector,
   type FormatFault,
   getU64,
+  ifSafe,
   Magic,
   openStructure,
   sealStructure,
@@ -103,7 +104,7 @@ export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault 
   if (typeof view === 'string') return view
   if (view.getUint32(8, true) !== ROUND_RECORD_BYTES) return 'invalid field or padding'
   const lastUnread = getU64(view, 152)
-  return {
+  return ifSafe({
     generation: view.getUint32(12, true),
     salt: bytes.slice(16, 16 + SALT_BYTES),
     number: getU64(view, 24),
@@ -123,5 +124,5 @@ export function decodeRoundRecord(bytes: Uint8Array): RoundRecord | FormatFault 
     commit: getU64(view, 128),
     group: getU64(view, 136),
     unread: lastUnread === 0 ? undefined : { first: getU64(view, 144), last: lastUnread },
-  }
+  })
 }

@@ -11,6 +11,7 @@ import {
   type FormatFault,
   getU64,
   hex16,
+  ifSafe,
   Magic,
   openStructure,
   sealStructure,
@@ -143,7 +144,7 @@ export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeader | FormatFa
   const configurations = decodeConfigurations(carrier, view.getUint32(68, true))
   if (configurations === null) return 'invalid field or padding'
   const generation = view.getUint32(80, true)
-  return {
+  return ifSafe({
     length,
     generation: view.getUint32(12, true),
     salt: bytes.slice(16, 16 + SALT_BYTES),
@@ -159,7 +160,7 @@ export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeader | FormatFa
     createdMs: getU64(view, 96),
     recycledBytes: getU64(view, 104),
     configurations,
-  }
+  })
 }
 
 function decodeConfigurations(carrier: Uint8Array, count: number): readonly Frame[] | null {

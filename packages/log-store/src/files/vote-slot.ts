@@ -5,6 +5,7 @@ import {
   allZero,
   type FormatFault,
   getU64,
+  ifSafe,
   Magic,
   openStructure,
   sealStructure,
@@ -58,7 +59,7 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
   if (typeof view === 'string') return view
   const state = view.getUint8(6)
   if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped) return 'invalid field or padding'
-  return {
+  return ifSafe({
     slot,
     sequence: getU64(view, 8),
     group: getU64(view, 16),
@@ -68,7 +69,7 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
     vote: getU64(view, 40),
     uncertainIndex: getU64(view, 48),
     uncertainTerm: getU64(view, 56),
-  }
+  })
 }
 
 /**

@@ -140,7 +140,7 @@ export function judgeUncertainEnd(
   unattributedLoss: number,
 ): { readonly index: number; readonly term: number } | null {
   if (lost === undefined && unattributedLoss === 0) return null
-  const index = (lost?.lastIndex ?? last.index) + unattributedLoss
+  const index = Math.min((lost?.lastIndex ?? last.index) + unattributedLoss, Number.MAX_SAFE_INTEGER)
   const term = Math.max(lost?.lastTerm ?? last.term, unattributedLoss > 0 ? slot.term : 0)
   return (term - slot.uncertainTerm || index - slot.uncertainIndex) > 0 ? { index, term } : null
 }

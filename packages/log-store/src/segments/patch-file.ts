@@ -12,6 +12,7 @@ import {
   type FormatFault,
   getU64,
   hex16,
+  ifSafe,
   Magic,
   openStructure,
   sealStructure,
@@ -88,7 +89,7 @@ function decodeHeader(bytes: Uint8Array): PatchHeader | FormatFault {
   if (bytes.length < ROUND_AT) return 'short'
   if (!allZero(bytes, HEADER_BYTES)) return 'invalid field or padding'
   const first = getU64(view, 32)
-  return {
+  return ifSafe({
     generation: view.getUint32(12, true),
     salt: bytes.slice(16, 16 + SALT_BYTES),
     group: getU64(view, 24),
@@ -102,7 +103,7 @@ function decodeHeader(bytes: Uint8Array): PatchHeader | FormatFault {
       chain: view.getUint32(72, true),
     },
     lastChain: view.getUint32(76, true),
-  }
+  })
 }
 
 /**

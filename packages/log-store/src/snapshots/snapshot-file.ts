@@ -8,6 +8,7 @@ import {
   type FormatFault,
   getU64,
   hex16,
+  ifSafe,
   Magic,
   openStructure,
   sealStructure,
@@ -75,7 +76,7 @@ export async function readSnapshotHeader(file: DiskFile, group: number): Promise
     contentChecksum: view.getUint32(76, true),
     configuration,
   }
-  return (await file.size()) === contentStart(info) + info.contentBytes ? info : 'short'
+  return (await file.size()) === contentStart(info) + info.contentBytes ? ifSafe(info) : 'short'
 }
 
 /** Reads a snapshot's whole content and verifies its checksum. */
