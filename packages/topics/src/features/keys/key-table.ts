@@ -3,6 +3,7 @@
  * verified each time.
  */
 import { firstWhere } from '@millrace/record'
+import { WORK_SIZES } from '../../base/work-sizes.ts'
 import { HashFilter } from './hash-filter.ts'
 import type { KeyStore } from './key-store.ts'
 import {
@@ -66,6 +67,8 @@ export class KeyTable implements TableRange {
     const trailer = decodeTrailer(await readWords(file, listsEnd, TRAILER_WORDS), tag)
     if (trailer === undefined) throw damaged(file, 'has no valid trailer')
     const { pages, filterWords, listsChecksum } = trailer
+    if (pages * pageWords() + pages + filterWords !== listsEnd)
+      throw damaged(file, 'has another size than its trailer says')
     const lists = await readWords(file, pages * pageWords(), pages + filterWords)
     if (checksum(lists, tag, pages) !== listsChecksum) throw damaged(file, 'has a damaged filter')
     return new KeyTable(file, tag, trailer, lists)
@@ -147,12 +150,13 @@ export class KeyTable implements TableRange {
     return { page: low, words, at: firstWhere(0, entriesIn(words), at => !isBefore(words, at)) }
   }
 
-  /** @throws DamagedTable if a page of the key index table fails its checksum */
+  /** @throws DamagedTable if a page of the key index table fails its checksum, or has an impossible count */
   async #pages(first: number, count: number): Promise<Uint32Array> {
     const size = pageWords()
     const words = await readWords(this.#file, first * size, count * size)
     for (let page = 0; page < count; page++) {
-      if (!isIntact(words.subarray(page * size, (page + 1) * size), this.#tag, first + page))
+      const content = words.subarray(page * size, (page + 1) * size)
+      if (!isIntact(content, this.#tag, first + page) || entriesIn(content) > WORK_SIZES.keyPageEntries)
         throw damaged(this.#file, `has a damaged page, ${first + page}`)
     }
     return words

@@ -6,6 +6,7 @@
 
 import {
   type Disk,
+  type DiskFile,
   errnoOf,
   lacksSpace,
   listIfExists,
@@ -13,6 +14,7 @@ import {
   removeIfExists,
   replaceWhole,
 } from '@millrace/log-store'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import type { KeptStore } from './kept-store.ts'
 import {
   decodeManifest,
@@ -74,10 +76,10 @@ export class DiskKeptStore implements KeptStore {
   }
 
   async read(group: number, name: string, position: number, length: number): Promise<Uint8Array> {
-    const bytes = Buffer.allocUnsafeSlow(length)
     try {
       const file = await this.#disk.open(`${this.#folder(group)}/${name}`, 'read')
-      if ((await file.read(bytes, position).finally(() => file.close())) === length) return bytes
+      const bytes = await readExactly(file, position, length).finally(() => file.close())
+      if (bytes !== undefined) return bytes
     } catch (error) {
       throw asDamage(name, error)
     }
@@ -171,6 +173,14 @@ export class DiskKeptStore implements KeptStore {
   #folder(group: number): string {
     return `${this.#dataFolder}/${KEPT_FOLDER}/${group}`
   }
+}
+
+/** @returns undefined if the file is too short */
+async function readExactly(file: DiskFile, position: number, length: number): Promise<Uint8Array | undefined> {
+  // The length comes from a manifest or a directory. Only a long read is worth a further call to check it.
+  if (length > COMPACTION_LIMITS.chunkBytes && position + length > (await file.size())) return undefined
+  const bytes = Buffer.allocUnsafeSlow(length)
+  return (await file.read(bytes, position)) === length ? bytes : undefined
 }
 
 /** Converts an error that indicates a damaged file, and rethrows any other. */

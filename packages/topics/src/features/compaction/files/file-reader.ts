@@ -123,10 +123,10 @@ export class FileReader {
   async #loadDirectory(): Promise<number> {
     if (this.#directory === undefined) {
       const { directoryPosition, directoryCrc, bytes } = this.file
-      const directory = await this.#read(directoryPosition, bytes - directoryPosition)
-      if (crc32(directory) !== directoryCrc)
+      const directory = Buffer.from(await this.#read(directoryPosition, bytes - directoryPosition))
+      if (crc32(directory) !== directoryCrc || !coversFrames(directory, this.file))
         throw new DamagedRange(`the directory of ${fileName(this.file)} is damaged`, this.file)
-      this.#directory = Buffer.from(directory)
+      this.#directory = directory
     }
     return this.#directory.length / DIRECTORY_ENTRY_BYTES
   }
@@ -142,4 +142,19 @@ export class FileReader {
       throw error instanceof KeptDamage ? new DamagedRange(error.message, this.file) : error
     }
   }
+}
+
+/** Whether the blocks of a directory ascend, and end where the file's offsets and frames end. */
+function coversFrames(directory: Buffer, { first, end, tablePosition }: KeptFile): boolean {
+  if (directory.length % DIRECTORY_ENTRY_BYTES !== 0) return false
+  let [offset, position] = [first, 0]
+  for (let at = 0; at < directory.length; at += DIRECTORY_ENTRY_BYTES) {
+    const endOffset = directory.readDoubleLE(at + FIELD.endOffset)
+    const endPosition = directory.readDoubleLE(at + FIELD.endPosition)
+    if (!Number.isInteger(endOffset) || !Number.isInteger(endPosition)) return false
+    if (endOffset < offset || endPosition <= position) return false
+    offset = endOffset
+    position = endPosition
+  }
+  return offset === end && position === tablePosition
 }

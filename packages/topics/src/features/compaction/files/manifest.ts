@@ -80,16 +80,50 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return Buffer.concat([Buffer.from(headOf(body)), body])
 }
 
-/** @throws KeptDamage if the checksum or a file name is invalid */
+/** @throws KeptDamage if the checksum, a field or a file name is invalid */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   const all = Buffer.from(bytes)
   if (all.toString('latin1', 0, HEAD_BYTES) !== headOf(all.subarray(HEAD_BYTES)))
     throw new KeptDamage('the manifest does not match its checksum')
   // Manifests written at feature level 19 lack the fields added for key erasure, so fill in defaults.
-  const stored = JSON.parse(all.toString('utf8', HEAD_BYTES)) as Pick<Manifest, 'end'>
-  const manifest: Manifest = { ...NO_FILES, latestBelow: stored.end, ...stored }
+  const stored = parseJson(all.toString('utf8', HEAD_BYTES)) as Pick<Manifest, 'end'> | null
+  const manifest: Manifest = { ...NO_FILES, latestBelow: stored?.end ?? 0, ...stored }
+  if (stored?.end === undefined || !hasValidFields(manifest)) throw new KeptDamage('the manifest has an invalid field')
   if (manifest.files.every(file => FILE_NAME.test(fileName(file)))) return manifest
   throw new KeptDamage('the manifest has an invalid file name')
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch (cause) {
+    throw new KeptDamage('the manifest is not JSON', { cause })
+  }
+}
+
+function hasValidFields(manifest: Manifest): boolean {
+  const { start, successorsBelow = 0, files } = manifest
+  const offsets = [start, successorsBelow, ...BOUNDS.map(bound => manifest[bound])]
+  return offsets.every(isCount) && Array.isArray(files) && files.every(file => file !== null && isValidFile(file))
+}
+
+function isValidFile(file: KeptFile): boolean {
+  const { first, end, records, tombstones, firstErasure = 0, tablePosition, directoryPosition, bytes, ages } = file
+  const isPair = (pair: unknown): boolean => Array.isArray(pair) && pair.length === 2 && pair.every(Number.isFinite)
+  return (
+    [first, end, records, tombstones, firstErasure, tablePosition, directoryPosition, bytes].every(isCount) &&
+    first <= end &&
+    tablePosition <= directoryPosition &&
+    directoryPosition <= bytes &&
+    typeof file.sha256 === 'string' &&
+    isPair(file.seed) &&
+    Array.isArray(ages) &&
+    ages.every(isPair)
+  )
+}
+
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0
 }
 
 /**
