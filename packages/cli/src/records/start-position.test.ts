@@ -17,3 +17,8 @@ test.each([
 test('an offset is no end', () => {
   expect(() => parseUntil('42', NOW)).toThrow('--until: "42" is neither a time')
 })
+
+test('an age beyond the range of dates is refused', () => {
+  expect(() => parseFrom('9000000000000000ms', NOW)).toThrow('--from: "9000000000000000ms" is none of')
+  expect(() => parseUntil('9000000000000000ms', NOW)).toThrow('--until: "9000000000000000ms" is neither')
+})

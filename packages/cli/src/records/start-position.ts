@@ -40,7 +40,10 @@ export function parseUntil(text: string, now: Date = new Date(), option = '--unt
 
 function timeOf(text: string, now: Date): number | undefined {
   const [, count, unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d|w|min|days?)(?: ago)?$/.exec(text) ?? []
-  if (unit !== undefined) return now.getTime() - parseDuration(`${count}${unit === 'ms' ? unit : unit.charAt(0)}`)
+  if (unit !== undefined) {
+    const time = new Date(now.getTime() - parseDuration(`${count}${unit === 'ms' ? unit : unit.charAt(0)}`))
+    return Number.isNaN(time.getTime()) ? undefined : time.getTime()
+  }
   if (!/^\d\d?:/.test(text)) return parseTime(text)
   const someDayMs = parseTime(`1970-01-01T${text.replace(/^\d:/, '0$&')}`)
   return someDayMs === undefined ? undefined : now.getTime() - ((now.getTime() - someDayMs) % DAY_MS)

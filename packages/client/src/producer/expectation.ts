@@ -106,6 +106,7 @@ function routeAfter(topic: string, given: unknown, route: Route, condition: KeyC
     throw invalid(`after is a record of partition ${partition}, not of ${route.partition}`)
   }
   const topicId = typeof position === 'string' ? splitTopicId(position).topicId : 0
+  if (!Number.isSafeInteger(topicId)) throw invalid('after has a position that is not that of a record')
   const timeline = typeof position === 'string' ? timelineIn(position, partition) : undefined
   // An append result carries no topic id or timeline, so its timestamp identifies the record instead.
   const timestamp = position === undefined && isInRange('time', last.timestamp) ? last.timestamp : undefined

@@ -24,3 +24,10 @@ test('nodes of the first release accept event ids while the cluster may have som
   for (const topicId of [1, 7, 3_000, 1_000_000]) expect(formatPositions(offsets, topic(topicId), 1)).toMatch(RELEASED)
   expect(parsePositions(formatPositions(offsets, topic(3_000), 1))!.topicId).toBe(3_000)
 })
+
+test('a position whose topic id is no safe integer is malformed', () => {
+  const partitions = Array.from({ length: 300 }, (_, partition) => `${partition}:1`)
+  expect(parsePositions(partitions.join())).toMatchObject({ topicId: 0 })
+  expect(parsePositions(`${partitions},300:01`)).toBeUndefined()
+  expect(parsePositions('0:1,topic:9007199254740992')).toBeUndefined()
+})

@@ -49,6 +49,7 @@ export function formatPositions(
 /** Parses a reader's position, a list of `partition:offset` pairs. Returns undefined if it is malformed. */
 export function parsePositions(text: string): ParsedPositions | undefined {
   const { position, topicId } = splitTopicId(text)
+  if (!Number.isSafeInteger(topicId)) return undefined
   const offsets = new Map<number, number>()
   for (const part of position.split(',')) {
     const match = /^(\d{1,5}):(\d{1,16})$/.exec(part)
