@@ -5,7 +5,7 @@
  * caller that holds nothing in a stage may exceed the budget by one reservation. So one batch always gets through, even
  * if the caller's readers have used up its share.
  */
-import { Condition, LIMITS, MillraceError } from '@millrace/record'
+import { Condition, invariants, LIMITS, MillraceError } from '@millrace/record'
 import { type Allowance, type Hold, SMALL_BYTES_MAX, type Stage } from './allowance.ts'
 
 const CALLER_SHARE = 1 / 4
@@ -162,6 +162,11 @@ export class HeldBytes {
     let isReleased = false
     const resize = (bytes: number): void => {
       if (isReleased) return
+      invariants?.check(
+        Number.isSafeInteger(bytes) && bytes >= 0,
+        'a caller is charged a whole number of bytes, and none below zero',
+        { stage, bytes },
+      )
       const more = bytes - held
       held = bytes
       this.#add(caller, stage, more)

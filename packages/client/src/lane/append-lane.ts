@@ -29,6 +29,7 @@
  * different permissions or flows. Later batches then hit a sequence gap and are resent after the lane drains.
  */
 
+import { invariants } from '@millrace/record'
 import { backoffMs } from '../base/backoff.ts'
 import type { Answer, Failure } from './answer.ts'
 import { timeoutFailure, verdictOf } from './answer.ts'
@@ -370,6 +371,10 @@ export class AppendLane {
   }
 
   #pump(now: number): void {
+    invariants?.check(
+      this.#inFlight === this.#slots.filter(slot => slot.attempt !== 0).length,
+      'a lane counts exactly its batches in flight',
+    )
     if (this.#slots.length === 0) {
       if (this.#link.state === 'waiting') this.#link = { state: 'none' }
       return
@@ -423,6 +428,10 @@ export class AppendLane {
       this.#newEpochDue = 'no'
     }
     slot.sequence = this.#nextSequence++
+    invariants?.check(
+      (this.#slots[this.#slots.indexOf(slot) - 1]?.sequence ?? -1) < slot.sequence,
+      'the sequence numbers of a lane rise',
+    )
     return true
   }
 

@@ -6,7 +6,7 @@
  */
 import { create } from '@bufbuild/protobuf'
 import { type AppendStreamRequest, AppendStreamRequestSchema, type AppendStreamResponse } from '@millrace/proto'
-import { Condition, LIMITS, MillraceError } from '@millrace/record'
+import { Condition, invariants, LIMITS, MillraceError } from '@millrace/record'
 import { timeLimit } from '../base/running-clock.ts'
 import type { Answer } from '../lane/answer.ts'
 import type { Connection } from '../transport/connection.ts'
@@ -141,6 +141,7 @@ export class AppendStreamLink implements AppendLink {
       if (pending === undefined) continue
       this.#pending.delete(id)
       this.#inflightBytes -= pending.bytes
+      invariants?.check(this.#inflightBytes >= 0, 'only a batch that was sent is answered')
       pending.answered(answerOf(result))
     }
     this.#change.notify()

@@ -3,7 +3,7 @@
  * RxJS itself lacks.
  */
 
-import { Condition } from '@millrace/record'
+import { Condition, invariants } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import type { StatusBoard } from '../cluster/client-status.ts'
 
@@ -59,8 +59,11 @@ export class DeliveryWindow {
   }
 
   give(bytes: number): void {
+    invariants?.check(this.#count > 0, 'a delivery leaves its window once')
     this.#count--
     this.#bytes -= bytes
+    // A delivery counts a fraction of its batch's bytes, so the sum has rounding errors.
+    invariants?.check(this.#count > 0 || Math.abs(this.#bytes) < 1, 'an empty window counts no bytes')
     this.#change.notify()
   }
 

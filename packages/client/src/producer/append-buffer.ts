@@ -2,7 +2,7 @@
  * Bounds the bytes of a client's unacknowledged appends. When the buffer is full, appends fail immediately; callers can
  * wait with `writable()`.
  */
-import { Condition, MillraceError } from '@millrace/record'
+import { Condition, invariants, MillraceError } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
 
 export class AppendBuffer {
@@ -42,6 +42,7 @@ export class AppendBuffer {
 
   give(bytes: number): void {
     this.#bytes -= bytes
+    invariants?.check(this.#bytes >= 0, 'an append leaves the buffer once')
     this.#given.notify()
   }
 

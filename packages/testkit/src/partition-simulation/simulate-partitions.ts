@@ -4,9 +4,9 @@
  *
  * A run changes limits of the product and globals of its thread, so nothing else may run there meanwhile.
  */
-import { FEATURE_LEVEL } from '@millrace/record'
+import { FEATURE_LEVEL, watchInvariants } from '@millrace/record'
 import { inMacrotasks } from '../simulation/base/macrotasks.ts'
-import { invariant, type Violation } from '../simulation/invariants/violation.ts'
+import { invariant, Violation } from '../simulation/invariants/violation.ts'
 import type { CounterOperation } from './checks/counter-history.ts'
 import { FAULTS } from './cluster/faults.ts'
 import { SimCluster } from './cluster/sim-cluster.ts'
@@ -46,6 +46,7 @@ export async function simulatePartitions(
   const fail = (error: unknown): void => world.fail(error)
   const restores = [
     ...plan.limits.map(([limits, values]) => replace(limits, values)),
+    watchInvariants(({ invariant, stack = '' }) => fail(new Violation(invariant, stack))),
     replace(Math, { random: () => world.random.fraction() }),
   ]
   // Product and clients run in microtasks for which nobody waits.

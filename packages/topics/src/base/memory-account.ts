@@ -13,7 +13,7 @@
  * With the reserve and all shares, usage stays below twice the limit.
  */
 import type { Clock } from '@millrace/raft-node'
-import { MillraceError } from '@millrace/record'
+import { invariants, MillraceError } from '@millrace/record'
 import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 
 /** Memory usage is measured on demand, at most once per this interval. */
@@ -120,6 +120,7 @@ export class MemoryAccount {
     this.#pendingBytes += bytes
     return () => {
       this.#pendingBytes -= bytes
+      invariants?.check(this.#pendingBytes >= 0, 'a request for memory ends once')
       this.#keptBytes += bytes
     }
   }

@@ -10,7 +10,7 @@
  * for the refusal is certain.
  */
 
-import { FrameKind, LIMITS, MillraceError, NO_PRODUCER } from '@millrace/record'
+import { FrameKind, invariants, LIMITS, MillraceError, NO_PRODUCER } from '@millrace/record'
 import { ownReadIndex } from '../base/leader-entries.ts'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
 import type { Refusal } from './append-decision.ts'
@@ -95,10 +95,12 @@ export class Admission<A extends Append = Append, P = unknown> {
   }
 
   admit(append: A): void {
+    const { done: doneBefore } = append
     const verdict = this.#decide(append)
     const { done } = append
     switch (verdict.type) {
       case 'accept':
+        invariants?.check(!this.#held.has(append.producer), 'no batch overtakes a waiting batch of its producer')
         this.propose(append)
         return
       case 'refuse':
@@ -108,6 +110,10 @@ export class Admission<A extends Append = Append, P = unknown> {
         done.failed(verdict.error)
         return
       case 'wait':
+        invariants?.check(
+          done === doneBefore && append.batch === append.sent,
+          'a batch that waits has reserved nothing',
+        )
         this.#hold(append, verdict)
         return
       case 'stored':

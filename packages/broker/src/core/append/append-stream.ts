@@ -15,7 +15,7 @@ import {
   AppendStreamResponseSchema,
   Permission,
 } from '@millrace/proto'
-import { Condition, MillraceError, validateTopicName } from '@millrace/record'
+import { Condition, invariants, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendDone, Appended, Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallAccess } from '../../access/call-access.ts'
@@ -70,6 +70,7 @@ class Slot implements AppendDone {
   }
 
   #answer(result: AppendResult['result']): void {
+    invariants?.check(this.result === undefined, 'an append is answered once')
     this.result = create(AppendResultSchema, { id: this.#id, result })
     this.#answered()
   }
@@ -140,6 +141,10 @@ export class AppendStream {
     const results = this.#ready
     this.#ready = []
     this.#unansweredBytes -= this.#readyCost
+    invariants?.check(
+      this.#lanes.size > 0 || this.#unansweredBytes === 0,
+      'a stream without unanswered appends counts no bytes',
+    )
     this.#hold.resize(this.#unansweredBytes)
     this.#readyCost = 0
     this.#changed.notify()

@@ -3,7 +3,7 @@
  * `batchBytesMax` or one frame, and returns committed records only. A read that needs the leader fails with NOT_LEADER
  * as soon as this node no longer leads.
  */
-import { isSparse, MillraceError } from '@millrace/record'
+import { type Frame, invariants, isSparse, MillraceError, nextOffsetAfter } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
@@ -151,6 +151,11 @@ async function* batch(
         `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
       )
     }
+    invariants?.check(nextOffset <= highWatermark, 'a read returns only committed records', {
+      nextOffset,
+      highWatermark,
+    })
+    invariants?.check(coversFrom(frames, offset), 'the frames of a read leave no gap', { offset })
     const stored: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
     const read: BatchEvent = frames.some(isSparse)
       ? compactedRecords(stored, offset, partition.successorsBelow)
@@ -171,4 +176,13 @@ async function* batch(
 
 function idle({ highWatermark }: Partition): ReadEvent {
   return { type: 'idle', highWatermark }
+}
+
+/** Whether the first frame contains `offset`, and each further one begins where the one before it ends. */
+function coversFrom(frames: readonly Frame[], offset: number): boolean {
+  return frames.every(({ header }, i) =>
+    i === 0
+      ? header.baseOffset <= offset && offset < nextOffsetAfter(header)
+      : header.baseOffset === nextOffsetAfter(frames[i - 1]!.header),
+  )
 }

@@ -9,7 +9,7 @@
  */
 
 import type { Clock } from '@millrace/raft-node'
-import { type EncodedRecordSet, Fifo, MillraceError } from '@millrace/record'
+import { type EncodedRecordSet, Fifo, invariants, MillraceError } from '@millrace/record'
 import { type KnownStream, KnownStreams } from './known-streams.ts'
 import type { Lease } from './open-leases.ts'
 import { isEnding, type Stream } from './stream-change.ts'
@@ -350,6 +350,7 @@ export class StreamLeader {
   #close({ known }: PendingStep): void {
     known.open--
     this.#open--
+    invariants?.check(known.open >= 0 && this.#open >= known.open, 'a step of a stream ends once')
   }
 }
 

@@ -1,6 +1,6 @@
 /** Sends a Kafka connection's responses in request order. Each is charged to its caller until it has been flushed. */
 import type { Socket } from 'node:net'
-import { Condition } from '@millrace/record'
+import { Condition, invariants } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { RequestBudget } from '../request-budget.ts'
 
@@ -107,6 +107,10 @@ export class AnswerQueue {
     for (let first = this.#waiting[0]; first?.answer !== undefined; first = this.#waiting[0]) {
       this.#waiting.shift()
       this.#requestBytes -= first.requestBytes
+      invariants?.check(
+        this.#waiting.length > 0 || this.#requestBytes === 0 || this.isEnding,
+        'a connection without open requests counts no bytes',
+      )
       if ('error' in first.answer) this.#end(first, first.answer.error)
       else this.#write(first, first.answer)
     }

@@ -4,7 +4,7 @@
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ConsumeEvent, ConsumeRequestSchema, type GroupOptionsSchema } from '@millrace/proto'
-import { Condition, FIRST_TIMELINE, MillraceError, type TopicTimeline } from '@millrace/record'
+import { Condition, FIRST_TIMELINE, invariants, MillraceError, type TopicTimeline } from '@millrace/record'
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '@millrace/record/real-timers'
 import { backoffMs } from '../../../base/backoff.ts'
 import { cancelled, sleep } from '../../../base/cancellation.ts'
@@ -153,6 +153,7 @@ export class GroupMember implements SlotUser, CreditUser {
   /** Called when a handler has settled its record or timed out. */
   settled(record: HandedOutRecord): void {
     this.#running--
+    invariants?.check(this.#running >= 0, 'a handler frees its slot once')
     this.#timeouts.end(record)
     // The handler settled synchronously, so the loop that starts handlers continues without a wake-up.
     if (record === this.#starting) return

@@ -11,7 +11,7 @@
  *
  * Records are announced to the leader before they start, so that it knows which records may have crashed a member.
  */
-import { Fifo } from '@millrace/record'
+import { Fifo, invariants } from '@millrace/record'
 import {
   type HandledAs,
   type HeldRecord,
@@ -335,6 +335,11 @@ export class HeldRecords<R extends HeldRecord> {
       this.#move(record, 'over')
       ended.push(record)
       this.#resultBytes -= record.details?.results?.bytes ?? 0
+      invariants?.check(
+        this.#records.size === this.size + this.#counts.settled,
+        'a member counts each held record in one state',
+      )
+      invariants?.check(this.#counts.settled > 0 || this.#resultBytes === 0, 'only settled records hold results')
       const lockQueue = lock === NO_LOCK ? undefined : this.#lockQueues.get(lock)
       if (lockQueue === undefined) continue
       if (state === 'waiting') lockQueue.waiting.splice(lockQueue.waiting.indexOf(record), 1)

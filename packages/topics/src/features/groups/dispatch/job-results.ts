@@ -3,7 +3,7 @@
  * partition's outbox is full.
  */
 import type { AddressedRecords } from '@millrace/proto'
-import { Fifo, MillraceError } from '@millrace/record'
+import { Fifo, invariants, MillraceError } from '@millrace/record'
 import { type HandOutEnd, jobKey } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
@@ -243,6 +243,7 @@ export class QueuedResults {
   #shift(): JobResults {
     const job = this.#queue.shift()!
     this.#bytes -= resultBytes(job.results)
+    invariants?.check(this.#queue.length > 0 || this.#bytes === 0, 'an empty queue of results counts no bytes')
     return job
   }
 }

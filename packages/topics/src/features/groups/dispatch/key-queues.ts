@@ -11,7 +11,7 @@
  * An unordered group has no key locks, so neither members nor the replicated state know its keys. New queues therefore
  * read the keys of handed-out records from the log, and hand out no keyed record until those are counted.
  */
-import { Fifo } from '@millrace/record'
+import { Fifo, invariants } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { KeyRates } from './key-rates.ts'
@@ -237,6 +237,7 @@ export class KeyQueues {
     this.#heldKeys.delete(offset)
     if (isRedelivered) this.#waitingKeys.set(offset, key)
     if (key === NO_KEY) return
+    invariants?.check(this.#queues.get(key)!.held > 0, 'a key releases no more records than it holds', { offset })
     this.#queues.get(key)!.held--
     this.resume(key)
   }

@@ -9,7 +9,7 @@
  * starts no record, until the removal of its deadline is committed. Otherwise a later leader could enforce the old
  * deadline and revoke records that are being processed.
  */
-import type { MillraceError } from '@millrace/record'
+import { invariants, type MillraceError } from '@millrace/record'
 import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, HandOut } from '../state/consumer-group-state.ts'
 import type { OpenRecord } from '../state/hand-out-records.ts'
@@ -266,6 +266,10 @@ export class MemberTable {
   /** Charges planned records to a member returned by {@link withCredit}. */
   gave(member: number, records: number): void {
     const known = this.#members.get(member)!
+    invariants?.check(records <= known.credit.left, 'a member gets no more records than its credit', {
+      records,
+      credit: known.credit.left,
+    })
     known.credit.left -= records
     if (known.leaseMs > 0) this.#markUnstored(member)
     this.noteServed(member)

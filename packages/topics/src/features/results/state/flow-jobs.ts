@@ -6,7 +6,7 @@
  * results, by the entry that records their arrival. So totals only rise, also after a seek or the deletion of a group.
  */
 import type { AddedJobs, OutcomeName, SentJobs } from '@millrace/proto'
-import type { FlowName } from '@millrace/record'
+import { type FlowName, invariants } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { type Row, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
@@ -227,6 +227,10 @@ export class FlowJobs {
     this.table.delete(flow.key)
     this.#flowBytes -= bytesOf(flow.key)
     this.#groupCounts -= flow.groups.size
+    invariants?.check(
+      this.size > 0 || (this.#flowBytes === 0 && this.#groupCounts === 0),
+      'a partition without flows counts no memory for them',
+    )
     this.#index.removed(flow.jobs.bounds.length / 2)
     // Consumer group changes are not tracked while there are no flows, so the cached cursors would go stale.
     if (this.size === 0) this.#cursors.clear()

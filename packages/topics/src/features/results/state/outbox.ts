@@ -12,7 +12,7 @@ import {
   LastTransferSchema,
   OutboxRowSchema,
 } from '@millrace/proto'
-import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
+import { Fifo, invariants, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
@@ -204,6 +204,10 @@ export class Outbox {
       removed.push(item)
     }
     if (queue?.items.length === 0) this.#queues.delete(key)
+    invariants?.check(
+      this.#queues.size > 0 || (this.bytes === 0 && this.#fencesOfJob.size === 0),
+      'an empty outbox has no bytes and no job in transit',
+    )
     if (last === undefined) this.delivered.delete(key)
     else if (removed.length > 0) this.delivered.set(key, last)
     return removed
@@ -213,6 +217,10 @@ export class Outbox {
     const key = targetKey(item.records)
     const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), records: 0, bytes: 0, arrived: 0 }
     this.#queues.set(key, queue)
+    invariants?.check(
+      item.number > (queue.items.last?.number ?? -1),
+      'the items for a target are in the order of their numbers',
+    )
     queue.items.push(item)
     queue.records += item.count
     queue.bytes += bytesOf(item.records)

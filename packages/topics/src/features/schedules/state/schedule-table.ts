@@ -5,6 +5,8 @@
  * A changed record gets a new row number, so commands about the old row have no effect. A recurring schedule is *past*
  * from a release until the leader has set its next occurrence.
  */
+
+import { invariants } from '@millrace/record'
 import { InvariantError } from '../../../base/invariant-error.ts'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { HashIndex } from './hash-index.ts'
@@ -283,6 +285,7 @@ export class ScheduleTable {
     this.#rows.setState(number, RowState.gone)
     this.#ruleStates.remove(number)
     this.bytes -= bytes
+    invariants?.check(this.bytes >= 0, 'a scheduled record is removed once', { number })
   }
 }
 
