@@ -1,6 +1,8 @@
 /** All defects that a simulation or a test must find. */
 import { APPENDS } from './appends.ts'
+import { BROKER } from './broker.ts'
 import { CHANGES } from './changes.ts'
+import { CLIENT } from './client.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
@@ -52,4 +54,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHANGES,
   ...MANY_ELECTIONS,
   ...GUARDS,
+  ...BROKER,
+  ...CLIENT,
 ]
