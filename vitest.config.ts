@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { plantedSource } from './test/defects/planted-source.ts'
 
 // Commands in tests never use the logins of the person who runs them. Tests that log in name a folder of their own.
 process.env.MILLRACE_LOGIN_DIR = join(tmpdir(), `millrace-no-logins-${process.pid}`)
@@ -49,6 +50,8 @@ const PACKAGE_BUILDS = /\/packages\/[^/]+\/dist\//
 
 function unitTests(name: UnitProject) {
   return {
+    // Node's load hook does not see the modules that Vitest transforms.
+    plugins: [{ name: 'planted-defect', enforce: 'pre', transform: plantedSource }],
     resolve: { conditions },
     ssr: { resolve: { conditions } },
     test: {
@@ -59,6 +62,8 @@ function unitTests(name: UnitProject) {
       server: {
         deps: { external: name === 'unit-mocked' || process.argv.includes('--coverage') ? [] : [PACKAGE_SOURCES] },
       },
+      // The cache would hide a planted defect, or keep it for other runs.
+      fsModuleCache: process.env.PLANTED_DEFECT === undefined,
       setupFiles: 'test/runner/unit-setup.ts',
       // Three on two cores: two leave a quarter of them to waiting for disks and timers (411 and 356 s).
       maxWorkers: 3,

@@ -1,4 +1,4 @@
-/** Runs the tests that a defect names. Vitest transforms the sources for tests with `vi.mock`, so the hook misses those. */
+/** Runs the tests that a defect names. They must run from the sources, which most end-to-end tests do not. */
 import { execFile } from 'node:child_process'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

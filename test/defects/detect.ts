@@ -3,7 +3,7 @@ import { existsSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Defect, misfitsOf } from './defect.ts'
-import type { PlantedEdits } from './hook.ts'
+import type { PlantedEdits } from './planted-source.ts'
 
 /** Returns this process's environment, with the variables that plant the edits. */
 export function environmentWith(edits: PlantedEdits): NodeJS.ProcessEnv {
