@@ -9,9 +9,11 @@ const WORDS = 'null true [] {} "" -1 0.5 1e999 * ? / - , : . _ # L W t topic: ,l
 /** @param other another input of the same format, from which parts are copied */
 export function mutate(input: Uint8Array, other: Uint8Array, random: RandomStream): Buffer {
   let bytes: Buffer = Buffer.from(input)
-  for (let left = random.exponential(1.5); left > 0; left--)
+  for (let left = random.exponential(1.5); left > 0; left--) {
     bytes = isAscii(bytes) && random.chance(0.8) ? changeWord(bytes, random) : changeBytes(bytes, other, random)
-  return bytes.subarray(0, other.length + input.length + GROWTH_BYTES_MAX)
+    bytes = bytes.subarray(0, Math.max(input.length, other.length + GROWTH_BYTES_MAX))
+  }
+  return bytes
 }
 
 /** A number near a power of two. Small negative numbers become the largest unsigned ones. */
@@ -24,10 +26,8 @@ function changeWord(input: Buffer, random: RandomStream): Buffer {
   const words = input.toString().match(/"[^"]*"|\d+|[a-z]+|./gis) ?? ['']
   const at = random.int(words.length)
   const choices = [edgeNumber(random), random.int(70), random.pick(WORDS), random.pick(words), '']
-  const repeated = words
-    .slice(at, at + random.between(1, 4))
-    .join('')
-    .repeat(random.exponential(30))
+  const phrase = words.slice(at, at + random.between(1, 4)).join('')
+  const repeated = phrase.repeat(random.exponential(30)).slice(0, GROWTH_BYTES_MAX)
   words.splice(at, random.chance(0.7) ? 1 : 0, String(random.pick([...choices, repeated])))
   return Buffer.from(words.join(''))
 }
