@@ -822,6 +822,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.3
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@24.19.3)(@vitest/coverage-v8@5.1.2)(vite@8.3.8(@types/node@24.19.3)(jiti@2.7.0)(yaml@2.9.1))
 
   packages/topics:
     dependencies:
