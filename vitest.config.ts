@@ -33,8 +33,8 @@ function projectOf(file: string): UnitProject {
   if (/vi\.(mock|doMock|hoisted|resetModules)\(/.test(source)) return 'unit-mocked'
   // Node does not allow a spy to replace an export.
   if (/import \* as (\w+) .*spyOn\(\1,/s.test(source)) return 'unit-mocked'
-  // A measurement of the heap must not see the memory that earlier files release, and V8's flags must not reach later files.
-  return /memoryUsage\(|without-turbofan/.test(source) ? 'unit-isolated' : 'unit'
+  // A measurement of the heap must not see the memory that earlier files release, and V8's flags and the simulated world must not reach later files.
+  return /memoryUsage\(|without-turbofan|node\/install\.ts/.test(source) ? 'unit-isolated' : 'unit'
 }
 
 type UnitProject = 'unit' | 'unit-isolated' | 'unit-mocked'
@@ -82,7 +82,6 @@ const LONG = [
   'docs/snippets',
   'streams/conformance',
   'streams/bad-cases-memory',
-  'lasting-trouble/lasting-trouble',
   'backup/backup',
   'log-store/src/scenarios/crash',
   'scenarios/permission-table',
@@ -99,23 +98,16 @@ const LONG = [
   'docs/commands',
   'console/scale',
   'end-to-end/example-chat',
-  'end-to-end/growing-cluster',
-  'end-to-end/jobs',
   'end-to-end/memory-limit',
   'end-to-end/memory-sizes',
   'console/causes',
   'end-to-end/kv-linearizable',
   'console/pages',
-  'end-to-end/crash',
-  'end-to-end/results-under-kills',
-  'end-to-end/rolling-restart',
-  'end-to-end/counters',
   'console/actions',
   'console/accounts',
   'end-to-end/refusals',
   'console/faults',
   'end-to-end/example-outbox',
-  'end-to-end/stream-sessions',
 ]
 
 /** Begins with the long files, so that all workers end at about the same time. Vitest takes the others by their size. */

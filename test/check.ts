@@ -12,7 +12,6 @@ import { DISK_DEFECTS } from './chaos/planted-defects.ts'
 import { misfitsOf } from './defects/defect.ts'
 import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
 import { KEY_VALUE_DEFECTS } from './linearizability/planted-defects.ts'
-import { MEETING_DEFECTS } from './meetings/defects.ts'
 import { MUTANTS } from './simulation/mutants/all.ts'
 
 interface Step {
@@ -109,7 +108,7 @@ function problems(name: string, find: () => readonly string[]): Step {
  * notice late.
  */
 const mutantsFit = problems('every mutant and every planted defect still applies', () =>
-  [...MUTANTS, ...DISK_DEFECTS, ...KEY_VALUE_DEFECTS, ...MEETING_DEFECTS].flatMap(misfitsOf),
+  [...MUTANTS, ...DISK_DEFECTS, ...KEY_VALUE_DEFECTS].flatMap(misfitsOf),
 )
 
 const STEPS: readonly Step[] = [

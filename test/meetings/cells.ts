@@ -15,8 +15,12 @@ import { results } from './programs/results.ts'
 import { schedules } from './programs/schedules.ts'
 import { streams } from './programs/streams.ts'
 import { tokens } from './programs/tokens.ts'
+import { billing } from './workloads/billing/program.ts'
+import { counters } from './workloads/counters/program.ts'
+import { jobs } from './workloads/jobs/program.ts'
+import { sessions } from './workloads/sessions/program.ts'
 
-export const FEATURES = {
+const FEATURES = {
   appends,
   ids,
   groups,
@@ -35,6 +39,17 @@ export type FeatureName = keyof typeof FEATURES
 
 export const FEATURE_NAMES = Object.keys(FEATURES) as FeatureName[]
 
+/** Heavier programs with many concurrent callers. Their checks excuse nothing, so only rows that lose nothing name them. */
+const WORKLOADS = { jobs, billing, counters, sessions }
+
+export type WorkloadName = keyof typeof WORKLOADS
+
+export const WORKLOAD_NAMES = Object.keys(WORKLOADS) as WorkloadName[]
+
+export const PROGRAMS = { ...FEATURES, ...WORKLOADS }
+
+export type ProgramName = FeatureName | WorkloadName
+
 /** In every cell the feature's program runs through the event, and is checked. */
 export interface Cell {
   /** What the event may do to the program. Default: nothing. */
@@ -46,13 +61,26 @@ export interface Cell {
 
 export interface Row {
   readonly event: ClusterEvent
-  readonly cells: Readonly<Record<FeatureName, Cell>>
-  /** Why `pnpm chaos:meetings` does not draw the event. */
+  /** Without cells, the programs of the features do not run. */
+  readonly cells?: Readonly<Record<FeatureName, Cell>>
+  readonly workloads?: readonly WorkloadName[]
+  /** Default: both, and on real processes only at night. */
+  readonly runsIn?: 'simulation' | 'processes' | 'both, for each commit'
+  /** Why the event is not drawn. */
   readonly notDrawn?: string
   /** For an event that needs other nodes than the testkit's. */
   readonly startCluster?: (options: ClusterOptions) => Promise<TestCluster>
   /** What the machine lacks to run the event. */
   readonly lacks?: string | undefined
+}
+
+export function cellOf({ cells }: Row, name: ProgramName): Cell {
+  return (cells as Partial<Record<ProgramName, Cell>> | undefined)?.[name] ?? {}
+}
+
+/** The programs that can undergo a row's event. */
+export function programsOf({ cells, workloads = [] }: Row): ProgramName[] {
+  return [...(cells === undefined ? [] : FEATURE_NAMES), ...workloads]
 }
 
 export function runs(...allows: readonly Allowance[]): Cell {

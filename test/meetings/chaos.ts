@@ -1,46 +1,30 @@
 /**
- * `pnpm chaos:meetings [--seed N] [--seeds N] [--events N]`: the programs of the table run on one cluster while events follow
- * each other, seconds apart. The seed decides the events, their victims and the pauses; timing is left to the machine. Ends with
- * `N passed, N failed`.
+ * `pnpm chaos [--seed N] [--seeds N] [--events N] [--load N]`: drawn events on real processes. Even seeds run the programs of
+ * all features, and odd seeds the workloads. Timing is left to the machine. Ends with `N passed, N failed`.
  */
-import { randomInt } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { type ChaosRun, type Findings, printVerdicts } from '../../packages/testkit/src/chaos/index.ts'
-import { startCluster } from '../end-to-end/testkit.ts'
-import { seededRandom } from '../linearizability/random-history.ts'
+import { RandomStream } from '../../packages/testkit/src/world/index.ts'
+import { countOf, printVerdicts, type Run, seedsOf } from '../runner/verdicts.ts'
 import { scriptArguments } from '../script-arguments.ts'
-import { CLUSTER, Meeting, violationsIn } from './meeting.ts'
-import { TABLE } from './table.ts'
-
-const PAUSE_MS_MAX = 3_000
-const DRAWN = Object.entries(TABLE).filter(([, { notDrawn }]) => notDrawn === undefined)
+import { FEATURE_NAMES, WORKLOAD_NAMES } from './cells.ts'
+import { meetDrawn } from './drawn.ts'
 
 const { values } = parseArgs({
   args: scriptArguments,
   options: {
-    seed: { type: 'string', default: String(randomInt(1_000_000)) },
-    seeds: { type: 'string', default: '1' },
+    seed: { type: 'string', default: '1' },
+    seeds: { type: 'string', default: '2' },
     events: { type: 'string', default: '6' },
+    load: { type: 'string', default: '10' },
   },
 })
-for (const [name, value] of Object.entries(values))
-  if (!/^[1-9]\d*$/.test(value)) throw new RangeError(`--${name} ${value}: a whole number above 0 is needed`)
+const [events, load] = [countOf('events', values.events), countOf('load', values.load)]
 
-async function run(seed: number): Promise<Findings> {
-  const random = seededRandom(seed)
-  const draw = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!
-  await using cluster = await startCluster(CLUSTER)
-  await using meeting = await Meeting.start(cluster)
-  for (let count = 0; count < Number(values.events); count++) {
-    const [name, row] = draw(DRAWN)
-    meeting.stage.victim = draw(cluster.nodes)
-    process.stdout.write(`seed ${seed}: ${name} (node ${meeting.stage.victim.node})\n`)
-    await meeting.undergo(row, false)
-    await sleep(random() * PAUSE_MS_MAX)
-  }
-  return { violations: violationsIn(await meeting.judge()) }
+function runOf(seed: number): Run {
+  const programs = seed % 2 === 0 ? FEATURE_NAMES : WORKLOAD_NAMES
+  const report = (line: string): void => void process.stdout.write(`seed ${seed}: ${line}\n`)
+  const random = new RandomStream(seed, 'events')
+  return [`seed ${seed}`, async () => ({ violations: await meetDrawn({ random, programs, events, load, report }) })]
 }
 
-const seeds = Array.from({ length: Number(values.seeds) }, (_, at) => Number(values.seed) + at)
-process.exitCode = await printVerdicts(seeds.map((seed): ChaosRun => [`seed ${seed}`, () => run(seed)]))
+process.exitCode = await printVerdicts(seedsOf(values).map(runOf))

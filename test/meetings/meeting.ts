@@ -2,18 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
-import '../end-to-end/without-turbofan.mjs'
 import { Asked } from './base/asked.ts'
 import { type Excuse, type Finding, isExcused, type Span, since } from './base/findings.ts'
 import type { Programs } from './base/parts.ts'
 import { type Check, Program } from './base/program.ts'
 import { WAIT_MS } from './base/records.ts'
-import { Stage } from './base/stage.ts'
-import { type Cell, FEATURE_NAMES, FEATURES, type FeatureName, type Row } from './cells.ts'
+import { log, Stage, VALID_DAYS } from './base/stage.ts'
+import { type Cell, cellOf, PROGRAMS, type ProgramName, type Row } from './cells.ts'
 
 export const CLUSTER = {
   secure: true,
   kafka: true,
+  validDays: VALID_DAYS,
   settings: { 'storage.segmentBytesMax': '1MiB', 'retention.intervalMs': '1s' },
 }
 
@@ -24,7 +24,7 @@ const RECHECK_MS = 500
 const LATE_ERROR_MS = 3_000
 
 interface Running {
-  readonly feature: FeatureName
+  readonly feature: ProgramName
   readonly program: Program
   readonly check: Check
   readonly excuses: Excuse[]
@@ -33,14 +33,14 @@ interface Running {
 }
 
 /** What is wrong with each feature. */
-export type Verdicts = ReadonlyMap<FeatureName, readonly string[]>
+export type Verdicts = ReadonlyMap<ProgramName, readonly string[]>
 
 export function violationsIn(verdicts: Verdicts): string[] {
   return [...verdicts].flatMap(([feature, violations]) => violations.map(violation => `${feature}: ${violation}`))
 }
 
 /** Runs one row of the table, with its questions, on a new cluster. */
-export async function meet(row: Row, features: readonly FeatureName[] = FEATURE_NAMES): Promise<Verdicts> {
+export async function meet(row: Row, features: readonly ProgramName[]): Promise<Verdicts> {
   await using cluster = await (row.startCluster ?? startCluster)(CLUSTER)
   await using meeting = await Meeting.start(cluster, features)
   await meeting.undergo(row, true)
@@ -55,12 +55,12 @@ export class Meeting implements AsyncDisposable {
     this.stage = stage
   }
 
-  static async start(cluster: TestCluster, features: readonly FeatureName[] = FEATURE_NAMES): Promise<Meeting> {
+  static async start(cluster: TestCluster, features: readonly ProgramName[], load?: number): Promise<Meeting> {
     await using onFailure = new AsyncDisposableStack()
-    const meeting = onFailure.use(new Meeting(new Stage(cluster)))
-    const start = async (feature: FeatureName): Promise<void> => {
-      const program = new Program(meeting.stage)
-      meeting.#running.push({ feature, program, check: await FEATURES[feature](program), excuses: [], violations: [] })
+    const meeting = onFailure.use(new Meeting(new Stage(cluster, load)))
+    const start = async (feature: ProgramName): Promise<void> => {
+      const program = new Program(feature, meeting.stage)
+      meeting.#running.push({ feature, program, check: await PROGRAMS[feature](program), excuses: [], violations: [] })
     }
     await Promise.all(features.map(start))
     await meeting.#progress(ROUNDS)
@@ -69,32 +69,39 @@ export class Meeting implements AsyncDisposable {
   }
 
   /** @param isCalm whether to ask the row's questions, and to wait afterwards until the programs have recovered */
-  async undergo({ event, cells }: Row, isCalm: boolean): Promise<void> {
-    const asked = isCalm ? this.#running.flatMap(running => askedOf(cells[running.feature], running)) : []
+  async undergo(row: Row, isCalm: boolean): Promise<void> {
+    const asked = isCalm ? this.#running.flatMap(running => askedOf(cellOf(row, running.feature), running)) : []
     await Promise.all(asked.map(question => question.prepare(this.stage)))
     const programs: Programs = {
       groups: this.#running.flatMap(({ program }) => program.groups),
-      progress: (rounds = 3, features) => this.#progress(rounds, features),
+      progress: (rounds = 3, isAwaited) => this.#progress(rounds, isAwaited),
+      stopWorkers: async () => void (await Promise.all(this.#running.map(({ program }) => program.stopWorkers()))),
+      killWorkers: () => {
+        for (const kill of this.#running.flatMap(({ program }) => program.killers)) kill()
+      },
       ask: async () => void (await Promise.all(asked.map(question => question.during()))),
     }
     const fromMs = Date.now()
-    const reach = await event(this.stage, programs)
+    log(`the event ${row.event.name} begins`)
+    const reach = await row.event(this.stage, programs)
+    log('the event is over')
     await this.#progress(isCalm ? ROUNDS : 1)
     const duration = { fromMs, toMs: Date.now() + LATE_ERROR_MS }
     for (const { feature, excuses } of this.#running)
-      excuses.push({ allows: cells[feature].allows ?? [], duration, reach: reach ?? since(fromMs) })
+      excuses.push({ allows: cellOf(row, feature).allows ?? [], duration, reach: reach ?? since(fromMs) })
     await Promise.all(asked.map(question => question.after()))
   }
 
   /** Ends the programs' writes, and checks what they were told. */
   async judge(): Promise<Verdicts> {
     await Promise.all(this.#running.map(({ program }) => program.stopWriting()))
+    for (const node of this.stage.cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
     const judged = this.#running.map(async running => [running.feature, await violationsOf(running)] as const)
     return new Map(await Promise.all(judged))
   }
 
-  async #progress(rounds: number, features: readonly string[] = FEATURE_NAMES): Promise<void> {
-    const awaited = this.#running.filter(({ feature }) => features.includes(feature))
+  async #progress(rounds: number, isAwaited = (_: string) => true): Promise<void> {
+    const awaited = this.#running.filter(({ feature }) => isAwaited(feature))
     await Promise.all(awaited.map(({ program }) => program.progress(rounds)))
   }
 

@@ -1,34 +1,32 @@
-/** One cluster for each row of the table, and one test for each cell. `-t 'backup'` runs one row. */
+/** The table on real processes: one cluster for each row, and one test for each cell. `TEST_ALL=1` runs all rows. */
 import { beforeAll, describe, expect, test } from 'vitest'
 import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
-import { type Cell, FEATURE_NAMES, type FeatureName, type Row } from './cells.ts'
-import { fromSnapshot } from './events/replicas.ts'
-import { allKilled } from './events/restarts.ts'
+import { type Cell, cellOf } from './cells.ts'
 import { meet, type Verdicts } from './meeting.ts'
-import { TABLE } from './table.ts'
+import { programsIn, TABLE } from './table.ts'
 
 /** Several waits may use up their limits before a meeting can say what is wrong. */
 const MEETING_MS = 420_000
-
-/** Constant folds and purges slow down a whole row. A normal run has them only for questions, a crash and a snapshot. */
-function featuresOf({ event, cells }: Row): readonly FeatureName[] {
-  if (isExhaustive() || event === allKilled || event === fromSnapshot) return FEATURE_NAMES
-  return FEATURE_NAMES.filter(name => (name !== 'compaction' && name !== 'erasing') || cells[name].asks !== undefined)
-}
 
 function titleOf({ cannotOccur, asks }: Cell): string {
   if (cannotOccur !== undefined) return `cannot occur: ${cannotOccur}`
   return asks === undefined ? 'runs' : `runs, and ${asks.name}`
 }
 
-for (const [name, row] of Object.entries(TABLE))
+const ROWS = Object.entries(TABLE).filter(([, { runsIn }]) =>
+  runsIn === undefined ? isExhaustive() : runsIn !== 'simulation',
+)
+
+for (const [name, row] of ROWS)
   describe.runIf(row.lacks === undefined)(row.lacks === undefined ? name : `${name} (needs ${row.lacks})`, () => {
     let verdicts: Verdicts
     beforeAll(async () => {
-      verdicts = await meet(row, featuresOf(row))
+      verdicts = await meet(row, programsIn(row))
     }, MEETING_MS)
 
-    for (const feature of featuresOf(row))
-      test(`${feature}: ${titleOf(row.cells[feature])}`, () =>
-        expect(verdicts.get(feature), verdicts.get(feature)?.[0]).toEqual([]))
+    test('the event ends', () => expect(verdicts.size).toBe(programsIn(row).length))
+
+    for (const program of programsIn(row))
+      test(`${program}: ${titleOf(cellOf(row, program))}`, () =>
+        expect(verdicts.get(program), verdicts.get(program)?.[0]).toEqual([]))
   })

@@ -4,19 +4,39 @@
  * `runs()` allows nothing: the program loses nothing, does nothing twice, and gets no error. What an event may do to a program
  * is named in its cell, and counts only for calls that the event has reached (see base/findings.ts).
  */
+import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
+import { startCluster } from '../end-to-end/testkit.ts'
 import type { Allowance } from './base/findings.ts'
-import { asks, cannotOccur, type Row, runs } from './cells.ts'
+import {
+  asks,
+  cannotOccur,
+  cellOf,
+  FEATURE_NAMES,
+  type FeatureName,
+  type ProgramName,
+  programsOf,
+  type Row,
+  runs,
+  WORKLOAD_NAMES,
+} from './cells.ts'
+import { difficultJobs } from './events/difficult-jobs.ts'
 import { recover, restore } from './events/disasters.ts'
 import { damagedRange, diskAtReserve } from './events/disks.ts'
+import { GrowingCluster, growth } from './events/growth.ts'
+import { clockSkew, lostAnswers, oneWayCuts, powerCut, slowDisk } from './events/machines.ts'
 import { smallHeap } from './events/memory.ts'
 import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
 import { fromSnapshot, nodeBehind, nodeRemoved } from './events/replicas.ts'
 import { allKilled, leaderChanges, nodeStaysDown, orderlyStop } from './events/restarts.ts'
 import { compacted, keyErased, madeAgain, morePartitions, movedBack, recordsRemoved } from './events/topics.ts'
 import { EARLIER_IS_MISSING, startEarlierCluster, upgrade } from './events/upgrade.ts'
+import { erasedWhileHandled, pauseAndRetry, workersKilled, workersStop } from './events/workers.ts'
 import * as jobs from './questions/jobs.ts'
 import * as keys from './questions/keys.ts'
 import * as records from './questions/records.ts'
+import * as workers from './questions/workers.ts'
+
+type Cells = NonNullable<Row['cells']>
 
 const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
 const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK']
@@ -26,7 +46,7 @@ const HAS_KEYS = 'a topic with keys gets no more partitions'
 const NEEDS_KEYS = 'a topic that has got more partitions cannot have keys'
 
 /** When old records are removed. A job that is removed counts as ended, so its flow may end before it is handled. */
-const REMOVAL: Row['cells'] = {
+const REMOVAL: Cells = {
   appends: runs('lost', 'OFFSET_OUT_OF_RANGE'),
   ids: runs('lost'),
   groups: runs('lost', 'RECORD_TAKEN_BACK'),
@@ -42,8 +62,8 @@ const REMOVAL: Row['cells'] = {
 }
 
 /** When the cluster goes back to an earlier moment. */
-const ROLLBACK: Row['cells'] = {
-  appends: runs('lost', 'OFFSET_OUT_OF_RANGE', 'PRODUCER_UNKNOWN'),
+const ROLLBACK: Cells = {
+  appends: asks(records.logsContinue, 'lost', 'OFFSET_OUT_OF_RANGE', 'PRODUCER_UNKNOWN'),
   ids: runs('lost', 'repeated', 'PRODUCER_UNKNOWN'),
   groups: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
   kafka: runs('lost', 'repeated', 'OFFSET_OUT_OF_RANGE'),
@@ -58,7 +78,7 @@ const ROLLBACK: Row['cells'] = {
 }
 
 /** When nodes end and come back. */
-const OUTAGE: Row['cells'] = {
+const OUTAGE: Cells = {
   appends: runs(),
   ids: runs(),
   groups: runs(),
@@ -72,6 +92,9 @@ const OUTAGE: Row['cells'] = {
   compaction: runs(),
   erasing: runs(),
 }
+
+/** The workloads lose nothing either. */
+const HARMLESS = { cells: OUTAGE, workloads: WORKLOAD_NAMES }
 
 export const TABLE: Readonly<Record<string, Row>> = {
   'retention or a trim removes records': { event: recordsRemoved, cells: REMOVAL },
@@ -114,7 +137,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
     cells: {
       appends: cannotOccur(NO_GROUP),
       ids: cannotOccur(NO_GROUP),
-      groups: runs('repeated', 'RECORD_TAKEN_BACK'),
+      // A seek takes records from their handlers without waiting for them.
+      groups: runs('repeated', 'overlapping', 'RECORD_TAKEN_BACK'),
       kafka: runs('repeated', 'missing'),
       schedules: cannotOccur(NO_GROUP),
       // A repeated result is the only one where an earlier event has removed the first.
@@ -142,15 +166,19 @@ export const TABLE: Readonly<Record<string, Row>> = {
       erasing: runs(),
     },
   },
-  'the leader changes again and again': { event: leaderChanges, cells: OUTAGE },
+  'the leader changes again and again': { ...HARMLESS, event: leaderChanges },
   'a node stops in order': {
+    ...HARMLESS,
     event: orderlyStop,
-    cells: { ...OUTAGE, appends: asks(records.storedAppendsAreAnswered) },
+    cells: { ...OUTAGE, appends: asks(records.storedAppendsAreAnswered), ids: asks(records.leadershipsSpread) },
   },
   'all nodes are killed': {
+    ...HARMLESS,
     event: allKilled,
+    runsIn: 'both, for each commit',
     cells: {
       ...OUTAGE,
+      appends: asks(records.offsetsAreDense),
       ids: asks(records.oldIdsStillCount),
       schedules: asks(records.waitingRecordsStay),
       flows: asks(jobs.flowOutlastsADeletedGroup),
@@ -158,11 +186,12 @@ export const TABLE: Readonly<Record<string, Row>> = {
   },
   'a node is behind': {
     event: nodeBehind,
+    workloads: ['jobs', 'counters', 'sessions'],
     cells: { ...OUTAGE, appends: asks(records.readHasNewPartitions) },
   },
   'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
-  'a node stays down': { event: nodeStaysDown, cells: OUTAGE },
-  'a node is removed, and added again': { event: nodeRemoved, cells: OUTAGE },
+  'a node stays down': { ...HARMLESS, event: nodeStaysDown },
+  'a node is removed, and added again': { ...HARMLESS, event: nodeRemoved },
   'a backup is made under load and restored': { event: restore, cells: ROLLBACK },
   'the cluster is recovered from one node': {
     event: recover,
@@ -196,7 +225,12 @@ export const TABLE: Readonly<Record<string, Row>> = {
       erasing: asks(keys.erasingGoesOn),
     },
   },
-  'a small heap is full': { event: smallHeap, notDrawn: 'the nodes keep their small heap', cells: OUTAGE },
+  'a small heap is full': {
+    event: smallHeap,
+    runsIn: 'both, for each commit',
+    notDrawn: 'the nodes keep their small heap',
+    cells: OUTAGE,
+  },
   'one key, group or target stands still': {
     event: standsStill,
     notDrawn: 'its groups stay',
@@ -229,8 +263,49 @@ export const TABLE: Readonly<Record<string, Row>> = {
       flows: asks(jobs.lastRecordWaitsForResults),
     },
   },
+  'groups are paused, and parked jobs are retried': {
+    event: pauseAndRetry,
+    cells: {
+      ...OUTAGE,
+      groups: runs('reordered'),
+      results: runs('reordered'),
+      erasing: asks(workers.pausedGroupGetsTheTombstone),
+    },
+  },
+  'workers stop while their handlers write': {
+    event: workersStop,
+    cells: { ...OUTAGE, groups: asks(workers.closeWaitsForHandlers) },
+  },
+  'a key is erased while its handler runs': {
+    event: erasedWhileHandled,
+    notDrawn: 'it consists of its questions',
+    cells: { ...OUTAGE, groups: asks(workers.erasedRowStaysErased), flows: asks(workers.erasureCancelsAWaitingFlow) },
+  },
+  'workers and leaders are killed': { event: workersKilled, workloads: WORKLOAD_NAMES },
+  'a job blocks or kills its worker': { event: difficultJobs, notDrawn: 'it has workers of its own' },
+  'one node becomes five': {
+    event: growth,
+    notDrawn: 'it needs a cluster of one node',
+    startCluster: options => startCluster({ ...options, nodes: 5, processes: GrowingCluster }),
+    workloads: ['jobs'],
+  },
+  'links are cut in one direction': { ...HARMLESS, event: oneWayCuts, runsIn: 'simulation' },
+  'answers are lost after a commit': { ...HARMLESS, event: lostAnswers, runsIn: 'simulation' },
+  'one disk is slow': { ...HARMLESS, event: slowDisk, runsIn: 'simulation' },
+  'clocks are skewed': {
+    ...HARMLESS,
+    event: clockSkew,
+    runsIn: 'simulation',
+  },
+  'all nodes lose their power': {
+    ...HARMLESS,
+    event: powerCut,
+    runsIn: 'simulation',
+    cells: { ...OUTAGE, appends: asks(records.offsetsAreDense) },
+  },
   'an upgrade is half done': {
     event: upgrade,
+    runsIn: 'processes',
     notDrawn: 'it needs nodes of an earlier version',
     startCluster: startEarlierCluster,
     lacks: EARLIER_IS_MISSING,
@@ -240,4 +315,15 @@ export const TABLE: Readonly<Record<string, Row>> = {
       erasing: asks(keys.erasingWaitsForTheUpgrade),
     },
   },
+}
+
+/**
+ * The programs that run in a row. Compaction, erasing and the workloads slow down a whole row, so most rows have them only at
+ * night, and in drawn runs.
+ */
+export function programsIn(row: Row): ProgramName[] {
+  if (isExhaustive() || row.cells === undefined) return programsOf(row)
+  const isFolded = row.event === allKilled || row.event === fromSnapshot || row.event === powerCut
+  const isLight = (name: FeatureName): boolean => name !== 'compaction' && name !== 'erasing'
+  return FEATURE_NAMES.filter(name => isFolded || isLight(name) || cellOf(row, name).asks !== undefined)
 }

@@ -27,6 +27,13 @@ const README_TEST = 'test/docs/readme-commands.test.ts'
 const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
 
 const simulation = (args: string): Command => script('test/simulation/main.ts', ...args.split(' '))
+/** The flags save a fifth of the processor time. */
+const world = (...args: readonly string[]): Command => [
+  process.execPath,
+  '--max-semi-space-size=64',
+  '--single-threaded-gc',
+  ...script('test/world/main.ts', ...args).slice(1),
+]
 const mutants = (...names: readonly string[]): Command => script('test/simulation/mutants.ts', ...names)
 
 const commit = commitHash()
@@ -53,6 +60,8 @@ export const SUITES: readonly Suite[] = [
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
   { name: 'end-to-end', run: 'slow', command: vitest('end-to-end') },
   { name: 'check', run: 'slow', command: script('test/check.ts'), background: true },
+  { name: 'world', run: 'slow', command: world('table:', 'lasting:'), background: true },
+  { name: 'replay', run: 'slow', command: world('drawn', '--seeds', '2', '--twice'), background: true },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {
     name: 'simulation-extra',
@@ -79,5 +88,11 @@ export const SUITES: readonly Suite[] = [
   { name: 'results-long', run: 'night', command: simulation('--only results,flows --seeds 10000') },
   { name: 'elections-long', run: 'night', command: simulation('--only elections --seeds 24') },
   { name: 'mutants-all', run: 'night', command: mutants() },
-  { name: 'meeting-defects', run: 'night', command: script('test/meetings/find-defects.ts') },
+  {
+    name: 'table-exhaustive',
+    run: 'night',
+    command: world('table:', '--seed', '2', '--seeds', '2'),
+    env: { TEST_ALL: '1' },
+  },
+  { name: 'drawn-long', run: 'night', command: world('drawn', '--seeds', String(NIGHT_SEEDS)) },
 ]

@@ -1,10 +1,11 @@
 /**
- * `pnpm sim:mutants [NAME…]`: plants one defect after the other, and runs its test, or seeds until it is found. A defect
+ * `pnpm sim:mutants [NAME…]`: plants one defect after the other, and runs its test, its row or seeds until it is found. A defect
  * that is not found, or an edit that no longer applies, is a failure. Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
 import { CHECKOUT } from '../defects/defect.ts'
 import { detect } from '../defects/detect.ts'
+import { detectByRow } from '../defects/detect-by-row.ts'
 import { detectByTest } from '../defects/detect-by-test.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { MUTANTS } from './mutants/all.ts'
@@ -83,6 +84,11 @@ function detectBySeeds(mutant: Mutant): Promise<string> {
   })
 }
 
+function detectMutant(mutant: Mutant): Promise<string> {
+  if (mutant.test !== undefined) return detectByTest(mutant, mutant.test)
+  return mutant.row === undefined ? detectBySeeds(mutant) : detectByRow(mutant, mutant.row)
+}
+
 function chosen(names: readonly string[]): readonly Mutant[] {
   const unknown = names.filter(name => !MUTANTS.some(mutant => mutant.name === name))
   if (unknown.length > 0) {
@@ -97,7 +103,7 @@ for (const mutant of mutants) {
   const started = performance.now()
   const seconds = (): string => `${((performance.now() - started) / 1000).toFixed(1)} s`
   try {
-    const finding = await (mutant.test === undefined ? detectBySeeds(mutant) : detectByTest(mutant, mutant.test))
+    const finding = await detectMutant(mutant)
     print(`found   ${mutant.name}, ${seconds()}: ${finding.slice(0, 240)}`)
   } catch (error) {
     print(`FAILED  ${mutant.name} (${mutant.description}), ${seconds()}: ${String(error)}`)

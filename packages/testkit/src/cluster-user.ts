@@ -54,6 +54,16 @@ export class ClusterUser {
    * @param target a path, for the first node, or the URL of a node
    */
   async fetch(target: string, options: HttpOptions = {}): Promise<Response> {
+    const answer = await this.request(target, options)
+    const content = await buffer(answer)
+    return new Response(content.length === 0 ? null : content, {
+      status: answer.statusCode ?? 0,
+      headers: answer.headers as Record<string, string>,
+    })
+  }
+
+  /** As `fetch`, but resolves with the head of the answer. */
+  request(target: string, options: HttpOptions = {}): Promise<IncomingMessage> {
     const { method = 'GET', body, signal } = options
     const sent: RequestOptions = {
       method,
@@ -63,13 +73,8 @@ export class ClusterUser {
       servername: '',
       ...(signal && { signal }),
     }
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(new URL(target, this.urls[0]), sent, resolve).once('error', reject).end(body)
-    })
-    const content = await buffer(answer)
-    return new Response(content.length === 0 ? null : content, {
-      status: answer.statusCode ?? 0,
-      headers: answer.headers as Record<string, string>,
+    return new Promise((resolve, reject) => {
+      request(new URL(target, this.urls[0]), sent, resolve).on('error', reject).end(body)
     })
   }
 

@@ -80,9 +80,9 @@ export class TestCluster extends ClusterUser implements AsyncDisposable {
   }
 
   /** Certificates name the id of the cluster: if the nodes have any, replaces them by those for another id. */
-  async certify(clusterId: string): Promise<void> {
+  async certify(clusterId: string, validDays: number = VALID_DAYS): Promise<void> {
     if (this.#access.tls === undefined) return
-    const security = await createSecurity(this.nodes.length, clusterId, VALID_DAYS)
+    const security = await createSecurity(this.nodes.length, clusterId, validDays)
     for (const layout of this.processes.layouts) writeTlsFiles(layout, security)
   }
 

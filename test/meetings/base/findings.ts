@@ -11,8 +11,10 @@ export interface Span {
  * - `lost`: an acknowledged write is gone.
  * - `missing`: what follows from a write has not happened, such as its delivery. The checks wait for that.
  * - `repeated`, `reordered`: something has happened twice, or in the wrong order.
+ * - `overlapping`: more handlers of a key run than its group allows.
+ * - `unfenced`: the fence of a key has fallen.
  */
-const ANOMALIES = ['lost', 'missing', 'repeated', 'reordered'] as const
+const ANOMALIES = ['lost', 'missing', 'repeated', 'reordered', 'overlapping', 'unfenced'] as const
 
 /** An anomaly, or the code of an error that a program got. */
 export type Allowance = (typeof ANOMALIES)[number] | ErrorCode
@@ -36,6 +38,11 @@ export interface Excuse {
 
 export function finding(kind: Finding['kind'], text: string, span: Span = since(Date.now())): Finding {
   return { kind, text, span }
+}
+
+/** The findings of a check that no event excuses. */
+export function violated(violations: readonly string[]): Finding[] {
+  return violations.map(text => finding('wrong', text))
 }
 
 export function since(fromMs: number): Span {

@@ -6,8 +6,12 @@ import type { Stage } from './stage.ts'
 export interface Programs {
   /** Topic and name of their consumer groups. */
   readonly groups: readonly (readonly [topic: string, group: string])[]
-  /** Waits until the programs of these features have begun and completed so many rounds. Default: 3 rounds of all. */
-  progress(rounds?: number, features?: readonly string[]): Promise<void>
+  /** Waits until the programs have begun and completed so many rounds. Default: 3 rounds of all. */
+  progress(rounds?: number, isAwaited?: (program: string) => boolean): Promise<void>
+  /** Stops their workers as the manual shows. New ones take their place. */
+  stopWorkers(): Promise<void>
+  /** Kills a worker's process of each workload. A new one takes its place. */
+  killWorkers(): void
   /** Runs the step `during` of the event's questions. */
   ask(): Promise<void>
 }

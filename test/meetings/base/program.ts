@@ -3,11 +3,11 @@
  * and keeps its client. Only a worker or reader that has ended with an error is replaced, as a service would do.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Client, type GroupHandler, MillraceError, type Topic } from '@millrace/client'
+import { type Client, type ConsumeOptions, type GroupHandler, MillraceError, type Topic } from '@millrace/client'
 import { type Finding, finding, since } from './findings.ts'
 import { Ledger } from './ledger.ts'
 import { type Place, readRecords, type StoredRecord, topicOf, type Value } from './records.ts'
-import { NODES, type Stage, until } from './stage.ts'
+import { log, NODES, type Stage, until } from './stage.ts'
 
 /** Compares what a program was told with the cluster. It is called after the program's last round, maybe several times. */
 export type Check = () => Promise<readonly Finding[]>
@@ -31,6 +31,7 @@ const RESTART_MS = 200
 const PAUSE_MS = 400
 
 export class Program {
+  readonly name: string
   readonly stage: Stage
   readonly client: Client
   readonly ledger = new Ledger()
@@ -38,16 +39,20 @@ export class Program {
   readonly findings: Finding[] = []
   /** Topic and name of its consumer groups. */
   readonly groups: [topic: string, group: string][] = []
+  /** Each kills one of the program's processes. */
+  readonly killers: (() => void)[] = []
+  readonly #workers = new Set<{ stop(): Promise<void> }>()
   readonly #loops: Loop[] = []
   #isWriting = true
 
-  constructor(stage: Stage) {
+  constructor(name: string, stage: Stage) {
+    this.name = name
     this.stage = stage
     this.client = stage.connect()
   }
 
-  async createTopic(name: string, keys: boolean = false): Promise<Topic<Value>> {
-    const config = { partitions: 2, keys }
+  async createTopic(name: string, keys = false, partitions = 2): Promise<Topic<Value>> {
+    const config = { partitions, keys }
     await this.client.topics.create(name, config)
     this.stage.topics.set(name, config)
     return topicOf(this.client, name)
@@ -75,12 +80,31 @@ export class Program {
     void again()
   }
 
-  work(topic: Topic<Value>, group: string, handler: GroupHandler<Value, string>): void {
-    this.groups.push([topic.name, group])
+  work(topic: Topic<Value>, options: ConsumeOptions, handler: GroupHandler<Value, string>): void {
+    const { stage } = this
+    if (!this.groups.some(([name, group]) => name === topic.name && group === options.group))
+      this.groups.push([topic.name, options.group])
     const onFailure = (error: unknown): void => this.noteError(error, Date.now())
-    const options = { group, backoffMinMs: 100, backoffMaxMs: 500 }
-    const handleValue: typeof handler = (record, ...rest) => (record.isTombstone ? undefined : handler(record, ...rest))
-    this.keepRunning(() => topic.consume(options).run(handleValue, { concurrency: 8, onFailure }).finished)
+    const handle: typeof handler = async (record, delivery) => {
+      if (record.isTombstone) return
+      const job = `${options.group} ${record.value.name}`
+      log(`${this.name}: ${job} begins with the fence ${delivery.fence}`)
+      stage.parked.delete(job)
+      if (Math.random() >= stage.parkingChance) return void (await handler(record, delivery))
+      stage.parked.add(job)
+      await delivery.park('by chance')
+    }
+    this.keepRunning(() => {
+      const worker = topic
+        .consume({ backoffMinMs: 100, backoffMaxMs: 500, ...options })
+        .run(handle, { concurrency: 8, onFailure })
+      this.#workers.add(worker)
+      return worker.finished.finally(() => this.#workers.delete(worker))
+    })
+  }
+
+  async stopWorkers(): Promise<void> {
+    await Promise.all([...this.#workers].map(worker => worker.stop()))
   }
 
   /** Makes a call that writes the value of this name, and notes the answer in the ledger. */
@@ -95,6 +119,10 @@ export class Program {
       const isRefused = error instanceof MillraceError && error.outcome === 'not_stored'
       this.ledger.note(name, { outcome: isRefused ? 'refused' : 'unknown', ...since(fromMs) })
       throw error
+    } finally {
+      log(
+        `${this.name}: ${name} is ${JSON.stringify(this.ledger.get(name), ['outcome', 'place', 'partition', 'offset'])}`,
+      )
     }
   }
 
@@ -111,6 +139,7 @@ export class Program {
 
   noteError(error: unknown, fromMs: number): void {
     const text = error instanceof Error ? error.message : String(error)
+    log(`${this.name}: ${text}`)
     this.findings.push(finding(error instanceof MillraceError ? error.code : 'wrong', text, since(fromMs)))
   }
 
@@ -150,6 +179,7 @@ export class Program {
         loop.successes.push(fromMs)
       } catch (error) {
         loop.lastError = error
+        log(`${this.name}: round ${number} of the ${name} has failed: ${error}`)
         onError(error, fromMs)
       }
       await sleep(PAUSE_MS)

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { type Client, type ConnectOptions, MillraceError } from '@millrace/client'
 import { Kafka, type LoggerEntryContent, logLevel } from 'kafkajs'
+import { currentWorld } from '../../../packages/testkit/src/world/index.ts'
 import {
   ClusterUser,
   type HttpOptions,
@@ -14,9 +15,20 @@ import '../../runner/kafkajs-timer.ts'
 import { WAIT_MS } from './records.ts'
 
 export const NODES = [1, 2, 3] as const
+/** OpenSSL checks certificates by the real clock, which is years ahead of the simulated one. */
+export const VALID_DAYS = 36_500
 
-export function until<T>(what: string, ask: () => Promise<T | undefined | false> | T | undefined | false): Promise<T> {
-  return waitFor(ask, { what, timeoutMs: WAIT_MS })
+export function until<T>(
+  what: string,
+  ask: () => Promise<T | undefined | false> | T | undefined | false,
+  everyMs = 100,
+): Promise<T> {
+  return waitFor(ask, { what, timeoutMs: WAIT_MS, everyMs })
+}
+
+/** Adds a line to the log of a simulated run. */
+export function log(line: string): void {
+  currentWorld()?.log(line)
 }
 
 export interface Request extends Omit<HttpOptions, 'body'> {
@@ -38,13 +50,22 @@ export class Stage implements AsyncDisposable {
   stopping: NodeProcess | undefined
   /** When the topics of the programs were last deleted. */
   deletedMs = 0
+  /** How far the clock of a node may have been off. */
+  skewMs = 0
+  /** The chance that a worker parks a job instead of handling it. */
+  parkingChance = 0
+  /** The jobs that were parked, and have not come again. */
+  readonly parked = new Set<string>()
+  /** Multiplies the work of the workloads. */
+  readonly load: number
   /** Ends clients and other things that last as long as the meeting. */
   readonly resources = new AsyncDisposableStack()
   readonly #users: readonly ClusterUser[]
 
-  constructor(cluster: TestCluster) {
+  constructor(cluster: TestCluster, load = 1) {
+    this.load = load
     this.cluster = cluster
-    this.victim = cluster.nodes[2]!
+    this.victim = cluster.nodes.at(-1)!
     this.client = this.connect()
     this.#users = cluster.urls.map(url => new ClusterUser([url], cluster.access))
   }
@@ -102,6 +123,16 @@ export class Stage implements AsyncDisposable {
     if (error !== undefined) throw new MillraceError(error.code, error.message, error)
     if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`)
     return lines
+  }
+
+  /** Waits until a group has no job left. A new leader may wait 45 s for a worker that was killed. */
+  async untilSettled(topic: string, group: string): Promise<void> {
+    const isSettled = async (): Promise<true> => {
+      const { partitions } = await this.client.groups.describe(topic, group)
+      if (partitions.every(({ leaderNode, unsettled }) => leaderNode !== 0 && unsettled === 0)) return true
+      throw new Error(JSON.stringify(partitions))
+    }
+    await until(`the jobs of ${topic}`, isSettled, 1_000)
   }
 
   /** The value of a metric without labels of its own. */

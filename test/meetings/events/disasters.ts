@@ -1,10 +1,11 @@
 /** Events after which the programs call a new cluster at the old addresses. Both follow the steps of the manual. */
+import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryFolder } from '../../end-to-end/testkit.ts'
+import { type NodeProcess, temporaryFolder } from '../../end-to-end/testkit.ts'
 import { since } from '../base/findings.ts'
 import type { ClusterEvent } from '../base/parts.ts'
-import { type Stage, until } from '../base/stage.ts'
+import { type Stage, until, VALID_DAYS } from '../base/stage.ts'
 import { changeSettings } from './disks.ts'
 import { addNode, untilThreeVoters } from './replicas.ts'
 
@@ -18,14 +19,14 @@ export const restore: ClusterEvent = async (stage, programs) => {
   await programs.progress()
   await cluster.processes.crash()
   const reach = since(fromMs)
-  const clusterId = `restored-${fromMs}`
-  await Promise.all(
-    cluster.nodes.map(({ layout }) => {
-      rmSync(layout.dataDir, { recursive: true })
-      return stage.millrace('backup', 'restore', backup, '--config', layout.configFile, '--cluster-id', clusterId)
-    }),
-  )
-  await cluster.certify(clusterId)
+  assert.match(await stage.millrace('backup', 'verify', backup), /^whole$/m)
+  const restoreAt = ({ layout }: NodeProcess, ...flags: readonly string[]): Promise<string> =>
+    stage.millrace('backup', 'restore', backup, '--config', layout.configFile, '--json', ...flags)
+  await assert.rejects(restoreAt(stage.victim), /ended with 2: .*is not empty/)
+  for (const { layout } of cluster.nodes) rmSync(layout.dataDir, { recursive: true })
+  const { clusterId }: { clusterId: string } = JSON.parse(await restoreAt(stage.victim))
+  await Promise.all(stage.others.map(node => restoreAt(node, '--cluster-id', clusterId)))
+  await cluster.certify(clusterId, VALID_DAYS)
   await cluster.processes.start()
   return reach
 }
@@ -39,9 +40,12 @@ export const recover: ClusterEvent = async (stage, programs) => {
   await programs.progress()
   await cluster.processes.crash()
   const reach = since(fromMs)
-  const recovery = ['cluster', 'recover', '--data-dir', survivor.layout.dataDir, '--accept-data-loss', '--json']
-  const { clusterId }: { clusterId: string } = JSON.parse(await stage.millrace(...recovery))
-  await cluster.certify(clusterId)
+  const recovery = ['cluster', 'recover', '--data-dir', survivor.layout.dataDir]
+  await assert.rejects(stage.millrace(...recovery), /ended with 2: .*--accept-data-loss/)
+  const { clusterId }: { clusterId: string } = JSON.parse(
+    await stage.millrace(...recovery, '--accept-data-loss', '--json'),
+  )
+  await cluster.certify(clusterId, VALID_DAYS)
   let allNodes: readonly { node: number }[] = []
   changeSettings(survivor, (settings: { cluster: { nodes: typeof allNodes } }) => {
     allNodes = settings.cluster.nodes

@@ -48,7 +48,7 @@ export const damagedRange: ClusterEvent = async (stage, programs) => {
   const toMs = Date.now()
   await stage.cluster.processes.start()
   // Each key needs a newer record, since a look-up rightly fails if the key's newest record is damaged.
-  await Promise.all([programs.progress(), programs.progress(KEY_COUNT, ['keys'])])
+  await Promise.all([programs.progress(), programs.progress(KEY_COUNT, name => name === 'keys')])
   await stage.cluster.processes.stop(WAIT_MS)
   for (const { layout } of stage.cluster.nodes) damage(layout.dataDir, names)
   await stage.cluster.processes.start()

@@ -19,7 +19,7 @@ export const smallHeap: ClusterEvent = async (stage, programs) => {
   await restartWithSmallHeap(stage)
   await stage.client.topics.create(TOPIC, { partitions: 1 })
   const accepted = await scheduleUntilRefused(stage)
-  await programs.progress(2, UNAFFECTED)
+  await programs.progress(2, name => UNAFFECTED.includes(name))
   await restartWithSmallHeap(stage)
   const flows = await Promise.all(accepted.map(id => stage.client.flows.get({ topic: TOPIC, id })))
   assert.deepEqual(new Set(flows.map(flow => flow?.state)), new Set(['waiting']))

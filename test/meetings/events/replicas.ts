@@ -61,7 +61,7 @@ export const nodeRemoved: ClusterEvent = async (stage, programs) => {
 
 /** Lets a node that has ended join with an empty folder. @param member a node of the cluster that runs */
 export async function addNode(stage: Stage, node: NodeProcess, member: NodeProcess): Promise<void> {
-  rmSync(node.layout.dataDir, { recursive: true })
+  rmSync(node.layout.dataDir, { recursive: true, force: true })
   await stage.millrace('cluster', 'add-node', `${node.node}`, '--no-wait')
   await stage.millrace('init', '--join', member.url, '--config', node.layout.configFile)
   await node.restart()

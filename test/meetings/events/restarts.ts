@@ -1,24 +1,37 @@
 /** Events in which nodes end and come back, and nothing may be lost. */
-import { LeaderFaults } from '../../../packages/testkit/src/chaos/index.ts'
-import type { ClusterEvent } from '../base/parts.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClusterEvent, Programs } from '../base/parts.ts'
 import { WAIT_MS } from '../base/records.ts'
-import { until } from '../base/stage.ts'
+import { type Stage, until } from '../base/stage.ts'
 
-/** Three leaders are killed in a row. The programs get one round with each successor. */
+/** The time in which a question gets its calls under way. */
+const STOP_NOTICE_MS = 50
+
+/** Three leaders are killed in a row, the last one that of the catalogue. */
 export const leaderChanges: ClusterEvent = async (stage, programs) => {
-  const faults = new LeaderFaults(stage.cluster)
-  for (const topic of ['jobs', 'orders', ''])
-    await faults.kill({ topic, partition: 0 }, async node => {
-      await node.restart()
-      await programs.progress(1)
-    })
+  for (const topic of [undefined, undefined, '']) await killLeader(stage, programs, topic)
+}
+
+/** The programs get one round with the successor. @param topic default: any of the programs */
+export async function killLeader({ cluster, topics }: Stage, programs: Programs, topic?: string): Promise<void> {
+  const [leader] = await cluster.leaders(topic ?? [...topics.keys()][Math.floor(Math.random() * topics.size)]!)
+  const node = cluster.nodes[leader! - 1]!
+  await node.crash()
+  await node.restart()
+  await programs.progress(1)
+}
+
+/** No node may run. */
+export async function verifyLogs(stage: Stage): Promise<void> {
+  await Promise.all(stage.cluster.nodes.map(({ layout }) => stage.millrace('log', 'verify', layout.dataDir)))
 }
 
 /** Each node in turn gets SIGTERM, and is started again. */
 export const orderlyStop: ClusterEvent = async (stage, programs) => {
   for (const node of stage.cluster.nodes) {
-    stage.stopping = node
     await programs.progress(1)
+    stage.stopping = node
+    await sleep(STOP_NOTICE_MS)
     const exit = await node.stop(WAIT_MS)
     if (exit?.code !== 0) throw new Error(await node.describeEnd())
     stage.stopping = undefined
@@ -29,15 +42,20 @@ export const orderlyStop: ClusterEvent = async (stage, programs) => {
 /** One node comes back before the others, so the programs call it while the catalogue has no leader. */
 export const allKilled: ClusterEvent = async stage => {
   await stage.cluster.processes.crash()
+  await verifyLogs(stage)
   await stage.victim.start()
   await until('the first node to listen', async () => (await stage.cluster.fetch(`${stage.victim.url}/livez`)).ok)
   await stage.cluster.processes.start()
 }
 
-/** Scaled down from an hour to some seconds. What grows in an hour needs the tests of lasting trouble. */
-export const nodeStaysDown: ClusterEvent = async (stage, programs) => {
-  await stage.victim.crash()
-  await programs.progress(8)
-  await programs.ask()
-  await stage.victim.restart()
+/** Scaled down from an hour to seconds; the runs of lasting trouble show what grows. Afterwards the majority needs the node. */
+export const nodeStaysDown: ClusterEvent = async ({ victim, others }, programs) => {
+  for (const [node, rounds] of [
+    [victim, 8],
+    [others[0]!, 1],
+  ] as const) {
+    await node.crash()
+    await programs.progress(rounds)
+    await node.restart()
+  }
 }

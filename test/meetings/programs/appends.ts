@@ -21,7 +21,7 @@ export const appends: Feature = async program => {
     await program.append(json.name, async () => (await stage.http<Place>(node, RECORDS, { json, signal }))[0]!)
     const name = ledger.acknowledged().findLast(name => name.startsWith('sdk'))
     if (name === undefined) return
-    const from = new Date(ledger.spanOf(name).fromMs - 1_000).toISOString()
+    const from = new Date(ledger.spanOf(name).fromMs - 1_000 - stage.skewMs).toISOString()
     const read = await stage.http<{ value?: Value }>(node, `${RECORDS}?from=${from}`, { signal })
     if (!read.some(({ value }) => value?.name === name))
       program.findings.push(finding('lost', `a read at node ${node} lacks ${name}`, ledger.spanOf(name)))

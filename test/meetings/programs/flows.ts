@@ -25,7 +25,7 @@ export const flows: Feature = async program => {
     scheduled.push(id)
   })
 
-  program.work(rows, 'import', (row, delivery) => handled.ack(row, delivery))
+  program.work(rows, { group: 'import' }, (row, delivery) => handled.ack(row, delivery))
 
   function checkFlow(id: string, lastRecords: readonly StoredRecord[]): Finding[] {
     const names = ROWS.map(row => `${id}/${row}`)
@@ -37,7 +37,9 @@ export const flows: Feature = async program => {
     }
     if (lastRecords.length > 1) return [finding('wrong', `the last record of ${id} came ${lastRecords.length} times`)]
     // A row that retention has removed counts as ended.
-    const late = names.filter(name => (handled.spanOf(name)?.fromMs ?? Number.POSITIVE_INFINITY) > last.timestamp)
+    const late = names.filter(
+      name => (handled.spanOf(name)?.fromMs ?? Number.POSITIVE_INFINITY) > last.timestamp + stage.skewMs,
+    )
     return late.map(name => finding('reordered', `the last record of ${id} came before ${name}`, span))
   }
 

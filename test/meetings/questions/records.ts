@@ -44,6 +44,41 @@ export const storedAppendsAreAnswered: Question = async stage => {
   }
 }
 
+/** Every offset of the program's topic has its record, from 0 on. */
+export const offsetsAreDense: Question = async stage => ({
+  async after() {
+    const records = await readRecords(stage.client, 'appends')
+    for (const ofPartition of Map.groupBy(records, ({ partition }) => partition).values())
+      assert.deepEqual(
+        ofPartition.map(({ offset }) => offset),
+        [...ofPartition.keys()],
+      )
+  },
+})
+
+/** Within a minute, each node leads as many partitions as the others, give or take one. */
+export const leadershipsSpread: Question = async stage => {
+  await newTopic(stage, 'spread', { partitions: 9 })
+  const isSpread = async (): Promise<boolean> => {
+    const leaders = await stage.cluster.leaders('spread')
+    const led = NODES.map(node => leaders.filter(leader => leader === node).length)
+    return Math.max(...led) - Math.min(...led) <= 1
+  }
+  return { after: async () => void (await until('spread leaderships', isSpread, 1_000)) }
+}
+
+/** A partition continues where its log has ended, and new topics work. */
+export const logsContinue: Question = async stage => {
+  await (await newTopic(stage, 'quiet')).append({ value: named('before') })
+  return {
+    async after() {
+      assert.equal((await topicOf(stage.connect(), 'quiet').append({ value: named('after') })).offset, 1)
+      await (await newTopic(stage, 'later')).append({ value: named('new') })
+      assert.deepEqual(await readNames(stage.client, 'quiet'), ['before', 'after'])
+    },
+  }
+}
+
 /** The request waits at the paused node, on a connection from before. */
 export const readHasNewPartitions: Question = async stage => {
   await newTopic(stage, 'growing')

@@ -16,6 +16,7 @@ import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import { LOG_STORE } from './log-store.ts'
 import { MANY_ELECTIONS } from './many-elections.ts'
+import { MEETINGS } from './meetings.ts'
 import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
 import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
@@ -53,6 +54,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RESULT_SIZES,
   ...CHANGES,
   ...MANY_ELECTIONS,
+  ...MEETINGS,
   ...GUARDS,
   ...BROKER,
   ...CLIENT,

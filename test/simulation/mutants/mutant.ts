@@ -7,6 +7,8 @@ export interface Mutant extends Defect {
   readonly description: string
   /** The simulation that has to find it. Default: that of Raft groups. */
   readonly simulation?: SmallSimulation
+  /** The row of the table that has to find it, instead of a simulation. */
+  readonly row?: string
   /** Whether replicas run in the host of a node instead of the simulator's own. */
   readonly hosted?: boolean
   /** Number of seeds that must find it. Default {@link SEEDS}. */

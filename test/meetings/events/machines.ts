@@ -1,0 +1,90 @@
+/** Faults of links, disks, clocks and power, which only the simulation can cause. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { currentWorld, type Host, PowerCut } from '../../../packages/testkit/src/world/index.ts'
+import type { NodeProcess } from '../../end-to-end/testkit.ts'
+import type { ClusterEvent } from '../base/parts.ts'
+import { verifyLogs } from './restarts.ts'
+
+/** Longer than an election timeout and than the SDK's attempt, and shorter than a lease. */
+const CUT_MS = 4_000
+const LOSS_MS = 700
+const SLOW_FLUSH_US = 700_000
+/** Long enough that most nodes have a write under way. */
+const BUSY_FLUSH_US = 30_000
+export const SKEW_MS = 5_000
+
+function hostOf({ node }: NodeProcess): Host {
+  return currentWorld()!.host(`node-${node}`)
+}
+
+/** The victim cannot send to the other nodes, then cannot hear them, and then cannot send to one of them and to the programs. */
+export const oneWayCuts: ClusterEvent = async ({ victim, others }, programs) => {
+  const world = currentWorld()!
+  const [own, peers] = [hostOf(victim), others.map(hostOf)]
+  for (const links of [
+    peers.map(peer => [own, peer] as const),
+    peers.map(peer => [peer, own] as const),
+    [peers[0]!, world.host('test')].map(host => [own, host] as const),
+  ]) {
+    for (const [from, to] of links) world.links.cut(from, to, CUT_MS)
+    await sleep(CUT_MS)
+    await programs.progress(1)
+  }
+}
+
+/** Each node in turn goes on committing while its answers to the programs and workers are lost. Then its peers lose theirs. */
+export const lostAnswers: ClusterEvent = async ({ cluster, victim, others }, programs) => {
+  const world = currentWorld()!
+  const lose = async (from: readonly Host[], to: readonly Host[]): Promise<void> => {
+    for (const sender of from) for (const receiver of to) world.links.lose(sender, receiver, LOSS_MS)
+    await sleep(LOSS_MS)
+    await programs.progress(1)
+  }
+  for (const node of cluster.nodes) await lose([hostOf(node)], [world.host('test'), world.host('workers')])
+  await lose(others.map(hostOf), [hostOf(victim)])
+}
+
+export const slowDisk: ClusterEvent = async ({ victim }, programs) => {
+  const host = hostOf(victim)
+  const { flushUs } = host
+  host.flushUs = SLOW_FLUSH_US
+  await programs.progress()
+  host.flushUs = flushUs
+}
+
+/** The victim's clock is set ahead and another one back. The victim is killed, so that its partitions get other clocks. */
+export const clockSkew: ClusterEvent = async (stage, programs) => {
+  const { victim, others } = stage
+  stage.skewMs = SKEW_MS
+  hostOf(victim).skewMs = SKEW_MS
+  hostOf(others[0]!).skewMs = -SKEW_MS
+  await programs.progress()
+  await victim.crash()
+  await programs.progress()
+  for (const node of stage.cluster.nodes) hostOf(node).skewMs = 0
+  await victim.restart()
+}
+
+/** All nodes lose their power at one moment, and with it any part of what they have not flushed. */
+export const powerCut: ClusterEvent = async (stage, programs) => {
+  const { cluster } = stage
+  const random = currentWorld()!.stream(`power cut ${Date.now()}`)
+  const cuts = cluster.nodes.map(node => {
+    const host = hostOf(node)
+    const { flushUs } = host
+    // LMDB flushes each transaction before it returns.
+    const cut = new PowerCut(node.layout.dataDir, 'state', random)
+    Object.assign(host, { powerCut: cut, flushUs: BUSY_FLUSH_US })
+    return { host, cut, flushUs }
+  })
+  await programs.progress(2)
+  await sleep(random.int(400))
+  while (cuts.every(({ cut }) => cut.begun.size === 0)) await sleep(1)
+  await cluster.processes.crash()
+  for (const { host, cut, flushUs } of cuts) {
+    Object.assign(host, { powerCut: undefined, flushUs })
+    await cut.restore()
+  }
+  await verifyLogs(stage)
+  await cluster.processes.start()
+}

@@ -1,0 +1,45 @@
+/** Events that happen to workers and their jobs. */
+import type { ClusterEvent } from '../base/parts.ts'
+import { until } from '../base/stage.ts'
+import { killLeader } from './restarts.ts'
+
+/** The groups are paused and resumed. Then their workers park some jobs, which are retried behind later jobs of their keys. */
+export const pauseAndRetry: ClusterEvent = async (stage, programs) => {
+  const { groups } = stage.client
+  const each = (call: (topic: string, group: string) => Promise<unknown>) =>
+    Promise.all(programs.groups.map(([topic, group]) => call(topic, group)))
+  await each((topic, group) => groups.pause(topic, group))
+  await Promise.all([programs.progress(2, name => name !== 'kafka'), programs.ask()])
+  stage.parkingChance = 0.5
+  await each((topic, group) => groups.resume(topic, group))
+  await programs.progress()
+  stage.parkingChance = 0
+  await programs.progress()
+  await until('the retry of all jobs', async () => {
+    await each((topic, group) => groups.retry(topic, group))
+    return stage.parked.size === 0
+  })
+}
+
+/** Each worker is stopped twice, as in a deployment. */
+export const workersStop: ClusterEvent = async (_, programs) => {
+  await Promise.all([programs.stopWorkers(), programs.ask()])
+  await programs.progress(2)
+  await programs.stopWorkers()
+}
+
+/** Workers and leaders are killed in turn. */
+export const workersKilled: ClusterEvent = async (stage, programs) => {
+  for (let round = 0; round < 3; round++) {
+    programs.killWorkers()
+    await programs.progress()
+    await killLeader(stage, programs)
+  }
+}
+
+/** The questions erase keys whose handlers run, and hold the handlers while every leader changes. */
+export const erasedWhileHandled: ClusterEvent = async (stage, programs) => {
+  await programs.ask()
+  await stage.cluster.processes.crash()
+  await stage.cluster.processes.start()
+}

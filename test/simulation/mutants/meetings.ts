@@ -1,0 +1,62 @@
+/** Defects that a row of the table must find. They show that its events and checks can fail. */
+import { CONSUMERS } from './consumers.ts'
+import { KEY_LIMITS } from './key-limits.ts'
+import { KEYS } from './keys.ts'
+import type { Mutant } from './mutant.ts'
+import { RESULTS } from './results.ts'
+
+/** A mutant of the partition simulator, for a row. */
+function inRow(name: string, row: string): Mutant {
+  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...RESULTS].find(one => one.name === name)!
+  return { name: `${name}-in-the-table`, description, edits, row }
+}
+
+export const MEETINGS: readonly Mutant[] = [
+  {
+    name: 'restore-forgets-the-state',
+    description: 'a restored partition has its records, but not its groups and schedules',
+    row: 'a backup is made under load and restored',
+    edits: [
+      {
+        file: 'broker/offline/backup/restore-backup.ts',
+        from: 'puts: stored.entries, deletes',
+        to: 'puts: group === 0 ? stored.entries : stored.entries.slice(0, 1), deletes',
+      },
+    ],
+  },
+  {
+    name: 'retention-removes-one-segment-more',
+    description: 'retention removes the first segment that it has to keep',
+    row: 'retention or a trim removes records',
+    edits: [
+      {
+        file: 'topics/retention/retention-decision.ts',
+        from: 'segments.length : firstKept',
+        to: 'segments.length : firstKept + 1',
+      },
+    ],
+  },
+  {
+    name: 'stop-fails-open-writes',
+    description: 'a node that stops fails appends that are stored',
+    row: 'a node stops in order',
+    edits: [
+      {
+        file: 'broker/core/cluster/open-writes.ts',
+        from: 'let begun: number',
+        to: 'this.#cutOff(); let begun: number',
+      },
+    ],
+  },
+  {
+    name: 'writes-are-not-flushed',
+    description: 'a record is acknowledged from the page cache',
+    row: 'all nodes lose their power',
+    edits: [{ file: 'log-store/disk/node-disk.ts', from: 'O_RDWR | O_DSYNC', to: 'O_RDWR' }],
+  },
+  inRow('member-returns-a-cancelled-record-at-once', 'a key is erased while its handler runs'),
+  inRow('new-leader-counts-no-held-records', 'the leader changes again and again'),
+  inRow('key-of-a-waiting-record-is-free', 'workers and leaders are killed'),
+  inRow('accepted-keys-are-not-indexed', 'workers and leaders are killed'),
+  inRow('transfer-without-compare', 'answers are lost after a commit'),
+]

@@ -1,0 +1,37 @@
+/** What runs in the simulated world, by name. */
+import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
+import { FEATURE_NAMES, WORKLOAD_NAMES } from '../meetings/cells.ts'
+import { meetDrawn } from '../meetings/drawn.ts'
+import { meet, violationsIn } from '../meetings/meeting.ts'
+import { programsIn, TABLE } from '../meetings/table.ts'
+import { LASTING_TROUBLES } from './lasting-trouble.ts'
+
+/** @returns what is wrong */
+export type Scenario = (world: SimulatedWorld) => Promise<string[]>
+
+const DRAWN_EVENTS = 4
+
+/** The seed decides the speed of links, disks and processors, two or three programs, and the events. */
+const drawn: Scenario = world => {
+  const random = world.stream('draw')
+  world.links.latencyUs = random.pick([100, 100, 1_000, 5_000])
+  world.links.lossRate = random.pick([0, 0, 1e-4, 1e-3])
+  for (const node of [1, 2, 3])
+    Object.assign(world.host(`node-${node}`), {
+      flushUs: random.pick([200, 500, 5_000, 20_000]),
+      eventUs: random.pick([30, 60, 300]),
+    })
+  const programs = random.shuffled([...FEATURE_NAMES, ...WORKLOAD_NAMES]).slice(0, random.between(2, 3))
+  world.log(`programs: ${programs.join(', ')}`)
+  return meetDrawn({ random, programs, events: DRAWN_EVENTS, load: 1, report: line => world.log(line) })
+}
+
+export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
+  ...Object.entries(TABLE)
+    .filter(([, { runsIn }]) => runsIn !== 'processes')
+    .map(([name, row]) => [`table: ${name}`, () => meet(row, programsIn(row)).then(violationsIn)] as const),
+  ...Object.entries(LASTING_TROUBLES).map(
+    ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
+  ),
+  ['drawn', drawn],
+])
