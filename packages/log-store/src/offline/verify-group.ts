@@ -38,7 +38,8 @@ export async function verifyGroup(context: VerifyContext, group: number, evidenc
       continue
     }
     const next = files.segments.live[at + 1]
-    const segment = await verifySegment(context, name, { folder, group, baseIndex: files.baseIndex, patches, next })
+    const task = { folder, group, baseIndex: files.baseIndex, patches, next, cleanStop: evidence.mark?.clean ?? false }
+    const segment = await verifySegment(context, name, task)
     if (segment !== null) {
       checked.push(segment)
       if (at === 0 || before !== null) await verifyJoint(context, before, segment, base)

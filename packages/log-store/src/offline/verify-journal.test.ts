@@ -20,6 +20,14 @@ test('entries in the journal belong to their logs', async () => {
   expect(frames).toMatchObject([3, 4].map(index => ({ file, header: { index } })))
 })
 
+test('an index file that a power cut has torn is no damage', async () => {
+  const index = 'log/groups/0/0000000000000001-00000001.index'
+  await writeFile(join(folder, index), Buffer.alloc(512, 7))
+  const { damage, notes } = await verifyDataFolder(folder)
+  expect(damage).toEqual([])
+  expect(notes).toContainEqual({ file: index, what: expect.stringContaining('an unfinished write') })
+})
+
 test('a damaged record is reported, with the group that has lost an entry', async () => {
   await writeFile(join(folder, file), (await readFile(join(folder, file))).fill(7, 100, 101))
   expect((await verifyDataFolder(folder)).damage).toMatchObject([

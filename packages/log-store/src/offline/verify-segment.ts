@@ -31,6 +31,8 @@ export interface SegmentTask {
   readonly patches: readonly Patch[]
   /** The next live segment. */
   readonly next: LiveSegmentName | undefined
+  /** Whether the last process stopped cleanly. */
+  readonly cleanStop: boolean
 }
 
 /** @returns null if the segment header cannot be read */
@@ -57,7 +59,7 @@ export async function verifySegment(
     findings.counts.rounds += scan.rounds
     findings.counts.frames += scan.frames
     const whole = reportGaps(context, path, name, scan, task)
-    await verifyIndex(context, folder, { ...name, group, salt: header.salt }, scan)
+    await verifyIndex(context, folder, { ...name, group, salt: header.salt }, scan, task.cleanStop)
     return { ...name, path, header, size, scan, whole }
   } finally {
     await file.close()
