@@ -32,7 +32,7 @@ function saveDurations({ name }: Suite, { durations }: Outcome): void {
   writeFileSync(join(TIMES_FOLDER, `${name}.txt`), lines.join(''))
 }
 
-async function runInOrder(suites: readonly Suite[], progress: Progress): Promise<Outcome[]> {
+async function runInOrder(suites: Iterable<Suite>, progress: Progress): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
   for (const suite of suites) {
     const started = performance.now()
@@ -67,8 +67,13 @@ async function main(): Promise<number> {
   using progress = new Progress(process.stdout)
   progress.print(`Suites: ${suites.map(({ name }) => name).join(', ')}`)
   const foreground = suites.filter(suite => !suite.background)
-  const background = suites.filter(suite => suite.background)
-  const outcomes = (await Promise.all([runInOrder(foreground, progress), runInOrder(background, progress)])).flat()
+  const background = suites.filter(suite => suite.background).values()
+  // After its own suites, the first lane shares the remaining ones with the second, so that no core is idle.
+  const first = runInOrder(foreground, progress).then(async own => [
+    ...own,
+    ...(await runInOrder(background, progress)),
+  ])
+  const outcomes = (await Promise.all([first, runInOrder(background, progress)])).flat()
   rmSync(cache, { recursive: true })
   for (const failure of outcomes.flatMap(({ failures }) => failures)) progress.print(failure)
   const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0)

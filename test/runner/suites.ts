@@ -60,8 +60,9 @@ export const SUITES: readonly Suite[] = [
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
   { name: 'end-to-end', run: 'slow', command: vitest('end-to-end') },
   { name: 'check', run: 'slow', command: script('test/check.ts'), background: true },
-  { name: 'world', run: 'slow', command: world('table:', 'lasting:'), background: true },
-  { name: 'replay', run: 'slow', command: world('drawn', '--seeds', '2', '--twice'), background: true },
+  { name: 'table', run: 'slow', command: world('table:'), background: true },
+  { name: 'lasting', run: 'slow', command: world('lasting:'), background: true },
+  { name: 'replay', run: 'slow', command: world('drawn', 'table: a group is moved back', '--twice'), background: true },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {
     name: 'simulation-extra',
