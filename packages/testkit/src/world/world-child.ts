@@ -1,6 +1,6 @@
 /** A child process in the simulation, with the part of `ChildProcess` that the testkit's clusters and workers use. */
 import { EventEmitter } from 'node:events'
-import { writeSync } from 'node:fs'
+import { closeSync, openSync, writeSync } from 'node:fs'
 import { PassThrough, type Writable } from 'node:stream'
 import { worldOf } from './simulated-world.ts'
 import type { WorldProcess } from './world-process.ts'
@@ -43,7 +43,7 @@ export class WorldChild extends EventEmitter {
     const process = world.spawn(world.host(script.host(args)), env)
     this.#parent = parent
     this.#process = process
-    if (logFile !== undefined) this.stderr.on('data', (bytes: Buffer) => writeSync(logFile, bytes))
+    if (logFile !== undefined) this.#logTo(logFile)
     const io: ProcessIo = {
       pid: this.pid,
       stdout: this.stdout,
@@ -64,6 +64,13 @@ export class WorldChild extends EventEmitter {
   kill(signal: NodeJS.Signals = 'SIGTERM'): boolean {
     if (!this.#process.hasEnded) this.#signal(this.#parent, signal)
     return !this.#process.hasEnded
+  }
+
+  /** The parent closes its descriptor, so the child needs its own. */
+  #logTo(inherited: number): void {
+    const fd = openSync(`/dev/fd/${inherited}`, 'a')
+    this.#process.resources.add(() => closeSync(fd))
+    this.stderr.on('data', (bytes: Buffer) => this.#process.hasEnded || writeSync(fd, bytes))
   }
 
   #signal(sender: WorldProcess, signal: NodeJS.Signals): void {

@@ -49,6 +49,23 @@ const CASES: Record<string, readonly [expected: unknown, run: () => Promise<unkn
       return await codeOf(net.connect({ port, host: '127.0.0.1' }))
     },
   ],
+  'a server that closes as soon as it listens has accepted nothing': [
+    0,
+    async () => {
+      const { server: first, port } = await listening()
+      await once(first.close(), 'close')
+      let accepted = 0
+      for (let round = 0; round < 5; round++) {
+        const client = net.connect({ port, host: '127.0.0.1' }).on('error', () => undefined)
+        for (const endMs = performance.now() + 1; performance.now() < endMs; );
+        const server = net.createServer(socket => socket.destroy() && accepted++)
+        await once(server.listen({ port, host: '127.0.0.1' }), 'listening')
+        await once(server.close(), 'close')
+        client.destroy()
+      }
+      return accepted
+    },
+  ],
   'a port has one listener': [
     'EADDRINUSE',
     async () => {

@@ -1,4 +1,5 @@
 /** Timers, clocks and what else a process can learn about its machine. Node's HTTP modules keep the timers that they find. */
+import { EventEmitter, once } from 'node:events'
 import os from 'node:os'
 import perfHooks from 'node:perf_hooks'
 import timers from 'node:timers'
@@ -36,9 +37,9 @@ for (const owner of [globalThis, timers]) {
 }
 
 replace(timerPromises, 'setTimeout', async (_, ms: number, value: unknown, options?: { signal?: AbortSignal }) => {
-  await new Promise(resolve => setTimeout(resolve, ms))
-  // The real function rejects as soon as the signal fires.
-  options?.signal?.throwIfAborted()
+  const elapsed = new EventEmitter()
+  setTimeout(() => elapsed.emit('elapsed'), ms)
+  await once(elapsed, 'elapsed', options)
   return value
 })
 

@@ -98,7 +98,8 @@ replace(net.Server.prototype, 'listen', function (this: net.Server, at, first: A
   const listening = rest.at(-1)
   if (listener !== undefined) listeners.set(this, listener)
   if (typeof listening === 'function') this.once('listening', () => listening())
-  at.after(0, 'listen', () =>
+  // As in Node, no connection is accepted before the event.
+  process.nextTick(() =>
     listener === undefined ? this.emit('error', systemError('listen', 'EADDRINUSE')) : this.emit('listening'),
   )
   return this
