@@ -25,8 +25,17 @@ export function detectByRow(defect: Defect, row: string): Promise<string> {
 }
 
 function violationOf(row: string, seed: number, env: NodeJS.ProcessEnv): string | undefined {
-  const args = ['--conditions=millrace-source', pathOf('test/world/main.ts'), `table: ${row}`, '--seed', String(seed)]
-  const { stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
+  const args = [
+    '--conditions=millrace-source',
+    pathOf('test/world/main.ts'),
+    `table: ${row}`,
+    '--seed',
+    String(seed),
+    '--log',
+  ]
+  const { stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8', maxBuffer: 2 ** 28 })
   if (!/^\d+ passed, \d+ failed$/m.test(stdout)) throw new Error(`the row has not run: ${stderr}`)
+  const mistake = /.*(the simulation does not cover|ReferenceError).*/.exec(stdout)?.[0]
+  if (mistake !== undefined) throw new Error(`the run is not valid: ${mistake}`)
   return /to replay: .*\n\s*(.*)/.exec(stdout)?.[1]
 }

@@ -7,7 +7,7 @@ import { type Excuse, type Finding, isExcused, type Span, since } from './base/f
 import type { Programs } from './base/parts.ts'
 import { type Check, Program } from './base/program.ts'
 import { WAIT_MS } from './base/records.ts'
-import { log, Stage, VALID_DAYS } from './base/stage.ts'
+import { log, Stage, until, VALID_DAYS } from './base/stage.ts'
 import { type Cell, cellOf, PROGRAMS, type ProgramName, type Row } from './cells.ts'
 
 export const CLUSTER = {
@@ -19,6 +19,8 @@ export const CLUSTER = {
 
 /** Rounds before the first event, and after each. */
 const ROUNDS = 3
+/** About the time that a round of all programs takes. */
+const ROUND_MS = 30
 const RECHECK_MS = 500
 /** Rounds do not wait for workers, which hear of an event only when they settle their jobs. */
 const LATE_ERROR_MS = 3_000
@@ -75,12 +77,17 @@ export class Meeting implements AsyncDisposable {
     const programs: Programs = {
       groups: this.#running.flatMap(({ program }) => program.groups),
       progress: (rounds = 3, isAwaited) => this.#progress(rounds, isAwaited),
+      amidWrites: () => this.#amidWrites(),
       stopWorkers: async () => void (await Promise.all(this.#running.map(({ program }) => program.stopWorkers()))),
-      killWorkers: () => {
-        for (const kill of this.#running.flatMap(({ program }) => program.killers)) kill()
+      killWorkers: async () => {
+        for (const kill of this.#running.flatMap(({ program }) => program.killers))
+          await until('a worker to kill', kill)
       },
       ask: async () => void (await Promise.all(asked.map(question => question.during()))),
     }
+    // The nodes that a growing cluster adds have not started yet.
+    if (row.startCluster === undefined) await this.#assertNodesRun()
+    await this.#amidWrites()
     const fromMs = Date.now()
     log(`the event ${row.event.name} begins`)
     const reach = await row.event(this.stage, programs)
@@ -95,9 +102,25 @@ export class Meeting implements AsyncDisposable {
   /** Ends the programs' writes, and checks what they were told. */
   async judge(): Promise<Verdicts> {
     await Promise.all(this.#running.map(({ program }) => program.stopWriting()))
-    for (const node of this.stage.cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
+    await this.#assertNodesRun()
     const judged = this.#running.map(async running => [running.feature, await violationsOf(running)] as const)
     return new Map(await Promise.all(judged))
+  }
+
+  async #assertNodesRun(): Promise<void> {
+    for (const node of this.stage.cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
+  }
+
+  async #amidWrites(): Promise<void> {
+    const programs = this.#running.map(({ program }) => program)
+    // The workloads do not note their calls in a ledger.
+    const writers = programs.filter(({ ledger }) => ledger.acknowledged().length > 0)
+    const isBusy = async (): Promise<boolean> => {
+      for (const program of programs) program.hurry()
+      await sleep(Math.random() * ROUND_MS)
+      return writers.length === 0 || writers.some(({ writesInFlight }) => writesInFlight > 0)
+    }
+    await until('a write', isBusy, 1)
   }
 
   async #progress(rounds: number, isAwaited = (_: string) => true): Promise<void> {

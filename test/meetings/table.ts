@@ -39,7 +39,7 @@ import * as workers from './questions/workers.ts'
 type Cells = NonNullable<Row['cells']>
 
 const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
-const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK']
+const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK', 'overlapping']
 
 const NO_GROUP = 'its program has no consumer group'
 const HAS_KEYS = 'a topic with keys gets no more partitions'
@@ -65,7 +65,7 @@ const REMOVAL: Cells = {
 const ROLLBACK: Cells = {
   appends: asks(records.logsContinue, 'lost', 'OFFSET_OUT_OF_RANGE', 'PRODUCER_UNKNOWN'),
   ids: runs('lost', 'repeated', 'PRODUCER_UNKNOWN'),
-  groups: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
+  groups: runs('lost', 'repeated', 'overlapping', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
   kafka: runs('lost', 'repeated', 'OFFSET_OUT_OF_RANGE'),
   schedules: runs('lost', 'missing', 'PRODUCER_UNKNOWN'),
   results: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
@@ -325,5 +325,6 @@ export function programsIn(row: Row): ProgramName[] {
   if (isExhaustive() || row.cells === undefined) return programsOf(row)
   const isFolded = row.event === allKilled || row.event === fromSnapshot || row.event === powerCut
   const isLight = (name: FeatureName): boolean => name !== 'compaction' && name !== 'erasing'
-  return FEATURE_NAMES.filter(name => isFolded || isLight(name) || cellOf(row, name).asks !== undefined)
+  const features = FEATURE_NAMES.filter(name => isFolded || isLight(name) || cellOf(row, name).asks !== undefined)
+  return row.event === orderlyStop || row.event === allKilled ? [...features, 'jobs'] : features
 }

@@ -1,6 +1,7 @@
 /** Lets `spawn` start nodes, commands and workers as simulated processes, so that the testkit's clusters work as they are. */
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { inspect } from 'node:util'
 import { loadConfig, serveNode } from '@millrace/broker'
 import { nodeLog } from '../../packages/broker/src/node/node-log.ts'
 import { moduleUrl } from '../../packages/cli/src/process/entry-point.ts'
@@ -37,15 +38,21 @@ async function serve(file: string, io: ProcessIo): Promise<number> {
     world.logLines++
     world.log(line.trimEnd())
   }
+  let isRemoved = false
+  const onRemoved = (error: unknown): void => {
+    isRemoved = true
+    failed.reject(error)
+  }
   try {
     const config = loadConfig({ file })
     const log = nodeLog(config.log.level, config.node, { write })
-    const node = await serveNode(config, { onFatal: failed.reject, onRemoved: failed.reject, signal, log })
+    const node = await serveNode(config, { onFatal: failed.reject, onRemoved, signal, log })
     if (!signal.aborted) await Promise.race([once(signal, 'abort'), failed.promise])
     await node.close()
     return 0
   } catch (error) {
-    world.log(`ends: ${error}`)
+    // An event could restart the node before a check notices its end.
+    if (!isRemoved && error !== signal.reason) world.fail(`has ended by itself: ${inspect(error)}`)
     io.stderr.write(`millrace: ${error}\n`)
     return error === signal.reason ? 0 : 1
   }

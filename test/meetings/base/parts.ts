@@ -8,10 +8,12 @@ export interface Programs {
   readonly groups: readonly (readonly [topic: string, group: string])[]
   /** Waits until the programs have begun and completed so many rounds. Default: 3 rounds of all. */
   progress(rounds?: number, isAwaited?: (program: string) => boolean): Promise<void>
+  /** Ends their pauses, and resolves while a write is under way. A fault would otherwise mostly meet an idle cluster. */
+  amidWrites(): Promise<void>
   /** Stops their workers as the manual shows. New ones take their place. */
   stopWorkers(): Promise<void>
   /** Kills a worker's process of each workload. A new one takes its place. */
-  killWorkers(): void
+  killWorkers(): Promise<void>
   /** Runs the step `during` of the event's questions. */
   ask(): Promise<void>
 }

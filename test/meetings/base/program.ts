@@ -39,8 +39,11 @@ export class Program {
   readonly findings: Finding[] = []
   /** Topic and name of its consumer groups. */
   readonly groups: [topic: string, group: string][] = []
-  /** Each kills one of the program's processes. */
-  readonly killers: (() => void)[] = []
+  /** Each kills one of the program's processes, or returns false while none of them works. */
+  readonly killers: (() => boolean)[] = []
+  /** The number of calls of `write` that are not answered yet. */
+  writesInFlight = 0
+  #hurry = Promise.withResolvers<void>()
   readonly #workers = new Set<{ stop(): Promise<void> }>()
   readonly #loops: Loop[] = []
   #isWriting = true
@@ -111,6 +114,7 @@ export class Program {
   async write<T>(name: string, call: () => Promise<T>, placeOf?: (answer: T) => Place | undefined): Promise<T> {
     const fromMs = Date.now()
     this.ledger.note(name, { outcome: 'unknown', fromMs, toMs: Number.POSITIVE_INFINITY })
+    this.writesInFlight++
     try {
       const answer = await call()
       this.ledger.note(name, { outcome: 'acknowledged', place: placeOf?.(answer), ...since(fromMs) })
@@ -120,6 +124,7 @@ export class Program {
       this.ledger.note(name, { outcome: isRefused ? 'refused' : 'unknown', ...since(fromMs) })
       throw error
     } finally {
+      this.writesInFlight--
       log(
         `${this.name}: ${name} is ${JSON.stringify(this.ledger.get(name), ['outcome', 'place', 'partition', 'offset'])}`,
       )
@@ -147,6 +152,12 @@ export class Program {
   async progress(rounds: number): Promise<void> {
     const fromMs = Date.now()
     await this.#waitForLoops(({ successes }) => (successes.at(-rounds) ?? 0) >= fromMs)
+  }
+
+  /** Ends the pauses of the loops. */
+  hurry(): void {
+    this.#hurry.resolve()
+    this.#hurry = Promise.withResolvers()
   }
 
   /** Ends the loops. Workers and readers go on. */
@@ -182,7 +193,7 @@ export class Program {
         log(`${this.name}: round ${number} of the ${name} has failed: ${error}`)
         onError(error, fromMs)
       }
-      await sleep(PAUSE_MS)
+      await Promise.race([sleep(PAUSE_MS), this.#hurry.promise])
     }
     loop.hasEnded = true
   }

@@ -144,7 +144,7 @@ export class Stage implements AsyncDisposable {
   /** Runs the command as the administrator. @returns its output */
   async millrace(...args: readonly string[]): Promise<string> {
     const { exitCode, stdout, stderr } = await runMillrace(args, { env: this.cluster.env })
-    if (exitCode !== 0) throw new Error(`millrace ${args.join(' ')} ended with ${exitCode}: ${stderr}`)
+    if (exitCode !== 0) throw new Error(`millrace ${args.join(' ')} ended with ${exitCode}: ${stderr || stdout}`)
     return stdout
   }
 

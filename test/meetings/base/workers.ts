@@ -38,7 +38,7 @@ export function machineMs(): number {
 export class Workers<Event> {
   /** In the order of their starts, including those that have ended. */
   readonly all: WorkerProcess<Event>[] = []
-  /** The workers that have ended with an error. */
+  /** The workers that have ended by themselves. */
   readonly failures: string[] = []
   readonly #stage: Stage
   readonly #args: readonly [kind: string, argument: string]
@@ -56,9 +56,9 @@ export class Workers<Event> {
     return this.all.flatMap(({ events }) => events)
   }
 
-  /** Signals the oldest worker that has begun its work. */
-  signalOldest(signal: NodeJS.Signals): void {
-    this.all.find(({ hasEnded, events }) => !hasEnded && events.length > 0)?.child.kill(signal)
+  /** Signals the oldest worker that has begun its work. @returns false if there is none */
+  signalOldest(signal: NodeJS.Signals): boolean {
+    return this.all.find(({ hasEnded, events }) => !hasEnded && events.length > 0)?.child.kill(signal) ?? false
   }
 
   /** Signals all workers, and waits for their ends. */
@@ -80,7 +80,8 @@ export class Workers<Event> {
     child.once('close', (code, signal) => {
       worker.hasEnded = true
       if (signal === 'SIGKILL') worker.killedMs = machineMs()
-      if (signal === null && code !== 0) this.failures.push(`${name} has ended with exit code ${code}`)
+      const isAsked = signal === 'SIGKILL' || (this.#isStopped && (code === 0 || signal === 'SIGTERM'))
+      if (!isAsked) this.failures.push(`${name} has ended with ${signal ?? `exit code ${code}`}`)
       else if (!this.#isStopped) this.#spawn()
       resolve()
     })

@@ -25,6 +25,7 @@ async function block(stage: Stage): Promise<void> {
   const isTakenOver = (): boolean => workers.all.every(({ events }) => events.includes('start long'))
   await waitFor(() => isTakenOver() && workers.events.includes('lost long'), { what: 'a takeover', timeoutMs: 120_000 })
   await workers.stop('SIGKILL')
+  assert.deepEqual(workers.failures, [])
 }
 
 /** A job that kills its workers is parked after the third, and the jobs beside it are done. */
@@ -37,4 +38,5 @@ async function kill(stage: Stage): Promise<void> {
   await until('the other jobs', () => new Set(workers.events.filter(event => event.startsWith('done '))).size === 31)
   await until('the parking', async () => (await groups.find(TOPIC, 'killed', appended[7]!)).state === 'parked')
   assert.equal(workers.events.filter(event => event === 'start job-7').length, 3)
+  assert.deepEqual(workers.failures, [])
 }

@@ -11,10 +11,16 @@ const LOSS_MS = 700
 const SLOW_FLUSH_US = 700_000
 /** Long enough that most nodes have a write under way. */
 const BUSY_FLUSH_US = 30_000
-export const SKEW_MS = 5_000
+const DARK_MS = 1_500
+const SKEW_MS = 5_000
 
 function hostOf({ node }: NodeProcess): Host {
   return currentWorld()!.host(`node-${node}`)
+}
+
+/** The hosts of the programs and of their workers. */
+function callers(): Host[] {
+  return ['test', 'workers'].map(name => currentWorld()!.host(name))
 }
 
 /** The victim cannot send to the other nodes, then cannot hear them, and then cannot send to one of them and to the programs. */
@@ -26,6 +32,7 @@ export const oneWayCuts: ClusterEvent = async ({ victim, others }, programs) => 
     peers.map(peer => [peer, own] as const),
     [peers[0]!, world.host('test')].map(host => [own, host] as const),
   ]) {
+    await programs.amidWrites()
     for (const [from, to] of links) world.links.cut(from, to, CUT_MS)
     await sleep(CUT_MS)
     await programs.progress(1)
@@ -36,11 +43,12 @@ export const oneWayCuts: ClusterEvent = async ({ victim, others }, programs) => 
 export const lostAnswers: ClusterEvent = async ({ cluster, victim, others }, programs) => {
   const world = currentWorld()!
   const lose = async (from: readonly Host[], to: readonly Host[]): Promise<void> => {
+    await programs.amidWrites()
     for (const sender of from) for (const receiver of to) world.links.lose(sender, receiver, LOSS_MS)
     await sleep(LOSS_MS)
     await programs.progress(1)
   }
-  for (const node of cluster.nodes) await lose([hostOf(node)], [world.host('test'), world.host('workers')])
+  for (const node of cluster.nodes) await lose([hostOf(node)], callers())
   await lose(others.map(hostOf), [hostOf(victim)])
 }
 
@@ -68,7 +76,8 @@ export const clockSkew: ClusterEvent = async (stage, programs) => {
 /** All nodes lose their power at one moment, and with it any part of what they have not flushed. */
 export const powerCut: ClusterEvent = async (stage, programs) => {
   const { cluster } = stage
-  const random = currentWorld()!.stream(`power cut ${Date.now()}`)
+  const world = currentWorld()!
+  const random = world.stream(`power cut ${Date.now()}`)
   const cuts = cluster.nodes.map(node => {
     const host = hostOf(node)
     const { flushUs } = host
@@ -78,8 +87,14 @@ export const powerCut: ClusterEvent = async (stage, programs) => {
     return { host, cut, flushUs }
   })
   await programs.progress(2)
-  await sleep(random.int(400))
+  await programs.amidWrites()
   while (cuts.every(({ cut }) => cut.begun.size === 0)) await sleep(1)
+  // A machine without power is silent: it neither closes nor refuses a connection.
+  for (const { host } of cuts)
+    for (const caller of callers()) {
+      world.links.lose(host, caller, DARK_MS)
+      world.links.cut(caller, host, DARK_MS)
+    }
   await cluster.processes.crash()
   for (const { host, cut, flushUs } of cuts) {
     Object.assign(host, { powerCut: undefined, flushUs })

@@ -1,5 +1,6 @@
 /** Events in which nodes end and come back, and nothing may be lost. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent, Programs } from '../base/parts.ts'
 import { WAIT_MS } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
@@ -8,14 +9,18 @@ import { type Stage, until } from '../base/stage.ts'
 const STOP_NOTICE_MS = 50
 
 /** Three leaders are killed in a row, the last one that of the catalogue. */
-export const leaderChanges: ClusterEvent = async (stage, programs) => {
-  for (const topic of [undefined, undefined, '']) await killLeader(stage, programs, topic)
+export const leaderChanges: ClusterEvent = async ({ cluster, topics }, programs) => {
+  const anyTopic = (): string => [...topics.keys()][Math.floor(Math.random() * topics.size)]!
+  for (const topic of [anyTopic(), anyTopic(), '']) {
+    const [leader] = await cluster.leaders(topic)
+    await killAndRestart(cluster.nodes[leader! - 1]!, programs)
+  }
 }
 
-/** The programs get one round with the successor. @param topic default: any of the programs */
-export async function killLeader({ cluster, topics }: Stage, programs: Programs, topic?: string): Promise<void> {
-  const [leader] = await cluster.leaders(topic ?? [...topics.keys()][Math.floor(Math.random() * topics.size)]!)
-  const node = cluster.nodes[leader! - 1]!
+/** The programs get one round with the successors of its leaders. */
+export async function killAndRestart(node: NodeProcess, programs: Programs): Promise<void> {
+  await programs.amidWrites()
+  if (!node.running) throw new Error(await node.describeEnd())
   await node.crash()
   await node.restart()
   await programs.progress(1)
@@ -32,6 +37,7 @@ export const orderlyStop: ClusterEvent = async (stage, programs) => {
     await programs.progress(1)
     stage.stopping = node
     await sleep(STOP_NOTICE_MS)
+    await programs.amidWrites()
     const exit = await node.stop(WAIT_MS)
     if (exit?.code !== 0) throw new Error(await node.describeEnd())
     stage.stopping = undefined
@@ -40,7 +46,8 @@ export const orderlyStop: ClusterEvent = async (stage, programs) => {
 }
 
 /** One node comes back before the others, so the programs call it while the catalogue has no leader. */
-export const allKilled: ClusterEvent = async stage => {
+export const allKilled: ClusterEvent = async (stage, programs) => {
+  await programs.amidWrites()
   await stage.cluster.processes.crash()
   await verifyLogs(stage)
   await stage.victim.start()
@@ -54,6 +61,7 @@ export const nodeStaysDown: ClusterEvent = async ({ victim, others }, programs) 
     [victim, 8],
     [others[0]!, 1],
   ] as const) {
+    await programs.amidWrites()
     await node.crash()
     await programs.progress(rounds)
     await node.restart()

@@ -1,7 +1,7 @@
 /** Events that happen to workers and their jobs. */
 import type { ClusterEvent } from '../base/parts.ts'
 import { until } from '../base/stage.ts'
-import { killLeader } from './restarts.ts'
+import { killAndRestart } from './restarts.ts'
 
 /** The groups are paused and resumed. Then their workers park some jobs, which are retried behind later jobs of their keys. */
 export const pauseAndRetry: ClusterEvent = async (stage, programs) => {
@@ -13,6 +13,7 @@ export const pauseAndRetry: ClusterEvent = async (stage, programs) => {
   stage.parkingChance = 0.5
   await each((topic, group) => groups.resume(topic, group))
   await programs.progress()
+  if (programs.groups.some(([topic]) => topic !== 'kafka')) await until('a parked job', () => stage.parked.size > 0)
   stage.parkingChance = 0
   await programs.progress()
   await until('the retry of all jobs', async () => {
@@ -28,12 +29,12 @@ export const workersStop: ClusterEvent = async (_, programs) => {
   await programs.stopWorkers()
 }
 
-/** Workers and leaders are killed in turn. */
+/** Workers and nodes are killed in turn. Each node dies once, and with it each leader. */
 export const workersKilled: ClusterEvent = async (stage, programs) => {
-  for (let round = 0; round < 3; round++) {
-    programs.killWorkers()
+  for (const node of stage.cluster.nodes) {
+    await programs.killWorkers()
     await programs.progress()
-    await killLeader(stage, programs)
+    await killAndRestart(node, programs)
   }
 }
 

@@ -83,7 +83,7 @@ export const erasedRowStaysErased: Question = async stage => {
           writes.map(({ isTombstone }) => isTombstone),
           [false, true],
         )
-        assert.ok(writes[0]!.fence <= writes[1]!.fence, 'the fence has fallen')
+        assert.ok(writes[0]!.fence < writes[1]!.fence, 'the tombstone has no higher fence')
       }
     },
   }

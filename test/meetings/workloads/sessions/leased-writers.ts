@@ -42,9 +42,9 @@ export async function startLeasedWriters(program: Program): Promise<() => Promis
 
   program.killers.push(() => {
     const writer = writers.all.at(-1)!
-    if (writer.events.length === 0) return
+    if (writer.events.length === 0) return false
     verdicts.set(writer, follow(writer))
-    writer.child.kill('SIGKILL')
+    return writer.child.kill('SIGKILL')
   })
   return async () => [...writers.failures, ...(await Promise.all(verdicts.values())).flat()]
 }
