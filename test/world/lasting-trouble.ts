@@ -102,9 +102,12 @@ export const LASTING_TROUBLES: Readonly<Record<string, (world: SimulatedWorld) =
     await cluster.nodes[2]!.stop()
     for (const source of [0, 1, 2]) await jobs.append({ partition: source, value: 'with a result' })
     const appends = repeat(APPEND_MS, () => jobs.append({ value: JOB }))
-    const { connections } = await assertLevelUsage(world)
-    // Level is not enough: in 30 s, two a second from each of three outboxes, two nodes and the client.
-    assert.ok(connections <= 6 * 2 * 30, `${connections} connections`)
+    await assertLevelUsage(world)
+    // Level is not enough: in 10 s, two a second from each of three outboxes and the client. Raft dials another port.
+    const dialled = (): number => world.ports.dialled(cluster.nodes[2]!.layout.ports.client)
+    const before = dialled()
+    const connections = await sleep(10_000).then(() => dialled() - before)
+    assert.ok(connections > 0 && connections <= 4 * 2 * 10, `${connections} connections`)
     let waiting = 0
     for (const { layout } of cluster.nodes.slice(0, 2)) {
       const metrics = await (await cluster.fetch(`${layout.adminUrl}/metrics`)).text()

@@ -44,7 +44,7 @@ async function aliveKiB(): Promise<number> {
 }
 
 async function measureWindow(world: SimulatedWorld): Promise<Usage> {
-  const before = { connections: world.ports.dialled, calls, logLines: world.logLines }
+  const before = { connections: world.ports.dialled(), calls, logLines: world.logLines }
   let resources = Number.POSITIVE_INFINITY
   let timers = Number.POSITIVE_INFINITY
   const memoryKiB: number[] = []
@@ -55,7 +55,7 @@ async function measureWindow(world: SimulatedWorld): Promise<Usage> {
     if (second % WEIGH_SECONDS === 0) memoryKiB.push(await world.hold('weigh', aliveKiB))
   }
   return {
-    connections: world.ports.dialled - before.connections,
+    connections: world.ports.dialled() - before.connections,
     calls: calls - before.calls,
     logLines: world.logLines - before.logLines,
     resources,
@@ -64,12 +64,8 @@ async function measureWindow(world: SimulatedWorld): Promise<Usage> {
   }
 }
 
-/**
- * Lets the trouble last, and compares the last window with the first.
- *
- * @returns the last window
- */
-export async function assertLevelUsage(world: SimulatedWorld): Promise<Usage> {
+/** Lets the trouble last, and compares the last window with the first. */
+export async function assertLevelUsage(world: SimulatedWorld): Promise<void> {
   await sleep(WARM_UP_MS)
   const windows: Usage[] = []
   while (windows.length < WINDOWS) windows.push(await measureWindow(world))
@@ -84,7 +80,6 @@ export async function assertLevelUsage(world: SimulatedWorld): Promise<Usage> {
   for (const count of ['connections', 'calls'] as const)
     assertAtMost(count, last[count], 1.1 * first[count] + 2 * SPREAD)
   assertAtMost('memory', medianStep(windows) / WINDOW_SECONDS, GROWTH_KIB_PER_SECOND_MAX)
-  return last
 }
 
 /**

@@ -36,11 +36,10 @@ export class Listener {
 }
 
 export class Ports {
-  /** The number of attempts to connect. */
-  dialled = 0
   /** The UDP ports that are bound. No datagram is simulated. */
   readonly udp: Set<number> = new Set()
   readonly #links: Links
+  readonly #dials = new Map<string, number>()
   readonly #listeners = new Map<string, Listener>()
   readonly #sockets = new Set<WorldSocket>()
   #nextPort = 40_000
@@ -64,7 +63,7 @@ export class Ports {
 
   /** @param address a port, or what identifies a Unix socket */
   dial(process: WorldProcess, address: string, shown: string, allowHalfOpen?: boolean): WorldSocket {
-    this.dialled++
+    this.#dials.set(address, (this.#dials.get(address) ?? 0) + 1)
     const socket = this.#newSocket(process, this.#nextPort++, allowHalfOpen)
     const target = this.#listeners.get(address)?.process ?? process
     process.scheduler.at(this.#links.passage(process.host, target.host, process.nowUs).arrivalUs, () => {
@@ -79,6 +78,12 @@ export class Ports {
       listener.process.deliver('accept', () => listener.accept(accepted))
     })
     return socket
+  }
+
+  /** The number of attempts to connect so far. @param port default: all ports */
+  dialled(port?: number): number {
+    if (port !== undefined) return this.#dials.get(String(port)) ?? 0
+    return [...this.#dials.values()].reduce((sum, count) => sum + count, 0)
   }
 
   /** All processes must have ended. */
