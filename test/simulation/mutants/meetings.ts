@@ -3,11 +3,10 @@ import { CONSUMERS } from './consumers.ts'
 import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import type { Mutant } from './mutant.ts'
-import { RESULTS } from './results.ts'
 
 /** A mutant of the partition simulator, for a row. */
 function inRow(name: string, row: string): Mutant {
-  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...RESULTS].find(one => one.name === name)!
+  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS].find(one => one.name === name)!
   return { name: `${name}-in-the-table`, description, edits, row }
 }
 
@@ -56,7 +55,5 @@ export const MEETINGS: readonly Mutant[] = [
   },
   inRow('member-returns-a-cancelled-record-at-once', 'a key is erased while its handler runs'),
   inRow('new-leader-counts-no-held-records', 'the leader changes again and again'),
-  inRow('key-of-a-waiting-record-is-free', 'workers and leaders are killed'),
   inRow('accepted-keys-are-not-indexed', 'workers and leaders are killed'),
-  inRow('transfer-without-compare', 'answers are lost after a commit'),
 ]

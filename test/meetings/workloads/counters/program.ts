@@ -38,6 +38,8 @@ export const counters: Feature = async program => {
 
   for (let number = 0; number < APPENDS.length * stage.load; number++) {
     const [writer, append] = [`w${number}`, APPENDS[number % APPENDS.length]!]
+    // Writers with clients of their own race in separate batches.
+    const own = stage.connect().topic(TOPIC, { value: json<Counter>() })
     program.repeat(`raises of ${writer}`, async round => {
       for (let at = 0; at < RAISES_PER_ROUND; at++) {
         const { last, ...call } = await read(writer, keys[Math.floor(Math.random() * keys.length)]!)
@@ -46,7 +48,7 @@ export const counters: Feature = async program => {
           { count: (expected?.count ?? 0) + 1, attempt: `${writer}.${round}.${at}` },
           machineMs(),
         ]
-        const result = await append(topic, key, value, last).then(stored, failed)
+        const result = await append(own, key, value, last).then(stored, failed)
         calls.push(call, { type: 'raise', key, writer, calledAt, returnedAt: machineMs(), expected, value, result })
       }
     })
