@@ -1,4 +1,4 @@
-/** What runs in the simulated world, by name. */
+/** The scenarios of the simulated world, by name. */
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { FEATURE_NAMES, WORKLOAD_NAMES } from '../meetings/cells.ts'
 import { meetDrawn } from '../meetings/drawn.ts'

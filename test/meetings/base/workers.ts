@@ -7,7 +7,7 @@ import type { Stage } from './stage.ts'
 
 export const WORKER_MAIN = fileURLToPath(new URL('../worker-main.ts', import.meta.url))
 
-/** What a worker can do in its process. */
+/** A worker's access to its process and to the cluster. */
 export interface WorkerContext<Event> {
   /** Unique among the workers of its kind. */
   readonly name: string

@@ -38,7 +38,7 @@ export class SimulatedWorld implements Scheduler {
   readonly seed: number
   readonly links: Links
   readonly ports: Ports
-  /** What fails the run whatever its result, such as an uncaught error. */
+  /** Errors that fail the run regardless of its result, such as an uncaught exception. */
   readonly faults: string[] = []
   events = 0
   logLines = 0
@@ -64,7 +64,7 @@ export class SimulatedWorld implements Scheduler {
     return this.#queue.nowUs
   }
 
-  /** What the running processes hold. Resources are sockets and files. */
+  /** The numbers of timers, and of sockets and files, that the running processes hold. */
   get usage(): { readonly timers: number; readonly resources: number } {
     const running = this.#running
     return {

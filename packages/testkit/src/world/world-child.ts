@@ -21,7 +21,7 @@ export interface Script {
   main(args: readonly string[], io: ProcessIo): Promise<number>
 }
 
-/** What `spawn` runs in the simulation, by the path of the file that it would run outside. */
+/** The scripts that `spawn` can start in the simulation, by the path of their real entry point. */
 export const scripts: Map<string, Script> = new Map()
 
 const START_US = { min: 100_000, max: 600_000 }

@@ -6,7 +6,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
 import type { Host } from './host.ts'
 
-/** What a process needs of its world. */
+/** The clock, event queue and digest that all processes share. */
 export interface Scheduler {
   readonly nowUs: number
   at(timeUs: number, run: () => void): void
@@ -31,7 +31,7 @@ export class WorldProcess {
   readonly host: Host
   readonly env: NodeJS.ProcessEnv
   readonly random: RandomStream
-  /** What the kernel releases when the process ends. */
+  /** Callbacks that close the sockets and files of the process when it ends. */
   readonly resources: Set<() => void> = new Set()
   hasEnded = false
   #isSuspended = false

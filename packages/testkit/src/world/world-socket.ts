@@ -29,7 +29,7 @@ export class WorldSocket extends Duplex {
   /** The bytes that this end has written and the peer has not read. */
   #unreadBytes = 0
   #blockedWrite: (() => void) | undefined
-  /** What the kernel has received. */
+  /** The receive buffer: bytes that have arrived and were not read yet. */
   #inbox: Buffer[] = []
   #hasReceivedEnd = false
   #isReadScheduled = false

@@ -1,4 +1,4 @@
-/** What a command of the catalogue answers, and which parts of the state it can change. */
+/** The result of a catalogue command, and the parts of the state that it can change. */
 import type { MillraceError } from '@millrace/record'
 import type { IdentityInfo } from '../base/identity-info.ts'
 import type { TopicInfo } from '../base/topic-config.ts'

@@ -70,7 +70,7 @@ export interface FeatureAppend extends Append, IdLookup {
   catalogue: Promise<void> | 'current' | undefined
 }
 
-/** What the steps need of a partition. See `PartitionReplica` for the replica's members. */
+/** The parts of a partition that the steps use. See `PartitionReplica` for the replica's members. */
 export interface AppendParts {
   readonly replica: CoreReplica<PartitionMachine> & {
     readonly knowsCatalogue: boolean

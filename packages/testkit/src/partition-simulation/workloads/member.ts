@@ -44,7 +44,7 @@ export interface MemberOptions {
   readonly result: () => HandledAs
 }
 
-/** What a member needs to acknowledge with results. */
+/** The dependencies of a member that acknowledges with results. */
 export interface MemberResults {
   started(record: HeldRecord): void
   /** A handler has succeeded. @returns whether it has results */
