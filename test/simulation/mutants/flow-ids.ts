@@ -42,7 +42,7 @@ export const FLOW_IDS: readonly Mutant[] = [
     description: 'an id becomes free while a call that closes its flow is in flight',
     simulation: 'flow-ids',
     seeds: 1_000,
-    edits: [{ file: 'topics/features/results/leader/flow-closer.ts', from: 'this.#expiresSoon(id)', to: 'false' }],
+    edits: [{ file: 'topics/features/results/leader/home/flow-closer.ts', from: 'this.#expiresSoon(id)', to: 'false' }],
   },
   {
     name: 'cancel-outlives-its-topic',
@@ -82,7 +82,7 @@ export const FLOW_IDS: readonly Mutant[] = [
     simulation: 'flow-ids',
     edits: [
       {
-        file: 'topics/features/results/leader/flow-leader.ts',
+        file: 'topics/features/results/leader/home/flow-leader.ts',
         from: 'with another key.\n    this.#assertKey(id, recordSet)',
         to: 'with another key.',
       },

@@ -8,15 +8,15 @@
 import { create } from '@bufbuild/protobuf'
 import { type FlowEnd, FlowEndSchema, type FlowProgress, type FlowRow, FlowSchema } from '@millrace/proto'
 import { plainFlow } from '@millrace/proto/plain-flow'
-import { flowKey } from '../state/flow-names.ts'
-import { outerFlowOf } from '../state/last-record.ts'
-import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { flowKey } from '../../state/flow-names.ts'
+import { outerFlowOf } from '../../state/last-record.ts'
+import { RESULT_LIMITS } from '../../state/result-limits.ts'
+import { partitionOfLastRecord } from '../flow-home.ts'
+import type { ResultsTerm } from '../results-term.ts'
 import { type Cancel, partitionsToNotify } from './cancel-scope.ts'
 import type { FlowCloser } from './flow-closer.ts'
-import { partitionOfLastRecord } from './flow-home.ts'
 import { FlowTotals } from './flow-totals.ts'
 import type { ReportReceiver } from './report-receiver.ts'
-import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 500
 /** How long the removal of expired flows waits to piggyback on an entry that ends other flows. */

@@ -1,8 +1,8 @@
 /** Decides which partitions and consumer groups the cancellation of a flow's jobs affects. Pure. */
 import { create } from '@bufbuild/protobuf'
 import { type FlowCondition, type FlowRow, type JobSource, JobSourceSchema } from '@millrace/proto'
-import { grantedNames, matchesName } from '../../../base/identity-info.ts'
-import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
+import { grantedNames, matchesName } from '../../../../base/identity-info.ts'
+import type { CatalogueState } from '../../../../catalogue/catalogue-state.ts'
 import { FlowTotals } from './flow-totals.ts'
 
 export type Cancel = Pick<FlowRow, 'cancels' | 'rights'>

@@ -13,11 +13,11 @@ import {
   type ReportJobsRequest,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
-import { FlowCounts } from '../state/flow-counts.ts'
-import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { MEMORY_SIZES } from '../../../../base/memory-sizes.ts'
+import { FlowCounts } from '../../state/flow-counts.ts'
+import { RESULT_LIMITS } from '../../state/result-limits.ts'
+import type { ResultsTerm } from '../results-term.ts'
 import { cancelledGroups } from './cancel-scope.ts'
-import type { ResultsTerm } from './results-term.ts'
 
 /**
  * Limit on flows whose job count reports the leader holds only in memory, as it does at older feature levels. Beyond

@@ -11,13 +11,13 @@ import {
   type JobSource,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { expiryMs } from '../state/flow-table.ts'
-import { targetKey } from '../state/outbox.ts'
-import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { expiryMs } from '../../state/flow-table.ts'
+import { targetKey } from '../../state/outbox.ts'
+import { RESULT_LIMITS } from '../../state/result-limits.ts'
+import { wasDeleted } from '../flow-home.ts'
+import type { ResultsTerm } from '../results-term.ts'
+import { SendQueues } from '../send-queues.ts'
 import { cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
-import { wasDeleted } from './flow-home.ts'
-import type { ResultsTerm } from './results-term.ts'
-import { SendQueues } from './send-queues.ts'
 
 const RETRY_MS = 250
 /** Interval for polling a partition until its inner flows are cancelled. */

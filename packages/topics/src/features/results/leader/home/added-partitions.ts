@@ -1,11 +1,11 @@
 /** Finds the partitions that were added after a flow's jobs were cancelled, and must still be notified. Pure. */
 import { create } from '@bufbuild/protobuf'
 import { FlowState, JobsReportSchema, type ReportJobsRequest, ReportJobsRequestSchema } from '@millrace/proto'
-import { TOPIC_LIMITS } from '../../../base/topic-limits.ts'
-import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
-import type { FlowTable } from '../state/flow-table.ts'
-import { targetKey } from '../state/outbox.ts'
-import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { TOPIC_LIMITS } from '../../../../base/topic-limits.ts'
+import type { CatalogueState } from '../../../../catalogue/catalogue-state.ts'
+import type { FlowTable } from '../../state/flow-table.ts'
+import { targetKey } from '../../state/outbox.ts'
+import { RESULT_LIMITS } from '../../state/result-limits.ts'
 import { partitionsToNotify } from './cancel-scope.ts'
 
 /**

@@ -22,11 +22,11 @@ import {
   type JobSource,
   type JobsReport,
 } from '@millrace/proto'
-import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
-import { endedOf, excess } from '../state/flow-counts.ts'
-import { compareIds } from '../state/flow-table.ts'
-import { targetKey } from '../state/outbox.ts'
-import { wasDeleted } from './flow-home.ts'
+import type { CatalogueState } from '../../../../catalogue/catalogue-state.ts'
+import { endedOf, excess } from '../../state/flow-counts.ts'
+import { compareIds } from '../../state/flow-table.ts'
+import { targetKey } from '../../state/outbox.ts'
+import { wasDeleted } from '../flow-home.ts'
 
 type Reported = JobSource & { readonly report: JobsReport }
 
