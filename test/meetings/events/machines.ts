@@ -39,17 +39,17 @@ export const oneWayCuts: ClusterEvent = async ({ victim, others }, programs) => 
   }
 }
 
-/** Each node in turn goes on committing while its answers to the programs and workers are lost. Then its peers lose theirs. */
-export const lostAnswers: ClusterEvent = async ({ cluster, victim, others }, programs) => {
+/** Each node in turn goes on committing while its answers are lost: to the programs and workers, and then to one peer at a time. */
+export const lostAnswers: ClusterEvent = async ({ cluster }, programs) => {
   const world = currentWorld()!
-  const lose = async (from: readonly Host[], to: readonly Host[]): Promise<void> => {
-    await programs.amidWrites()
-    for (const sender of from) for (const receiver of to) world.links.lose(sender, receiver, LOSS_MS)
-    await sleep(LOSS_MS)
-    await programs.progress(1)
-  }
-  for (const node of cluster.nodes) await lose([hostOf(node)], callers())
-  await lose(others.map(hostOf), [hostOf(victim)])
+  const hosts = cluster.nodes.map(hostOf)
+  for (const sender of hosts)
+    for (const receivers of [callers(), ...hosts.filter(host => host !== sender).map(peer => [peer])]) {
+      await programs.amidWrites()
+      for (const receiver of receivers) world.links.lose(sender, receiver, LOSS_MS)
+      await sleep(LOSS_MS)
+      await programs.progress(1)
+    }
 }
 
 export const slowDisk: ClusterEvent = async ({ victim }, programs) => {

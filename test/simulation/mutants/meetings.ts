@@ -3,10 +3,11 @@ import { CONSUMERS } from './consumers.ts'
 import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import type { Mutant } from './mutant.ts'
+import { RESULTS } from './results.ts'
 
 /** A mutant of the partition simulator, for a row. */
 function inRow(name: string, row: string): Mutant {
-  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS].find(one => one.name === name)!
+  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...RESULTS].find(one => one.name === name)!
   return { name: `${name}-in-the-table`, description, edits, row }
 }
 
@@ -55,5 +56,6 @@ export const MEETINGS: readonly Mutant[] = [
   },
   inRow('member-returns-a-cancelled-record-at-once', 'a key is erased while its handler runs'),
   inRow('new-leader-counts-no-held-records', 'the leader changes again and again'),
+  inRow('transfer-without-compare', 'answers are lost after a commit'),
   inRow('accepted-keys-are-not-indexed', 'workers and leaders are killed'),
 ]
