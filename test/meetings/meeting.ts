@@ -26,8 +26,7 @@ const RECHECK_MS = 500
 const LATE_ERROR_MS = 3_000
 
 interface Running {
-  readonly feature: ProgramName
-  readonly program: Program
+  readonly program: Program<ProgramName>
   readonly check: Check
   readonly excuses: Excuse[]
   /** Wrong answers to questions. */
@@ -62,7 +61,7 @@ export class Meeting implements AsyncDisposable {
     const meeting = onFailure.use(new Meeting(new Stage(cluster, load)))
     const start = async (feature: ProgramName): Promise<void> => {
       const program = new Program(feature, meeting.stage)
-      meeting.#running.push({ feature, program, check: await PROGRAMS[feature](program), excuses: [], violations: [] })
+      meeting.#running.push({ program, check: await PROGRAMS[feature](program), excuses: [], violations: [] })
     }
     await Promise.all(features.map(start))
     await meeting.#progress(ROUNDS)
@@ -72,7 +71,7 @@ export class Meeting implements AsyncDisposable {
 
   /** @param isCalm whether to ask the row's questions, and to wait afterwards until the programs have recovered */
   async undergo(row: Row, isCalm: boolean): Promise<void> {
-    const asked = isCalm ? this.#running.flatMap(running => askedOf(cellOf(row, running.feature), running)) : []
+    const asked = isCalm ? this.#running.flatMap(running => askedOf(cellOf(row, running.program.name), running)) : []
     await Promise.all(asked.map(question => question.prepare(this.stage)))
     const programs: Programs = {
       groups: this.#running.flatMap(({ program }) => program.groups),
@@ -86,7 +85,7 @@ export class Meeting implements AsyncDisposable {
       ask: async () => void (await Promise.all(asked.map(question => question.during()))),
     }
     // The nodes that a growing cluster adds have not started yet.
-    if (row.startCluster === undefined) await this.#assertNodesRun()
+    if (row.startCluster === undefined) await this.stage.assertNodesRun()
     await this.#amidWrites()
     const fromMs = Date.now()
     log(`the event ${row.event.name} begins`)
@@ -94,21 +93,17 @@ export class Meeting implements AsyncDisposable {
     log('the event is over')
     await this.#progress(isCalm ? ROUNDS : 1)
     const duration = { fromMs, toMs: Date.now() + LATE_ERROR_MS }
-    for (const { feature, excuses } of this.#running)
-      excuses.push({ allows: cellOf(row, feature).allows ?? [], duration, reach: reach ?? since(fromMs) })
+    for (const { program, excuses } of this.#running)
+      excuses.push({ allows: cellOf(row, program.name).allows ?? [], duration, reach: reach ?? since(fromMs) })
     await Promise.all(asked.map(question => question.after()))
   }
 
   /** Ends the programs' writes, and checks what they were told. */
   async judge(): Promise<Verdicts> {
     await Promise.all(this.#running.map(({ program }) => program.stopWriting()))
-    await this.#assertNodesRun()
-    const judged = this.#running.map(async running => [running.feature, await violationsOf(running)] as const)
+    await this.stage.assertNodesRun()
+    const judged = this.#running.map(async running => [running.program.name, await violationsOf(running)] as const)
     return new Map(await Promise.all(judged))
-  }
-
-  async #assertNodesRun(): Promise<void> {
-    for (const node of this.stage.cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
   }
 
   async #amidWrites(): Promise<void> {
@@ -124,7 +119,7 @@ export class Meeting implements AsyncDisposable {
   }
 
   async #progress(rounds: number, isAwaited = (_: string) => true): Promise<void> {
-    const awaited = this.#running.filter(({ feature }) => isAwaited(feature))
+    const awaited = this.#running.filter(({ program }) => isAwaited(program.name))
     await Promise.all(awaited.map(({ program }) => program.progress(rounds)))
   }
 

@@ -30,8 +30,8 @@ const RESTART_MS = 200
 /** Between two rounds. */
 const PAUSE_MS = 400
 
-export class Program {
-  readonly name: string
+export class Program<Name extends string = string> {
+  readonly name: Name
   readonly stage: Stage
   readonly client: Client
   readonly ledger = new Ledger()
@@ -48,7 +48,7 @@ export class Program {
   readonly #loops: Loop[] = []
   #isWriting = true
 
-  constructor(name: string, stage: Stage) {
+  constructor(name: Name, stage: Stage) {
     this.name = name
     this.stage = stage
     this.client = stage.connect()

@@ -75,6 +75,11 @@ export class Stage implements AsyncDisposable {
     return this.cluster.nodes.filter(node => node !== this.victim)
   }
 
+  /** @throws Error with the end of a node's log, if that node has exited */
+  async assertNodesRun(): Promise<void> {
+    for (const node of this.cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
+  }
+
   /** The client waits out every outage, so each error that it reports is a finding. */
   connect(options: ConnectOptions = {}): Client {
     const limits = { appendTimeoutMs: WAIT_MS, connectTimeoutMs: WAIT_MS, topicAgeMaxMs: 1_000 }

@@ -49,8 +49,9 @@ async function scheduleUntilRefused(stage: Stage): Promise<string[]> {
   return accepted
 }
 
-async function restartWithSmallHeap({ cluster }: Stage): Promise<void> {
-  for (const node of cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
+async function restartWithSmallHeap(stage: Stage): Promise<void> {
+  const { cluster } = stage
+  await stage.assertNodesRun()
   await cluster.processes.crash()
   const { NODE_OPTIONS = '' } = process.env
   process.env.NODE_OPTIONS = `${NODE_OPTIONS} --max-old-space-size=${SMALL_HEAP_MIB}`

@@ -9,18 +9,19 @@ import { type Stage, until } from '../base/stage.ts'
 const STOP_NOTICE_MS = 50
 
 /** Three leaders are killed in a row, the last one that of the catalogue. */
-export const leaderChanges: ClusterEvent = async ({ cluster, topics }, programs) => {
+export const leaderChanges: ClusterEvent = async (stage, programs) => {
+  const { cluster, topics } = stage
   const anyTopic = (): string => [...topics.keys()][Math.floor(Math.random() * topics.size)]!
   for (const topic of [anyTopic(), anyTopic(), '']) {
     const [leader] = await cluster.leaders(topic)
-    await killAndRestart(cluster.nodes[leader! - 1]!, programs)
+    await killAndRestart(stage, cluster.nodes[leader! - 1]!, programs)
   }
 }
 
 /** The programs get one round with the successors of its leaders. */
-export async function killAndRestart(node: NodeProcess, programs: Programs): Promise<void> {
+export async function killAndRestart(stage: Stage, node: NodeProcess, programs: Programs): Promise<void> {
   await programs.amidWrites()
-  if (!node.running) throw new Error(await node.describeEnd())
+  await stage.assertNodesRun()
   await node.crash()
   await node.restart()
   await programs.progress(1)

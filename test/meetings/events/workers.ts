@@ -34,7 +34,7 @@ export const workersKilled: ClusterEvent = async (stage, programs) => {
   for (const node of stage.cluster.nodes) {
     await programs.killWorkers()
     await programs.progress()
-    await killAndRestart(node, programs)
+    await killAndRestart(stage, node, programs)
   }
 }
 
