@@ -12,7 +12,7 @@ export interface KnownStream<Waiting> {
   usedAtMs: number
   /** Operations queued while the stream is loaded from the log; undefined afterwards. */
   waiting: Waiting[] | undefined
-  /** Number of pending operations on the stream. While there are any, the log may lag behind its cached state. */
+  /** Number of pending steps and erasures of the stream. While there are any, the log may lag behind its cache. */
   open: number
 }
 

@@ -350,7 +350,7 @@ export class StreamLeader {
   #close({ known }: PendingStep): void {
     known.open--
     this.#open--
-    invariants?.check(known.open >= 0 && this.#open >= known.open, 'a step of a stream ends once')
+    invariants?.check(known.open >= 0 && this.#open >= 0, 'a step of a stream ends once')
   }
 }
 
