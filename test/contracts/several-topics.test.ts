@@ -229,7 +229,7 @@ test('wrong weights are refused by name', () => {
   for (const weights of [4, [4], [4, 1, 1], null])
     expect(consume(weights)).toThrow('weights: must be a list with a number for each topic, 2 in all')
   for (const weight of [0, 0.5, 1_001, '1', undefined])
-    expect(consume([4, weight])).toThrow(`weights[1]: ${weight} is no whole number from 1 to 1000`)
+    expect(consume([4, weight])).toThrow(`weights[1]: ${JSON.stringify(weight)} is no whole number from 1 to 1000`)
   expect(() => urgent.consume({ group: 'mail', weights: [1] } as never)).toThrow('option weights')
 })
 

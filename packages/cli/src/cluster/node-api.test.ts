@@ -1,6 +1,8 @@
 /** Nodes that answer, start, or are none. */
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { create, toBinary } from '@bufbuild/protobuf'
+import { ErrorDetailSchema, encodeDetails } from '@millrace/proto'
 import { afterEach, expect, test } from 'vitest'
 import { clusterTarget } from './cluster-target.ts'
 import { describeCluster, nodeStatus } from './node-api.ts'
@@ -77,4 +79,12 @@ test('a field that an older node does not know is reported with the remedy', asy
     outcome: 'not_stored',
     message: `${old} does not know keep yet; upgrade all nodes`,
   })
+})
+
+test('the details of a refusal keep their types', async () => {
+  const details = { topic: '123', partitions: 3 }
+  const detail = create(ErrorDetailSchema, { code: 'UNKNOWN_PARTITION', ...encodeDetails(details) })
+  const value = Buffer.from(toBinary(ErrorDetailSchema, detail)).toString('base64')
+  const node = await answering(404, { details: [{ type: ErrorDetailSchema.typeName, value }] })
+  await expect(nodeStatus(node)).rejects.toMatchObject({ code: 'UNKNOWN_PARTITION', details })
 })

@@ -17,6 +17,7 @@ import { Credentials, dialProblem } from '@millrace/credentials'
 import {
   ClusterService,
   type DescribeClusterResponse,
+  decodeDetails,
   ErrorDetailSchema,
   type NodeStatusResponse,
   Outcome,
@@ -262,6 +263,7 @@ function refusalIn(answer: JsonValue | undefined): Refusal | undefined {
   if (error !== undefined) return error
   const detail = Array.isArray(details) && details.find(({ type }) => type === ErrorDetailSchema.typeName)
   if (!detail) return undefined
-  const { outcome, ...rest } = fromBinary(ErrorDetailSchema, Buffer.from(detail.value, 'base64'))
-  return { ...rest, outcome: outcome === Outcome.NOT_STORED ? 'not_stored' : 'unknown' }
+  const sent = fromBinary(ErrorDetailSchema, Buffer.from(detail.value, 'base64'))
+  const outcome = sent.outcome === Outcome.NOT_STORED ? 'not_stored' : 'unknown'
+  return { code: sent.code, message: sent.message, outcome, details: decodeDetails(sent) }
 }

@@ -1,5 +1,5 @@
 /** Converts between batch failures and errors. */
-import type { ErrorDetail } from '@millrace/proto'
+import { decodeDetails, type ErrorDetail } from '@millrace/proto'
 import { isErrorCode, MillraceError } from '@millrace/record'
 import type { Failure } from '../lane/answer.ts'
 import { outcomeOf } from '../transport/rpc-error.ts'
@@ -22,7 +22,7 @@ export function detailFailure(detail: ErrorDetail): Failure {
     outcome: outcomeOf(detail),
     retryable: detail.retryable,
     message: detail.message,
-    details: { ...detail.details },
+    details: decodeDetails(detail),
     leaderUrl: detail.notLeader?.leaderUrl || detail.details.leaderUrl || undefined,
   }
 }

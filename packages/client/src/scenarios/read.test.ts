@@ -223,7 +223,7 @@ describe('a position that retention has passed', () => {
     expect(failed).toMatchObject({
       code: 'OFFSET_OUT_OF_RANGE',
       retryable: false,
-      details: { logStartOffset: '9', highWatermark: '12' },
+      details: { logStartOffset: 9, highWatermark: 12 },
     })
     const rest = await topic.read({ from: 'earliest' }).next()
     expect(rest.value?.baseOffset).toBe(9)
@@ -241,7 +241,7 @@ describe('a position that retention has passed', () => {
     partition.entries.push({ ...partition.entries.splice(0, 3)[2]!, baseOffset: 8 })
     partition.logStartOffset = 8
     await cluster.restart(leader)
-    await expect(read.next()).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE', details: { logStartOffset: '8' } })
+    await expect(read.next()).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE', details: { logStartOffset: 8 } })
   })
 })
 

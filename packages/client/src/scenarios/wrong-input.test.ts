@@ -201,7 +201,7 @@ test.each([
 test.each([
   [{ partition: 3 }, 'option partition of a topic does not exist; there are partitions,'],
   [{ partitions: 0 }, 'partitions: 0 is no whole number from 1 to 1024'],
-  [{ partitions: '3' }, 'partitions: 3 is no whole number from 1 to 1024'],
+  [{ partitions: '3' }, 'partitions: "3" is no whole number from 1 to 1024'],
   [{ retentionMs: 1.5 }, 'retentionMs: 1.5 is no whole number from 0 on'],
 ])('a topic with %j', async (config, expected) => {
   expect(await message(() => client.topics.ensure('new', untyped(config)))).toContain(expected)

@@ -1,7 +1,7 @@
 /** Errors as a broker sends them. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { Code, ConnectError } from '@connectrpc/connect'
-import { ErrorDetailSchema, Outcome } from '@millrace/proto'
+import { ErrorDetailSchema, encodeDetails, Outcome } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
 
 export function detailOf(error: MillraceError): MessageInitShape<typeof ErrorDetailSchema> {
@@ -15,7 +15,7 @@ export function detailOf(error: MillraceError): MessageInitShape<typeof ErrorDet
     outcome: outcome === 'not_stored' ? Outcome.NOT_STORED : Outcome.UNSPECIFIED,
     retryable,
     message,
-    details: Object.fromEntries(Object.entries(details).map(([name, value]) => [name, String(value)])),
+    ...encodeDetails(details),
     ...notLeader,
   }
 }

@@ -3,7 +3,7 @@
  * error without one came from the network or a proxy, and only its Connect code is known.
  */
 import { Code, ConnectError } from '@connectrpc/connect'
-import { type ErrorDetail, ErrorDetailSchema, Outcome as WireOutcome } from '@millrace/proto'
+import { decodeDetails, type ErrorDetail, ErrorDetailSchema, Outcome as WireOutcome } from '@millrace/proto'
 import { ERRORS, type ErrorCode, isErrorCode, MillraceError, type Outcome } from '@millrace/record'
 import { NotProcessedError } from './not-processed-error.ts'
 
@@ -66,13 +66,8 @@ export function isTransient({ code, retryable }: MillraceError): boolean {
 /** Converts a broker's error. An unknown code becomes INTERNAL, with the original in `details.code`. */
 export function detailError(detail: ErrorDetail, cause?: unknown): MillraceError {
   const code = isErrorCode(detail.code) ? detail.code : 'INTERNAL'
-  const details: Record<string, string> = { ...detail.details }
+  const details = decodeDetails(detail)
   if (code !== detail.code) details.code = detail.code
-  const leader = detail.notLeader
-  if (leader !== undefined) {
-    details.leaderUrl ??= leader.leaderUrl
-    details.leaderNode ??= String(leader.leaderNode)
-  }
   return new MillraceError(code, detail.message, {
     outcome: outcomeOf(detail),
     details,

@@ -125,12 +125,17 @@ export function rangeText(name: NumberName): string {
   return `${whole}number from ${min} ${max < EXACT_MAX ? `to ${max}${days}` : 'on'}`
 }
 
+/** Formats a value that was given as a number. A string is quoted, so that `"2"` is not taken for 2. */
+export function shownNumber(value: unknown): string {
+  return typeof value === 'string' ? JSON.stringify(value) : `${String(value)}${typeof value === 'bigint' ? 'n' : ''}`
+}
+
 /**
  * Builds an INVALID_ARGUMENT error that names an option and its range.
  * @param shown the option's name as the user wrote it
  */
 export function outOfRange(name: NumberName, value: unknown, shown: string = name): MillraceError {
-  return new MillraceError('INVALID_ARGUMENT', `${shown}: ${String(value)} is no ${rangeText(name)}`)
+  return new MillraceError('INVALID_ARGUMENT', `${shown}: ${shownNumber(value)} is no ${rangeText(name)}`)
 }
 
 /** @throws MillraceError INVALID_ARGUMENT if the value is out of range */

@@ -4,6 +4,7 @@
  */
 import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
+import { shownNumber } from '../base/number-ranges.ts'
 import { validateTopicName } from '../base/topic-name.ts'
 
 /** A record header: a name of up to `headerNameBytesMax` bytes, and any bytes as value. Names may repeat. */
@@ -114,7 +115,8 @@ export function checkRecordParts(record: RecordInput): number {
   if (record.partOf !== undefined) checkFlowName(record.partOf)
   if (key != null && key.length > LIMITS.keyBytesMax) throw tooLarge('key bytes', key.length, 'keyBytesMax')
   if (!Number.isInteger(createTime) || createTime < 0 || createTime > CREATE_TIME_MAX) {
-    throw new MillraceError('INVALID_ARGUMENT', `createTime: ${createTime} is no whole number of ms since 1970`)
+    const message = `createTime: ${shownNumber(createTime)} is no whole number of ms since 1970`
+    throw new MillraceError('INVALID_ARGUMENT', message)
   }
   if (contentType !== undefined && contentType !== lastContentType) checkContentType(contentType)
   if (headers === undefined || headers.length === 0) return 0

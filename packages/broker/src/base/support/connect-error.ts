@@ -5,7 +5,14 @@
 import { create } from '@bufbuild/protobuf'
 import { Code, ConnectError } from '@connectrpc/connect'
 import { dialProblem } from '@millrace/credentials'
-import { type ErrorDetail, ErrorDetailSchema, NotLeaderSchema, Outcome } from '@millrace/proto'
+import {
+  decodeDetails,
+  type ErrorDetail,
+  ErrorDetailSchema,
+  encodeDetails,
+  NotLeaderSchema,
+  Outcome,
+} from '@millrace/proto'
 import { ERRORS, type ErrorCode, isErrorCode, MillraceError } from '@millrace/record'
 import type { Logger } from 'pino'
 import { COMPRESSED_UNDER_IDENTITY, protocolError } from './protocol-error.ts'
@@ -29,14 +36,12 @@ export function shownText({ message, details }: MillraceError): Pick<MillraceErr
 /** Builds the protobuf `ErrorDetail` that is sent with an error. */
 export function errorDetail(error: MillraceError): ErrorDetail {
   const shown = shownText(error)
-  const details: Record<string, string> = {}
-  for (const [name, value] of Object.entries(shown.details)) details[name] = String(value)
   const detail = create(ErrorDetailSchema, {
     code: error.code,
     outcome: error.outcome === 'not_stored' ? Outcome.NOT_STORED : Outcome.UNSPECIFIED,
     retryable: error.retryable,
     message: shown.message,
-    details,
+    ...encodeDetails(shown.details),
   })
   if (error.code === 'NOT_LEADER') {
     detail.notLeader = create(NotLeaderSchema, {
@@ -110,14 +115,8 @@ export function fromConnectError(error: ConnectError): MillraceError {
 
 export function fromErrorDetail(detail: ErrorDetail, cause?: ConnectError): MillraceError {
   const code: ErrorCode = isErrorCode(detail.code) ? detail.code : 'INTERNAL'
-  const details: Record<string, string | number> = { ...detail.details }
-  if (detail.notLeader !== undefined) {
-    details.leaderNode = detail.notLeader.leaderNode
-    details.leaderUrl = detail.notLeader.leaderUrl
-    details.term = Number(detail.notLeader.term)
-  }
   const outcome = detail.outcome === Outcome.NOT_STORED ? 'not_stored' : 'unknown'
-  return new MillraceError(code, detail.message, { cause, outcome, details })
+  return new MillraceError(code, detail.message, { cause, outcome, details: decodeDetails(detail) })
 }
 
 const NEVER_SENT: ReadonlySet<string> = new Set([

@@ -3,7 +3,7 @@ import { Code } from '@connectrpc/connect'
 import { ErrorDetailSchema } from '@millrace/proto'
 import { ERROR_MEANINGS, ERRORS, type ErrorCode, isErrorCode, MillraceError } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { fromConnectError, toConnectError } from './connect-error.ts'
+import { fromConnectError, fromErrorDetail, toConnectError } from './connect-error.ts'
 
 const page = readFileSync(new URL('../../../../../docs/reference/errors.md', import.meta.url), 'utf8')
 
@@ -26,4 +26,23 @@ test.each(Object.keys(ERRORS))('%s is the same after it was sent', code => {
   const received = fromConnectError(wire)
   expect(received).toMatchObject({ code, outcome: 'unknown', retryable: sent.retryable, message: 'why' })
   expect(received.details).toMatchObject(details)
+})
+
+test('details keep their types between nodes, and are text for earlier receivers', () => {
+  const details = {
+    topic: '123',
+    id: 'true',
+    offset: 2,
+    share: -0.5,
+    max: Number.POSITIVE_INFINITY,
+    yes: true,
+    no: false,
+  }
+  const wire = toConnectError(new MillraceError('INVALID_ARGUMENT', 'why', { details }))
+  expect(fromConnectError(wire).details).toEqual(details)
+  const [detail] = wire.findDetails(ErrorDetailSchema)
+  const texts = { topic: '123', id: 'true', offset: '2', share: '-0.5', max: 'Infinity', yes: 'true', no: 'false' }
+  expect(detail!.details).toEqual(texts)
+  // An earlier node does not say which details are numbers.
+  expect(fromErrorDetail({ ...detail!, nonText: [] }).details).toEqual(texts)
 })

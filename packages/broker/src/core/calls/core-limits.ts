@@ -26,6 +26,7 @@ export const CORE_LIMITS: RequestLimits = {
     'ListOffsetsRequest.partitions': PARTITION_ITEMS_MAX,
     'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,
     'ErrorDetail.details': 64,
+    'ErrorDetail.nonText': 64,
     'GiveUpRangeRequest.without': 1_024,
     'Identity.grants': 1_000,
     'NoteUsesRequest.identities': 20_000,

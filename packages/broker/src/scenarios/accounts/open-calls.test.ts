@@ -148,7 +148,10 @@ test('a stream of appends stores nothing after the end of its token', async () =
   } catch (thrown) {
     error = fromConnectError(thrown as ConnectError)
   }
-  expect(error).toMatchObject({ code: 'UNAUTHENTICATED', details: { expireTime: expect.stringMatching(/^\d+000$/) } })
+  expect(error).toMatchObject({
+    code: 'UNAUTHENTICATED',
+    details: { expireTime: expect.toSatisfy(ms => Number.isInteger(ms) && ms % 1_000 === 0) },
+  })
   const records = await (await node.fetch(`/v1/topics/${topic}/records?from=earliest`, node.adminToken)).text()
   expect(records.match(/"value":"a"/g)).toHaveLength(1)
 })

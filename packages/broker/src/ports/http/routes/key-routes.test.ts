@@ -58,7 +58,7 @@ test('lines are stored together under their condition, whichever node is asked',
   const { offset } = first.body.records[1]
   for (const node of nodes.keys()) {
     const { status, body } = await post(`chats/records?key=lines&expect=${offset - 1}`, 'c\nd', node)
-    expect([status, body.error.outcome, Number(body.error.details.actual)]).toEqual([412, 'not_stored', offset])
+    expect([status, body.error.outcome, body.error.details.actual]).toEqual([412, 'not_stored', offset])
   }
   await post(`chats/records?key=lines&expect=${offset}`, 'e\nf')
   expect((await send('chats/records?key=lines')).values).toEqual(['a', 'b', 'e', 'f'])

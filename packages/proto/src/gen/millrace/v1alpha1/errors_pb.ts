@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/errors.proto.
  */
 export const file_millrace_v1alpha1_errors: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9lcnJvcnMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIowCCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEisKB291dGNvbWUYAiABKA4yGi5taWxscmFjZS52MWFscGhhMS5PdXRjb21lEhEKCXJldHJ5YWJsZRgDIAEoCBIPCgdtZXNzYWdlGAQgASgJEjwKB2RldGFpbHMYBSADKAsyKy5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbC5EZXRhaWxzRW50cnkSMAoKbm90X2xlYWRlchgGIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLk5vdExlYWRlchouCgxEZXRhaWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJCCglOb3RMZWFkZXISEwoLbGVhZGVyX25vZGUYASABKA0SEgoKbGVhZGVyX3VybBgCIAEoCRIMCgR0ZXJtGAMgASgEKjoKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhYKEk9VVENPTUVfTk9UX1NUT1JFRBABQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw");
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9lcnJvcnMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIp4CCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEisKB291dGNvbWUYAiABKA4yGi5taWxscmFjZS52MWFscGhhMS5PdXRjb21lEhEKCXJldHJ5YWJsZRgDIAEoCBIPCgdtZXNzYWdlGAQgASgJEjwKB2RldGFpbHMYBSADKAsyKy5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbC5EZXRhaWxzRW50cnkSMAoKbm90X2xlYWRlchgGIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLk5vdExlYWRlchIQCghub25fdGV4dBgHIAMoCRouCgxEZXRhaWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJCCglOb3RMZWFkZXISEwoLbGVhZGVyX25vZGUYASABKA0SEgoKbGVhZGVyX3VybBgCIAEoCRIMCgR0ZXJtGAMgASgEKjoKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhYKEk9VVENPTUVfTk9UX1NUT1JFRBABQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw");
 
 /**
  * The detail attached to every error. `code` is one of those in docs/reference/errors.md.
@@ -53,6 +53,13 @@ export type ErrorDetail = Message<"millrace.v1alpha1.ErrorDetail"> & {
    * @generated from field: millrace.v1alpha1.NotLeader not_leader = 6;
    */
   notLeader?: NotLeader | undefined;
+
+  /**
+   * The names of the `details` whose text stands for a number, or for `true` or `false`. Earlier nodes send none.
+   *
+   * @generated from field: repeated string non_text = 7;
+   */
+  nonText: string[];
 };
 
 /**
