@@ -163,6 +163,50 @@ describe('schedule', () => {
     expect(refusal).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not_stored' })
     expect((refusal as MillraceError).message).toContain(why)
   })
+
+  test('fails only the invalid calls of a batch, each with its own reason', async () => {
+    await client.topics.create('mixed', { partitions: 1 })
+    const mixed = client.topic('mixed', { value: text })
+    const calls = {
+      daily: { cron: '0 9 * * *' },
+      cron: { cron: 'nonsense' },
+      zone: { cron: '0 9 * * *', timeZone: 'Mars/Base' },
+      soon: { delayMs: 60_000 },
+      far: { at: Date.now() + 4e11 },
+      cronAgain: { cron: 'nonsense' },
+      limited: { everyMs: 60_000, times: 2 },
+    }
+    const outcomes = await Promise.all(
+      Object.entries(calls).map(([id, when]) => mixed.schedule({ id, value: id, ...when }).catch(error => error)),
+    )
+    const refusal = (why: string) => ({
+      code: 'INVALID_ARGUMENT',
+      outcome: 'not_stored',
+      message: expect.stringContaining(why),
+    })
+    expect(outcomes).toMatchObject([
+      { id: 'daily' },
+      refusal('nonsense'),
+      refusal('Mars/Base'),
+      { id: 'soon' },
+      refusal('within 10 years'),
+      refusal('nonsense'),
+      { id: 'limited' },
+    ])
+    const listed = await Array.fromAsync(mixed.schedules.list())
+    expect(listed.map(({ id }) => id).sort()).toEqual(['daily', 'limited', 'soon'])
+    expect(outcomes[3].due).toBe(listed.find(({ id }) => id === 'soon')!.due)
+  })
+
+  test('keeps the valid calls of several batches that have many invalid ones', async () => {
+    await client.topics.create('many', { partitions: 1 })
+    const many = client.topic('many', { value: text })
+    const isValid = Array.from({ length: 1_200 }, (_, i) => i % 2 === 0)
+    const value = 'x'.repeat(500)
+    const calls = isValid.map((valid, i) => many.schedule({ value, at: Date.now() + (valid ? 1e6 : 4e11) + i }))
+    expect((await Promise.allSettled(calls)).map(({ status }) => status === 'fulfilled')).toEqual(isValid)
+    expect(await Array.fromAsync(many.schedules.list())).toHaveLength(600)
+  })
 })
 
 describe('an id', () => {

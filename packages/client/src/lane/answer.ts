@@ -23,7 +23,7 @@ export interface Failure {
   readonly details?: Readonly<Record<string, string | number | boolean>>
   /** With NOT_LEADER: the leader's client URL, if the broker knows it. */
   readonly leaderUrl?: string | undefined
-  /** Whether some or all records of the batch were rejected because of their key conditions or their flows. */
+  /** Whether some or all records of the batch were rejected for their key conditions, flows or schedules. */
   readonly refuses?: 'some' | 'all'
   /**
    * Set if the failure concerns only some records of the batch: each record's error, or undefined for a record that is
@@ -46,7 +46,7 @@ export type Answer = Stored | Failure
  * - `retry`: resend it with the same sequence number once the lane has drained.
  * - `forgotten`: the partition no longer knows the producer.
  * - `conflict`: the sequence number is taken, so the batch fails and the epoch ends.
- * - `unmet`: records with failed key conditions or rejected jobs fail, and the rest is resent.
+ * - `unmet`: records with failed key conditions, rejected jobs or invalid schedules fail, and the rest is resent.
  * - `terminal`: this batch fails, and later batches continue.
  */
 export type Verdict = 'retry' | 'forgotten' | 'conflict' | 'unmet' | 'terminal'

@@ -135,3 +135,24 @@ describe('a refusal that names a flow', () => {
     expect(await outcomes([refused], 20 * 86_400_000)).toEqual(['not_stored', 'not_stored', 'not_stored'])
   })
 })
+
+test.each([
+  ['names a record', { code: 'INVALID_ARGUMENT', details: { records: '0' } }, ['INVALID_ARGUMENT', 0]],
+  ['names none, as from an earlier node', { code: 'INVALID_ARGUMENT' }, ['INVALID_ARGUMENT', 'INVALID_ARGUMENT']],
+  ['says that rules are not supported yet', { code: 'UNSUPPORTED' }, [0, 'UNSUPPORTED']],
+] as const)('a refusal of scheduled records that %s', async (_, refusal, expected) => {
+  const answers: Answer[] = [{ ...THROTTLED, retryable: false, ...refusal }, STORED]
+  const link = new FakeLink(1, STORED)
+  link.send = (_, answered) => queueMicrotask(() => answered(answers.shift()!))
+  const appender = appenderWith(async () => link, 1e9)
+  const calls = [{}, { rules: { times: 2 } }].map((more, i) => {
+    const call = new AppendOne()
+    const schedule = { id: String(i), everyMs: 1_000n, ...more }
+    appender.add({ key: null, value: 'x', createTime: 0 }, call, 0, { ...route, schedule }, runningMs())
+    return call.promise.then(
+      ({ offset }) => offset,
+      ({ code }) => code,
+    )
+  })
+  expect(await Promise.all(calls)).toEqual(expected)
+})

@@ -7,7 +7,7 @@
  * a node handles a few large batches faster than many small ones.
  *
  * Records with key conditions get separate batches. If the leader rejects some of them, those fail and the rest is
- * resent. Rejected jobs of flows are handled the same way in any batch.
+ * resent. Rejected jobs of flows and invalid scheduled records are handled the same way.
  */
 import { MillraceError, type RecordInput, storedPositions } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
@@ -34,7 +34,7 @@ import type { AppendBuffer } from './append-buffer.ts'
 import { notStored } from './append-call.ts'
 import type { AppendWaiter } from './append-waiter.ts'
 import { conditionsOf, refusalsOf, withRefused, withUnchecked } from './key-conditions.ts'
-import { withRefusedJobs } from './refused-jobs.ts'
+import { withRefusedRecords } from './refused-records.ts'
 import type { Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
 
@@ -375,7 +375,7 @@ export class PartitionAppender {
     // queued behind them still have time.
     const isLate = this.#context.now() > batch.deadline - this.#context.appendTimeoutMs / 2
     const narrowed = isLate ? withUnchecked(failure, batch.routes, `${topic}/${partition}`) : failure
-    return withRefusedJobs(narrowed, batch, topic, partition)
+    return withRefusedRecords(narrowed, batch, topic, partition)
   }
 
   async #find(): Promise<void> {
@@ -459,7 +459,7 @@ export class PartitionAppender {
   }
 
   /**
-   * Removes rejected records from a batch. `BatchBuilder.addCall` and `withRefusedJobs` guarantee that the rest fits in
+   * Removes rejected records from a batch. `BatchBuilder.addCall` and `withRefusedRecords` guarantee that the rest fits in
    * one record set.
    */
   #amend(batch: AppendBatch, failure: Failure): void {

@@ -26,7 +26,7 @@ export interface ScheduleRules {
 type RulesInput = ScheduleRules & Readonly<Partial<Record<'id' | 'cron' | 'everyMs' | 'delayMs' | 'at', unknown>>>
 
 /**
- * Validates the schedule options locally, because the leader would reject the whole batch for one invalid record.
+ * Validates the schedule options locally, because an earlier leader rejects the whole batch for one invalid record.
  * @throws INVALID_ARGUMENT, INVALID_NAME
  */
 export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
