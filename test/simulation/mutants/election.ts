@@ -94,8 +94,8 @@ export const ELECTION: readonly Mutant[] = [
     name: 'lost-tail-votes',
     description: 'a replica that lost acknowledged entries votes and campaigns',
     edits: [
-      { file: 'raft-core/group/election.ts', from: "if (s.uncertainUntil !== undefined) return 'uncertain'", to: '' },
-      { file: 'raft-core/group/election.ts', from: 'if (s.uncertainUntil !== undefined) return false', to: '' },
+      { file: 'raft-core/group/election.ts', from: "if (hasLostTail(s)) return 'uncertain'", to: '' },
+      { file: 'raft-core/group/election.ts', from: 'if (hasLostTail(s)) return false', to: '' },
     ],
   },
   {

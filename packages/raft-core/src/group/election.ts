@@ -5,9 +5,11 @@
 import { NONE, type ReplicaId } from '../interface/ids.ts'
 import type { VoteRequest, VoteResponse } from '../interface/message.ts'
 import type { CampaignRefusal } from '../interface/trace.ts'
+import type { EntryId } from '../log/raft-log.ts'
 import type { GroupState } from './group-state.ts'
 import { broadcastAppend, commitTo } from './replication.ts'
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts'
+import { endsInDoubt, hasLostTail } from './uncertain-log.ts'
 
 /** `transfer` is an election that the current leader has requested, so its lease does not prevent it. */
 export type CampaignKind = 'preElection' | 'election' | 'transfer'
@@ -30,7 +32,7 @@ function refusalToCampaign<P>(s: GroupState<P>, kind: CampaignKind): CampaignRef
   if (s.log.snapshot !== undefined) return 'snapshotPending'
   // With a committed but unapplied configuration change, the replica would campaign with an outdated configuration.
   if (s.log.hasConfigEntry(s.apply.applied, s.log.commit)) return 'unappliedConfigChange'
-  if (s.uncertainUntil !== undefined) return 'uncertain'
+  if (hasLostTail(s)) return 'uncertain'
   // A leader without state machine state could not apply the first entry of its term, and would never accept appends.
   if (s.stateMissing) return 'stateMissing'
   if (s.log.holes.hidesConfiguration(s.log.commit)) return 'unreadConfiguration'
@@ -49,7 +51,8 @@ function campaign<P>(s: GroupState<P>, kind: CampaignKind): void {
   const term = pre ? s.term + 1 : s.term
   for (const id of s.tracker.voterIds()) {
     if (id === s.id) {
-      s.send({ type: pre ? 'preVoteResponse' : 'voteResponse', to: id, term, granted: true })
+      const grant = grantFor(s, { index: s.log.lastIndex, term: s.log.lastTerm })
+      s.send({ type: pre ? 'preVoteResponse' : 'voteResponse', to: id, term, ...grant })
     } else {
       s.send({
         type: pre ? 'preVote' : 'vote',
@@ -75,9 +78,10 @@ export function inLease<P>(s: GroupState<P>): boolean {
 /** Answers a request for a vote in this term, or for a pre-vote in this or a later term. */
 export function handleVoteRequest<P>(s: GroupState<P>, m: VoteRequest): void {
   const type = m.type === 'vote' ? 'voteResponse' : 'preVoteResponse'
-  if (mayVoteFor(s, m) && s.log.isUpToDate({ index: m.lastIndex, term: m.lastTerm })) {
+  const end = { index: m.lastIndex, term: m.lastTerm }
+  if (mayVoteFor(s, m) && s.log.isUpToDate(end)) {
     // Learners vote as well: the candidate may know of a promotion that has not arrived here.
-    s.send({ type, to: m.from, term: m.term, granted: true })
+    s.send({ type, to: m.from, term: m.term, ...grantFor(s, end) })
     if (m.type === 'vote') {
       s.electionElapsed = 0
       s.vote = m.from
@@ -88,6 +92,11 @@ export function handleVoteRequest<P>(s: GroupState<P>, m: VoteRequest): void {
   }
 }
 
+/** @param end the last entry of the candidate's log */
+function grantFor<P>(s: GroupState<P>, end: EntryId): Pick<VoteResponse, 'granted' | 'conditional'> {
+  return endsInDoubt(s, end) ? { granted: true, conditional: true } : { granted: true }
+}
+
 export function refuseVote<P>(s: GroupState<P>, to: ReplicaId, type: VoteResponse['type']): void {
   const term = s.log.term(s.log.commit)
   const reportsCommit = term !== undefined && s.log.commit > 0 && !s.tracker.isVoter(s.id)
@@ -95,7 +104,7 @@ export function refuseVote<P>(s: GroupState<P>, to: ReplicaId, type: VoteRespons
 }
 
 function mayVoteFor<P>(s: GroupState<P>, m: VoteRequest): boolean {
-  if (s.uncertainUntil !== undefined) return false
+  if (hasLostTail(s)) return false
   if (s.voteEmbargoTicks > 0 && !m.transfer) return false
   return s.vote === m.from || (s.vote === NONE && s.leader === NONE) || (m.type === 'preVote' && m.term > s.term)
 }
@@ -118,7 +127,7 @@ export function handleVoteResponse<P>(s: GroupState<P>, m: VoteResponse): void {
   // Ignores responses to a pre-vote during the election, and vice versa.
   const awaitedBy = m.type === 'preVoteResponse' ? 'preCandidate' : 'candidate'
   if (s.role !== awaitedBy) return
-  s.tracker.recordVote(m.from, m.granted)
+  s.tracker.recordVote(m.from, m.granted && m.conditional === true ? 'conditional' : m.granted)
   switch (s.tracker.voteResult()) {
     case 'won':
       // A candidate must not lead before its term is durable. After a crash it could campaign in the same term again,

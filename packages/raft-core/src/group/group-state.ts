@@ -12,7 +12,7 @@ import type { ReadState, Role, SoftState } from '../interface/output.ts'
 import type { Settings } from '../interface/settings.ts'
 import type { TraceEvent } from '../interface/trace.ts'
 import { ApplyCursor } from '../log/apply-cursor.ts'
-import { type EntryId, RaftLog } from '../log/raft-log.ts'
+import { RaftLog } from '../log/raft-log.ts'
 import { UncommittedTail } from '../log/uncommitted-tail.ts'
 import { ConfigurationHistory } from '../membership/configuration-history.ts'
 import { Lease } from '../quorum/lease.ts'
@@ -74,7 +74,7 @@ export class GroupState<P> {
   nowMs: number | undefined
 
   /** Set if the log may have lost acknowledged entries. See {@link InitialState.uncertainUntil}. */
-  uncertainUntil: EntryId | undefined
+  uncertainUntil: InitialState['uncertainUntil']
   /** Whether the state machine has lost its state. See {@link InitialState.stateMissing}. */
   stateMissing: boolean
   /** State restored from another replica, at an index that the apply cursor has not reached yet. */

@@ -117,9 +117,10 @@ export interface InitialState<P = unknown> {
   readonly holes?: readonly InitialHole[]
   /**
    * The replica neither votes nor campaigns until its durable log matches a leader of the current term at or above this
-   * entry.
+   * entry. With `isDoubt`, the entries may never have been acknowledged: the replica votes and campaigns, but a candidate
+   * whose log ends earlier needs a majority of other votes, or the vote of every voter.
    */
-  readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term }
+  readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term; readonly isDoubt?: boolean }
   /**
    * Whether the state machine has lost its state. Until `stateRestored`, the replica votes and stores entries, but does
    * not apply or campaign.

@@ -66,7 +66,7 @@ function describeBody(m: Message): string {
       return ` last ${m.lastTerm}/${m.lastIndex}${m.transfer ? ' transfer' : ''}`
     case 'preVoteResponse':
     case 'voteResponse':
-      return m.granted ? ' granted' : ' refused'
+      return m.granted ? ` granted${m.conditional === true ? ' conditionally' : ''}` : ' refused'
     case 'append':
       return ` prev ${m.prevTerm}/${m.prevIndex} commit ${m.commit} entries ${describeEntries(m.entries)}`
     case 'appendResponse': {

@@ -45,7 +45,8 @@ function checkStatus(status: GroupStatus, fail: (property: string) => never): vo
   if (status.lastTerm > status.term) fail(`the log has an entry of term ${status.lastTerm}, ahead of the replica`)
   if (role === 'leader' && status.leader !== status.id) fail('a leader does not know that it leads')
   if (role === 'candidate' && status.vote !== status.id) fail('a candidate has not voted for itself')
-  if (role === 'leader' && status.uncertainUntil !== undefined) fail('a replica with an uncertain log leads')
+  const hasLostTail = status.uncertainUntil !== undefined && status.uncertainUntil.isDoubt !== true
+  if (role === 'leader' && hasLostTail) fail('a replica with an uncertain log leads')
   for (const peer of status.peers) checkPeer(peer, status, fail)
 }
 

@@ -29,6 +29,8 @@ export interface VoteRequest extends Envelope {
 export interface VoteResponse extends Envelope {
   readonly type: 'preVoteResponse' | 'voteResponse'
   readonly granted: boolean
+  /** Sent with a grant if the candidate may lack entries of the voter's unreadable last write. It then needs every vote. */
+  readonly conditional?: boolean
   /**
    * Sent with a refusal by a replica that is not a voter in its own configuration: the last entry that it knows to be
    * committed. A candidate with the same entry commits it as well, and with it the change that made the other replica a

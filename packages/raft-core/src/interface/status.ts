@@ -61,11 +61,8 @@ export interface GroupStatus {
   readonly pendingReads: number
   readonly electionTicksElapsed: number
   readonly electionTimeoutTicks: number
-  /**
-   * The replica takes no part in elections until its log matches a leader at or above this entry. Absent when it takes
-   * part.
-   */
-  readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term }
+  /** The entry up to which the log may have lost its end, as in the initial state. Absent once it is certain. */
+  readonly uncertainUntil?: { readonly index: LogIndex; readonly term: Term; readonly isDoubt?: boolean }
   /** Whether the state machine has lost its state. Nothing is applied until the state is restored. */
   readonly stateMissing: boolean
   /** Whether the configuration in force may be in a hole of the log, so that this replica does not know it. */

@@ -1,6 +1,6 @@
 /** Decisions by a joint quorum, which need both voter sets. Raft thesis, section 4.3; Raft paper, section 6. */
 import type { LogIndex, ReplicaId } from '../interface/ids.ts'
-import { majorityCommitted, majorityVote, type VoteResult } from './majority.ts'
+import { majorityCommitted, majorityVote, type Vote, type VoteResult } from './majority.ts'
 
 /** The two voter sets of a configuration; `votersOutgoing` is empty unless the configuration is joint. */
 export interface VoterSets {
@@ -14,7 +14,7 @@ export function jointCommitted(sets: VoterSets, acknowledged: (id: ReplicaId) =>
 }
 
 /** A joint vote is lost as soon as one voter set rejects it, and won when both grant it. */
-export function jointVote(sets: VoterSets, voteOf: (id: ReplicaId) => boolean | undefined): VoteResult {
+export function jointVote(sets: VoterSets, voteOf: (id: ReplicaId) => Vote | undefined): VoteResult {
   const incoming = majorityVote(sets.voters, voteOf)
   const outgoing = majorityVote(sets.votersOutgoing, voteOf)
   if (incoming === outgoing) return incoming

@@ -3,6 +3,9 @@ import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 
 export type VoteResult = 'pending' | 'lost' | 'won'
 
+/** A grant, a refusal, or a grant that counts only if every voter grants its vote. */
+export type Vote = boolean | 'conditional'
+
 /** Size of a majority of `count` voters. */
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1
@@ -33,21 +36,23 @@ export function majorityCommitted(
 }
 
 /**
- * Tallies a vote.
+ * Tallies a vote. A candidate needs a majority of full votes, or a vote from every voter. In the second case no voter can
+ * read an entry that the candidate lacks, so such an entry was never committed, or has no copy left.
  *
- * @param voteOf true if granted, false if refused, undefined without a response
+ * @param voteOf undefined without a response
  * @returns 'won' without voters, so that an empty half of a joint configuration does not block the other
  */
-export function majorityVote(voters: readonly ReplicaId[], voteOf: (id: ReplicaId) => boolean | undefined): VoteResult {
-  if (voters.length === 0) return 'won'
+export function majorityVote(voters: readonly ReplicaId[], voteOf: (id: ReplicaId) => Vote | undefined): VoteResult {
   let granted = 0
+  let refused = 0
   let missing = 0
   for (const id of voters) {
     const vote = voteOf(id)
     if (vote === undefined) missing++
-    else if (vote) granted++
+    else if (vote === true) granted++
+    else if (vote === false) refused++
   }
   const needed = majorityOf(voters.length)
-  if (granted >= needed) return 'won'
-  return granted + missing >= needed ? 'pending' : 'lost'
+  if (granted >= needed || refused + missing === 0) return 'won'
+  return granted + missing >= needed || refused === 0 ? 'pending' : 'lost'
 }

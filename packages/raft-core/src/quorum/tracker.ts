@@ -2,7 +2,7 @@
 import type { Configuration } from '../interface/configuration.ts'
 import type { LogIndex, ReplicaId } from '../interface/ids.ts'
 import { jointCommitted, jointVote } from './joint.ts'
-import type { VoteResult } from './majority.ts'
+import type { Vote, VoteResult } from './majority.ts'
 import { Progress, type ProgressLimits } from './progress.ts'
 
 export class Tracker {
@@ -10,7 +10,7 @@ export class Tracker {
   /** All members, sorted. Messages are created in this order. */
   members: readonly ReplicaId[] = []
   readonly progress: Map<ReplicaId, Progress> = new Map()
-  readonly votes: Map<ReplicaId, boolean> = new Map()
+  readonly votes: Map<ReplicaId, Vote> = new Map()
   readonly #limits: ProgressLimits
 
   constructor(configuration: Configuration, lastIndex: LogIndex, limits: ProgressLimits) {
@@ -74,8 +74,8 @@ export class Tracker {
   }
 
   /** Only the first answer of a voter counts. */
-  recordVote(id: ReplicaId, granted: boolean): void {
-    if (!this.votes.has(id)) this.votes.set(id, granted)
+  recordVote(id: ReplicaId, vote: Vote): void {
+    if (!this.votes.has(id)) this.votes.set(id, vote)
   }
 
   voteResult(): VoteResult {

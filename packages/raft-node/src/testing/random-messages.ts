@@ -33,7 +33,12 @@ const positionOrAbsent = (random: MessageRandom): { index: number; term: number 
 
 const ENVELOPE = { from: replica, to: replica, term: uint }
 const VOTE: Fields<'vote'> = { ...ENVELOPE, lastIndex: uint, lastTerm: uint, transfer: flag }
-const VOTE_RESPONSE: Fields<'voteResponse'> = { ...ENVELOPE, granted: flag, committed: positionOrAbsent }
+const VOTE_RESPONSE: Fields<'voteResponse'> = {
+  ...ENVELOPE,
+  granted: flag,
+  conditional: flagOrAbsent,
+  committed: positionOrAbsent,
+}
 
 const FIELDS: { readonly [T in ExchangedType]: Fields<T> } = {
   append: { ...ENVELOPE, prevIndex: uint, prevTerm: uint, commit: uint, entries: randomEntries },
