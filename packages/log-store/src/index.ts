@@ -2,6 +2,7 @@ export { frameMisfit, isSamePosition, positionAfter } from './contract/frame-seq
 export { LogDamaged, LogError, type LogErrorCode, REPLACE_NODE_ADVICE } from './contract/log-error.ts'
 export * from './contract/log-position.ts'
 export * from './contract/log-store.ts'
+export type * from './contract/peer-recovery.ts'
 export { readPosition } from './contract/read-position.ts'
 export type {
   SnapshotHead,

@@ -20,8 +20,8 @@ export const LOG_STORE: readonly Mutant[] = [
     edits: [
       {
         file: 'log-store/store/segmented-log-store.ts',
-        from: 'const first = { ...ballot, uncertainIndex: 0, uncertainTerm: 0 }',
-        to: 'const first = { term: 0, vote: 0, uncertainIndex: 0, uncertainTerm: 0 }',
+        from: 'unfit: undefined, ...first }',
+        to: 'unfit: undefined, ...first, term: 0, vote: 0 }',
       },
     ],
   },

@@ -14,7 +14,7 @@ export type LogErrorCode =
   | 'EXISTS'
   | 'CLOSED'
 
-/** Advice appended to errors about a replica that cannot be repaired on its own node. */
+/** The remedy for a replica that cannot be repaired on its own node, below feature level 21. */
 export const REPLACE_NODE_ADVICE =
   'replace this node with one that has an empty data folder: stop it, and millrace cluster replace-node, with the number of this node, prints the steps'
 

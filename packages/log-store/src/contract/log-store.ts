@@ -9,6 +9,7 @@
 import type { Frame } from '@millrace/record'
 import type { LogError } from './log-error.ts'
 import type { Hole, LogPosition } from './log-position.ts'
+import type { PeerRecovery } from './peer-recovery.ts'
 
 /** Where a log starts, when it is created and after each trim. Entries up to `index` are not in the log. */
 export interface BaseRecord extends LogPosition {
@@ -59,9 +60,9 @@ export interface RecoveredLog {
   readonly unreadConfiguration?: number
   /**
    * Set when the log ends below an index that was known to be durable. The replica must neither vote nor campaign until
-   * the log has been repaired.
+   * the log has been repaired. With `isDoubt`, the last write is damaged, and may or may not have been acknowledged.
    */
-  readonly uncertainUntil?: { readonly index: number; readonly term: number }
+  readonly uncertainUntil?: { readonly index: number; readonly term: number; readonly isDoubt?: boolean }
 }
 
 /** One log write. After a crash, the log has all of its frames, none, or those that precede a `purge` frame. */
@@ -284,6 +285,9 @@ export interface LogStore {
    * @throws LogError `IO` if a file with such entries remains
    */
   purge?(group: number, index: number): Promise<void>
+  /** @internal Absent in stores without files. */
+  readonly peerRecovery?: PeerRecovery
+
   /** The Raft groups whose dropped logs are still in the trash. Absent in stores without files. */
   trashedGroups?(): Promise<readonly number[]>
   stats(): LogStoreStats

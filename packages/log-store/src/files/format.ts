@@ -13,6 +13,7 @@ export const Magic = {
   base: 0x3142_4c4d,
   vote: 0x3156_4c4d,
   mark: 0x314d_4c4d,
+  witnesses: 0x3157_4c4d,
   identity: 0x3144_4c4d,
   snapshot: 0x3154_4c4d,
   patch: 0x3150_4c4d,
@@ -107,6 +108,13 @@ export function openStructure(bytes: Uint8Array, length: number, magic: Magic): 
 /** A number in a file name: 16 hexadecimal digits, so that names sort like their numbers. */
 export function hex16(value: number): string {
   return value.toString(16).padStart(16, '0')
+}
+
+/** Whether one of the sectors that `bytes` consist of has only zeroes, as a write leaves it that a crash has torn. */
+export function hasZeroSector(bytes: Uint8Array): boolean {
+  for (let at = 0; at + SECTOR_BYTES <= bytes.length; at += SECTOR_BYTES)
+    if (allZero(bytes, at, at + SECTOR_BYTES)) return true
+  return false
 }
 
 /** Whether all bytes in [from, to) are zero. */

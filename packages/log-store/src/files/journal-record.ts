@@ -1,9 +1,11 @@
 /** File names and records of the journal. Layout: docs/internals/log-format.md, "Journal". */
 import { crc32, type Frame } from '@millrace/record'
 import {
+  alignToSector,
   COUNTER_MAX,
   getU64,
   hasSafeNumbers,
+  hasZeroSector,
   hex16,
   Magic,
   openStructure,
@@ -110,6 +112,13 @@ export function decodeJournalRecord(file: Uint8Array, salt: Uint8Array, position
   const body = file.subarray(position + HEADER_BYTES, end)
   if (end > file.length || crc32(body) !== header.getUint32(40, true)) return { ...location, claims: null }
   return { ...location, claims: readClaims(file, position + HEADER_BYTES, end) }
+}
+
+/** Whether a crash explains the invalid record at `position`: the file ends inside it, or it has a sector of zeroes. */
+export function isTornRecord(file: Uint8Array, salt: Uint8Array, position: number): boolean {
+  const hasHeader = decodeJournalRecord(file, salt, position) !== null
+  const end = position + alignToSector(hasHeader ? viewOf(file).getUint32(position + 8, true) : HEADER_BYTES)
+  return end > file.length || hasZeroSector(file.subarray(position, end))
 }
 
 /** @returns null unless valid claims fill the bytes [from, end) exactly */

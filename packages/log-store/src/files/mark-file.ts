@@ -20,6 +20,8 @@ import {
   startStructure,
   viewOf,
 } from './format.ts'
+import { decodeTrailer, encodeTrailer, type MarkTrailer } from './mark-trailer.ts'
+import { WitnessLedger } from './witness-ledger.ts'
 
 export const MARK_HEADER_BYTES = 64
 const ENTRY_BYTES = 40
@@ -41,6 +43,13 @@ export interface Mark {
   /** Number of the last journal record that the recorded log ends cover. */
   readonly journalRecord: number
   readonly entries: ReadonlyMap<number, MarkEntry>
+  readonly trailer?: MarkTrailer | undefined
+}
+
+/** The result of reading both copies of the mark file. */
+export interface FoundMark extends Mark {
+  /** Whether a copy with a later trailer may be unreadable. */
+  readonly isTrailerInDoubt: boolean
 }
 
 export class MarkFile implements FlushTask {
@@ -48,6 +57,7 @@ export class MarkFile implements FlushTask {
    * Number of the last journal record that the mark file covers. Must be updated atomically with the recorded log ends.
    */
   journalRecord: number
+  readonly witnesses: WitnessLedger
   readonly #files: readonly DiskFile[]
   readonly #folder: string
   readonly #clock: Clock
@@ -58,15 +68,17 @@ export class MarkFile implements FlushTask {
   #timer: Timer | null = null
   #due = false
   #clean = false
+  #isClosed = false
   #written: (() => void)[] = []
 
   private constructor(
     files: readonly DiskFile[],
     folder: string,
-    found: Mark | null,
+    found: FoundMark | null,
     clock: Clock,
     scheduler: FlushScheduler,
     faults: StorageFaults,
+    hasWitnesses: boolean,
   ) {
     this.#files = files
     this.#folder = folder
@@ -76,6 +88,8 @@ export class MarkFile implements FlushTask {
     this.#entries = new Map(found?.entries)
     this.#sequence = found?.sequence ?? 0
     this.journalRecord = found?.journalRecord ?? 0
+    const mayBeOld = found?.isTrailerInDoubt ?? false
+    this.witnesses = new WitnessLedger(found?.trailer, mayBeOld, hasWitnesses, () => this.#writeSoon())
   }
 
   /**
@@ -84,10 +98,11 @@ export class MarkFile implements FlushTask {
   static async open(
     disk: Disk,
     folder: string,
-    found: Mark | null,
+    found: FoundMark | null,
     clock: Clock,
     scheduler: FlushScheduler,
     faults: StorageFaults,
+    hasWitnesses = false,
   ): Promise<MarkFile> {
     const files: DiskFile[] = []
     try {
@@ -100,7 +115,7 @@ export class MarkFile implements FlushTask {
       for (const file of files) await file.close()
       throw error
     }
-    return new MarkFile(files, folder, found, clock, scheduler, faults)
+    return new MarkFile(files, folder, found, clock, scheduler, faults, hasWitnesses)
   }
 
   get dirty(): boolean {
@@ -110,6 +125,12 @@ export class MarkFile implements FlushTask {
   /** Records the durable end of a Raft group's log. Written to disk within a second. */
   note(group: number, entry: MarkEntry): void {
     this.#entries.set(group, entry)
+    this.witnesses.changed()
+    this.#writeSoon()
+  }
+
+  #writeSoon(): void {
+    if (this.#isClosed) return
     this.#timer ??= this.#clock.after(INTERVAL_MS, () => {
       this.#timer = null
       this.#due = true
@@ -145,18 +166,20 @@ export class MarkFile implements FlushTask {
     this.#written = []
     this.#sequence++
     const copy = this.#sequence % 2
-    const bytes = encodeMark(
-      { sequence: this.#sequence, clean: this.#clean, journalRecord: this.journalRecord, entries: this.#entries },
-      this.#clock.wallMs(),
-    )
+    const trailer = this.witnesses.nextTrailer()
+    const { journalRecord } = this
+    const mark = { sequence: this.#sequence, clean: this.#clean, journalRecord, entries: this.#entries, trailer }
+    const bytes = encodeMark(mark, this.#clock.wallMs())
     const path = `${this.#folder}/${MARK_FILE_NAMES[copy]}`
     const file = this.#files[copy]!
     if (!(await this.#faults.retryOutOfSpace(this, path, () => file.writev([bytes], 0)))) return
     if (!(await this.#faults.sync(path, () => file.datasync()))) return
+    if (trailer !== undefined) this.witnesses.written(trailer)
     for (const done of written) done()
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     this.#timer?.cancel()
     this.#timer = null
     for (const file of this.#files) await file.close()
@@ -164,14 +187,17 @@ export class MarkFile implements FlushTask {
 }
 
 /** Reads the newer valid copy of the mark file, or returns null if there is none. */
-export async function readMark(disk: Disk, folder: string): Promise<Mark | null> {
-  let newest: Mark | null = null
+export async function readMark(disk: Disk, folder: string): Promise<FoundMark | null> {
+  const valid: Mark[] = []
   for (const name of MARK_FILE_NAMES) {
     const bytes = await readWhole(disk, `${folder}/${name}`)
     const mark = bytes === null ? null : decodeMark(bytes)
-    if (mark !== null && (newest === null || mark.sequence > newest.sequence)) newest = mark
+    if (mark !== null) valid.push(mark)
   }
-  return newest
+  const [newest, older] = valid.sort((a, b) => b.sequence - a.sequence)
+  if (newest === undefined) return null
+  const isTrailerInDoubt = older === undefined || newest.trailer === undefined
+  return { ...newest, trailer: newest.trailer ?? older?.trailer, isTrailerInDoubt }
 }
 
 export function encodeMark(mark: Mark, timeMs: number): Uint8Array {
@@ -195,7 +221,7 @@ export function encodeMark(mark: Mark, timeMs: number): Uint8Array {
   setU64(view, 32, mark.journalRecord)
   view.setUint32(56, crc32(bytes.subarray(MARK_HEADER_BYTES)), true)
   sealStructure(header)
-  return bytes
+  return mark.trailer === undefined ? bytes : Buffer.concat([bytes, encodeTrailer(mark.trailer, mark.sequence)])
 }
 
 /** Decodes a mark file, or returns null if it is invalid. Ignores trailing bytes left by an older, longer version. */
@@ -217,5 +243,6 @@ export function decodeMark(bytes: Uint8Array): Mark | null {
   }
   const [sequence, journalRecord] = [getU64(view, 16), getU64(view, 32)]
   if (!(sequence < COUNTER_MAX && journalRecord < COUNTER_MAX && hasSafeNumbers([...entries]))) return null
-  return { sequence, clean: view.getUint8(6) === 1, journalRecord, entries }
+  const trailer = decodeTrailer(bytes.subarray(end), sequence)
+  return { sequence, clean: view.getUint8(6) === 1, journalRecord, entries, ...(trailer && { trailer }) }
 }

@@ -23,9 +23,7 @@ import {
 export const VOTE_FILE_NAME = 'votes'
 
 /** The mutable fields of a vote file slot. */
-export type VoteChange = Partial<
-  Pick<VoteSlot, 'replicaId' | 'state' | 'term' | 'vote' | 'uncertainIndex' | 'uncertainTerm'>
->
+export type VoteChange = Partial<Omit<VoteSlot, 'slot' | 'sequence' | 'group'>>
 
 export class VoteFile implements FlushTask {
   /** Vote writes are flushed first, because elections wait for them. */
@@ -90,6 +88,11 @@ export class VoteFile implements FlushTask {
     this.#changed.add(group)
     this.#waiting.push(done)
     this.#scheduler.request(this)
+  }
+
+  /** Like {@link change}, and resolves when both copies are durable. */
+  write(group: number, change: VoteChange): Promise<void> {
+    return new Promise(resolve => this.change(group, change, resolve))
   }
 
   /**

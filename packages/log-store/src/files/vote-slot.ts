@@ -1,6 +1,8 @@
 /**
- * One slot of the vote file: term and vote of a replica, the state of its creation, and an uncertain end of its log.
+ * One slot of the vote file: term and vote of a replica, the state of its creation, an uncertain end of its log, and
+ * whether it is unfit.
  */
+import type { UnfitCause } from '../contract/peer-recovery.ts'
 import {
   allZero,
   type FormatFault,
@@ -32,7 +34,16 @@ export interface VoteSlot {
   /** The log may have lost entries up to this index; 0 if no loss is suspected. */
   readonly uncertainIndex: number
   readonly uncertainTerm: number
+  /** Whether the entries up to the uncertain end may never have been acknowledged. */
+  readonly isDoubt?: boolean
+  readonly unfit?: UnfitCause | undefined
 }
+
+/** The slot of a replica whose log has a certain end. */
+export const CERTAIN = { uncertainIndex: 0, uncertainTerm: 0, isDoubt: false } as const
+
+/** By their stored numbers. */
+const UNFIT_CAUSES = [undefined, 'lostEntries', 'stateDiffers', 'forked', 'olderFolder'] as const
 
 export function encodeVoteSlot(slot: VoteSlot, into: Uint8Array): void {
   into.fill(0)
@@ -45,6 +56,8 @@ export function encodeVoteSlot(slot: VoteSlot, into: Uint8Array): void {
   setU64(view, 40, slot.vote)
   setU64(view, 48, slot.uncertainIndex)
   setU64(view, 56, slot.uncertainTerm)
+  view.setUint8(64, slot.isDoubt === true ? 1 : 0)
+  view.setUint8(65, UNFIT_CAUSES.indexOf(slot.unfit))
   view.setUint32(120, slot.slot, true)
   sealStructure(into)
 }
@@ -58,7 +71,9 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
   const view = openStructure(bytes, VOTE_SLOT_BYTES, Magic.vote)
   if (typeof view === 'string') return view
   const state = view.getUint8(6)
-  if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped) return 'invalid field or padding'
+  const unfit = view.getUint8(65)
+  if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped || unfit >= UNFIT_CAUSES.length)
+    return 'invalid field or padding'
   return ifSafe({
     slot,
     sequence: getU64(view, 8),
@@ -69,6 +84,8 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
     vote: getU64(view, 40),
     uncertainIndex: getU64(view, 48),
     uncertainTerm: getU64(view, 56),
+    ...(view.getUint8(64) === 1 && { isDoubt: true }),
+    ...(unfit > 0 && { unfit: UNFIT_CAUSES[unfit] }),
   })
 }
 

@@ -5,6 +5,7 @@ import type { LogPosition } from '../contract/log-position.ts'
 import { type Disk, listIfExists, readWhole } from '../disk/disk.ts'
 import {
   decodeJournalRecord,
+  isTornRecord,
   JOURNAL_BLOCK_BYTES,
   JOURNAL_FOLDER,
   JOURNAL_FRAMES_BYTES_MAX,
@@ -57,6 +58,8 @@ export class StoredJournal {
    * later record.
    */
   unattributedLoss = 0
+  /** Whether the newest record is invalid in a way that a crash does not explain. Its Raft groups are unknown. */
+  isLastRecordDamaged = false
   /** The highest journal record number seen in a valid header. */
   #lastBegun = 0
   readonly #mark: Mark | null
@@ -131,6 +134,10 @@ export class StoredJournal {
         this.#claims.get(claim.group)!.push({ path, claim })
       }
     }
+    const number = decodeJournalRecord(bytes, salt, validEnd)?.number ?? Number.POSITIVE_INFINITY
+    const isDamaged = !isTornRecord(bytes, salt, validEnd) && number > (this.#mark?.journalRecord ?? 0)
+    // A file without a record says nothing about the one before it.
+    if (isDamaged || validEnd > 0) this.isLastRecordDamaged = isDamaged
   }
 
   #countUnattributed(upToRecord: number): void {

@@ -2,6 +2,7 @@
 import type { Frame } from '@millrace/record'
 import type { LogPosition } from '../contract/log-position.ts'
 import type { Ballot, BaseRecord, RecoveredLog } from '../contract/log-store.ts'
+import type { VoteChange } from '../files/vote-file.ts'
 import type { Patch } from '../segments/log-ranges.ts'
 import type { Segment } from '../segments/segment.ts'
 
@@ -38,7 +39,7 @@ export interface RecoveredGroup {
    */
   readonly rewrite: Rewrite | null
   /** A newly detected loss of the log's tail, which must be persisted before anything else is written. */
-  readonly newUncertainEnd: { readonly index: number; readonly term: number } | null
+  readonly loss: VoteChange | undefined
   /**
    * Whether a crash interrupted the replica's creation before its last step, marking it `created` in the vote file. The
    * caller must do that step.

@@ -18,6 +18,7 @@ import type {
   SegmentExtent,
   WriteDone,
 } from '../contract/log-store.ts'
+import { CERTAIN } from '../files/vote-slot.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import type { GroupTail } from '../segments/group-tail.ts'
 import { extentsOf } from '../segments/segment-extents.ts'
@@ -168,9 +169,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     const { ballot, clearsUncertain } = write
     if (ballot !== undefined || clearsUncertain === true) {
       queued.ballotDurable = false
-      const certain = clearsUncertain === true ? { uncertainIndex: 0, uncertainTerm: 0 } : {}
+      const certain = clearsUncertain === true ? CERTAIN : {}
       this.#context.votes.change(this.group, { ...ballot, ...certain }, () => {
         queued.ballotDurable = true
+        this.#context.mark.witnesses.changed()
         this.#dispatch()
       })
     }

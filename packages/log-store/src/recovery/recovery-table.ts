@@ -4,10 +4,12 @@
  */
 import { lastUnreadable } from '../contract/frame-sequence.ts'
 import type { Hole, LogPosition } from '../contract/log-position.ts'
-import type { Ballot } from '../contract/log-store.ts'
+import type { Ballot, RecoveredLog } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
+import type { VoteChange } from '../files/vote-file.ts'
 import { ReplicaState, type VoteSlot } from '../files/vote-slot.ts'
+import type { DamagedWrite } from '../segments/last-write.ts'
 
 export type BaseEvidence = 'none' | 'damaged' | 'foreign' | 'valid'
 
@@ -126,30 +128,68 @@ export function judgeEnd(found: EndEvidence, mark: MarkEntry | undefined, cleanS
   return cleanStop && found.endsClean && found.position === mark.position ? 'writeOn' : 'newGeneration'
 }
 
-/**
- * Returns the log end that the replica must regain before it votes again; null if nothing is lost or the vote file
- * already records a later one.
- *
- * @param lost the durable end that the log does not reach
- * @param unattributedLoss the number of further entries that may have been in damaged journal records
- */
-export function judgeUncertainEnd(
-  slot: VoteSlot,
-  last: LogPosition,
-  lost: MarkEntry | undefined,
-  unattributedLoss: number,
-): { readonly index: number; readonly term: number } | null {
-  if (lost === undefined && unattributedLoss === 0) return null
-  const index = Math.min((lost?.lastIndex ?? last.index) + unattributedLoss, Number.MAX_SAFE_INTEGER)
-  const term = Math.max(lost?.lastTerm ?? last.term, unattributedLoss > 0 ? slot.term : 0)
-  return (term - slot.uncertainTerm || index - slot.uncertainIndex) > 0 ? { index, term } : null
+/** The entry up to which a log may have lost its end. */
+export type UncertainEnd = NonNullable<RecoveredLog['uncertainUntil']>
+
+/** The index of an uncertain end that only an entry of a later term can pass. */
+const UNLIMITED = Number.MAX_SAFE_INTEGER
+
+export interface LossEvidence {
+  /** The durable end that the log does not reach. */
+  readonly lost: MarkEntry | undefined
+  /** The number of further entries that may have been in damaged journal records. */
+  readonly unattributedLoss: number
+  /** The last write, if it is invalid in a way that a crash does not explain. */
+  readonly damagedWrite: DamagedWrite | undefined
 }
 
 /**
- * Raises the term after journal damage that cannot be attributed to Raft groups. The replica may not vote until its log
- * passes an upper bound of what it lost, which the current leader's log may never reach. The higher term forces an
- * election, and an entry of the new term counts as past that bound.
+ * Decides how a replica's slot in the vote file changes after a loss at the end of its log (log-format.md, "The log
+ * ends").
+ *
+ * An upper bound of what was lost may lie beyond anything that the current leader ever appends. The replica then moves to
+ * the next term. That forces an election, and an entry of the new term counts as past the bound.
+ *
+ * @returns undefined if nothing is lost that the slot does not record yet
  */
-export function judgeBallot({ term, vote }: VoteSlot, unattributedLoss: number): Ballot {
-  return unattributedLoss > 0 ? { term: term + 1, vote: 0 } : { term, vote }
+export function judgeLoss(
+  slot: VoteSlot,
+  last: Pick<LogPosition, 'index' | 'term'>,
+  { lost, unattributedLoss, damagedWrite }: LossEvidence,
+): VoteChange | undefined {
+  const ends: UncertainEnd[] = []
+  if (lost !== undefined || unattributedLoss > 0) {
+    const index = Math.min((lost?.lastIndex ?? last.index) + unattributedLoss, UNLIMITED)
+    ends.push({ index, term: Math.max(lost?.lastTerm ?? last.term, unattributedLoss > 0 ? slot.term : 0) })
+  }
+  if (damagedWrite === 'unknown') ends.push({ index: UNLIMITED, term: slot.term, isDoubt: true })
+  else if (damagedWrite !== undefined && damagedWrite.index > last.index) ends.push({ ...damagedWrite, isDoubt: true })
+  if (ends.length === 0) return undefined
+  const stored = uncertainEndOf(slot)
+  if (stored !== undefined) ends.push(stored)
+  const { index, term } = ends.toSorted((a, b) => a.term - b.term || a.index - b.index).at(-1)!
+  const isBound = unattributedLoss > 0 || damagedWrite === 'unknown'
+  return {
+    uncertainIndex: index,
+    uncertainTerm: term,
+    isDoubt: ends.every(({ isDoubt }) => isDoubt === true),
+    ...(isBound && { term: slot.term + 1, vote: 0 }),
+  }
+}
+
+/** More terms than a Raft group passes between the copy of a folder and its return. */
+const FORGOTTEN_TERMS = 2 ** 20
+
+/** The slot of a replica that may have forgotten any vote or entry since `term`. */
+export function afterAnyLoss(term: number): VoteChange & Ballot {
+  const uncertainTerm = term + FORGOTTEN_TERMS
+  return { term: uncertainTerm + 1, vote: 0, uncertainIndex: UNLIMITED, uncertainTerm, isDoubt: true }
+}
+
+export function uncertainEndOf({
+  uncertainIndex = 0,
+  uncertainTerm = 0,
+  isDoubt,
+}: VoteChange): UncertainEnd | undefined {
+  return uncertainIndex > 0 ? { index: uncertainIndex, term: uncertainTerm, ...(isDoubt && { isDoubt }) } : undefined
 }

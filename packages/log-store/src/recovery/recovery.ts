@@ -4,7 +4,7 @@
  * trash.
  */
 
-import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
+import { LogError } from '../contract/log-error.ts'
 import type { LogPosition } from '../contract/log-position.ts'
 import type { BaseRecord, RecoveredLog } from '../contract/log-store.ts'
 import { type Disk, listIfExists } from '../disk/disk.ts'
@@ -16,20 +16,14 @@ import type { Redo, StoredJournal } from '../journal/stored-journal.ts'
 import type { LogState, RecoveredGroup, Rewrite } from '../log/log-state.ts'
 import { discardSegment } from '../log/segment-trash.ts'
 import { groupFolder, type StoreContext } from '../log/store-context.ts'
+import type { DamagedWrite } from '../segments/last-write.ts'
 import { damaged, FILE_MISSING, type OpenedSegment, openSegments } from '../segments/live-segments.ts'
 import { type Segment, segmentPath } from '../segments/segment.ts'
 import type { SegmentScan } from '../segments/segment-scanner.ts'
 import { TermRuns } from '../segments/term-runs.ts'
 import { recoverConfigurations } from './recovered-configurations.ts'
 import { recoverPatches } from './recovered-patches.ts'
-import {
-  type EndEvidence,
-  judgeBallot,
-  judgeEnd,
-  judgeNewest,
-  judgeReplica,
-  judgeUncertainEnd,
-} from './recovery-table.ts'
+import { type EndEvidence, judgeEnd, judgeLoss, judgeNewest, judgeReplica, uncertainEndOf } from './recovery-table.ts'
 import { recoverSealed, segmentFrom } from './sealed-segments.ts'
 import { type ScannedSegment, scanFile } from './segment-scans.ts'
 
@@ -49,6 +43,8 @@ export type GroupRecovery =
 export interface StopEvidence {
   readonly mark: MarkEntry | undefined
   readonly cleanStop: boolean
+  /** Whether a damaged last write leaves a doubt, instead of being dropped. */
+  readonly doubtsLastWrite: boolean
   readonly journal: StoredJournal
 }
 
@@ -152,8 +148,10 @@ async function recoverLog(
   const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index
   const rewrite = withRedo(rewrites ? removeLastRound(lastSegment!, scan, base) : null, end, redo)
   const lost = verdict === 'uncertain' ? redo.promised : undefined
-  const newUncertainEnd = judgeUncertainEnd(slot, last, lost, evidence.journal.unattributedLoss)
-  const ballot = judgeBallot(slot, evidence.journal.unattributedLoss)
+  const { unattributedLoss } = evidence.journal
+  const loss = judgeLoss(slot, last, { lost, unattributedLoss, damagedWrite: damagedWriteOf(scan, evidence) })
+  const changed = { ...slot, ...loss }
+  const ballot = { term: changed.term, vote: changed.vote }
   const state: LogState = {
     group,
     replicaId: slot.replicaId,
@@ -172,7 +170,7 @@ async function recoverLog(
     roundNumber: round?.record.number ?? 0,
     closedByRecovery: (verdict !== 'writeOn' || redo.isJournaled) && lastSegment !== undefined,
   }
-  const uncertainUntil = newUncertainEnd ?? uncertainEndOf(slot)
+  const uncertainUntil = uncertainEndOf(changed)
   const recovered: RecoveredLog = {
     replicaId: slot.replicaId,
     base,
@@ -182,9 +180,9 @@ async function recoverLog(
     terms: terms.within(base.index, last.index),
     configurations,
     ...(unread === 0 ? {} : { unreadConfiguration: unread }),
-    ...(uncertainUntil === null ? {} : { uncertainUntil }),
+    ...(uncertainUntil && { uncertainUntil }),
   }
-  return { kind: 'log', state, rewrite, newUncertainEnd, finishCreation, recovered }
+  return { kind: 'log', state, rewrite, loss, finishCreation, recovered }
 }
 
 /**
@@ -215,8 +213,14 @@ function mayBeUnsynced(
   return isJournaled && (mark?.generation !== generation || mark.position !== position || mark.lastIndex < lastIndex)
 }
 
-function uncertainEndOf({ uncertainIndex, uncertainTerm }: VoteSlot): { index: number; term: number } | null {
-  return uncertainIndex > 0 ? { index: uncertainIndex, term: uncertainTerm } : null
+/** The last write that may have had entries of the log, if it is damaged. */
+function damagedWriteOf(
+  scan: SegmentScan | null,
+  { journal, doubtsLastWrite }: StopEvidence,
+): DamagedWrite | undefined {
+  if (!doubtsLastWrite) return undefined
+  if (journal.isLastRecordDamaged) return 'unknown'
+  return scan?.stop.kind === 'incomplete' ? scan.stop.damagedWrite : undefined
 }
 
 /**
@@ -303,6 +307,5 @@ function withRedo(lastRound: Rewrite | null, end: LogPosition, redo: Redo): Rewr
 }
 
 function replicaLost(what: string): GroupRecovery {
-  const advice = `This replica must never vote again: ${REPLACE_NODE_ADVICE}`
-  return { kind: 'refused', reason: new LogError('REPLICA_LOST', `${what}. ${advice}`) }
+  return { kind: 'refused', reason: new LogError('REPLICA_LOST', `${what}. This replica must never vote again`) }
 }

@@ -3,7 +3,7 @@
  * segment supersedes all entries above its base in segments of lower generations. A segment ends where the next one
  * starts.
  */
-import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
+import { LogError } from '../contract/log-error.ts'
 import type { LogPosition } from '../contract/log-position.ts'
 import type { BaseRecord } from '../contract/log-store.ts'
 import { type Disk, openIfExists } from '../disk/disk.ts'
@@ -238,5 +238,5 @@ function assertJoins(
 }
 
 export function damaged(path: string, what: string): LogError {
-  return new LogError('DAMAGED', `${path}: ${what}. Nothing was changed. Restore the file, or ${REPLACE_NODE_ADVICE}`)
+  return new LogError('DAMAGED', `${path}: ${what}. Nothing was changed`)
 }

@@ -18,6 +18,7 @@ import {
   roundEnd,
 } from '../files/round-record.ts'
 import { isRecordOf, type SegmentHeader } from '../files/segment-header.ts'
+import { type DamagedWrite, damagedWriteAt } from './last-write.ts'
 import type { SegmentGap } from './segment.ts'
 import { SegmentIndex } from './segment-index.ts'
 
@@ -27,8 +28,13 @@ const CHUNK_BYTES = 1_048_576
 export type ScanStop =
   /** The clean end of the segment: only zeroes, stale content of a reused file, or nothing follows. */
   | { readonly kind: 'end'; readonly position: number }
-  /** A torn tail: an incomplete round with no valid round record after it. */
-  | { readonly kind: 'incomplete'; readonly position: number; readonly detail: string }
+  /** An incomplete round with no valid round record after it. It is torn, unless `damagedWrite` is set. */
+  | {
+      readonly kind: 'incomplete'
+      readonly position: number
+      readonly detail: string
+      readonly damagedWrite?: DamagedWrite
+    }
   /**
    * An incomplete round, followed by a valid round record at `nextRecord` that does not continue the entries read so
    * far.
@@ -207,17 +213,19 @@ class SegmentScanner {
 
   async classify(detail: string): Promise<ScanStop> {
     const position = this.#position
-    let zero = true
+    let usedEnd = position
     for (let at = position; at < this.#searchEnd(); at += SECTOR_BYTES) {
       const sector = await this.#window.load(at, SECTOR_BYTES)
       if (sector.length === 0) break
-      if (zero && !allZero(sector)) zero = false
+      if (!allZero(sector)) usedEnd = at + SECTOR_BYTES
       if (this.#isRecordAt(sector, at) && !(at === position && this.#broken !== null)) {
         return { kind: 'damaged', position, detail, nextRecord: at }
       }
     }
     const isStale = position < this.#header.recycledBytes
-    return zero || isStale ? { kind: 'end', position } : { kind: 'incomplete', position, detail }
+    if (usedEnd === position || isStale) return { kind: 'end', position }
+    const damagedWrite = await damagedWriteAt(this.#window, this.#size, { position, broken: this.#broken, usedEnd })
+    return { kind: 'incomplete', position, detail, ...(damagedWrite && { damagedWrite }) }
   }
 
   /** The file position up to which to search for a round record that would prove that the log continues. */

@@ -10,24 +10,25 @@
 import { Semaphore } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
 import type { GroupLog, LogStore, LogStoreStats, NewReplica } from '../contract/log-store.ts'
+import type { PeerRecovery } from '../contract/peer-recovery.ts'
 import { errnoOf } from '../disk/disk.ts'
 import type { RetryingDisk } from '../disk/retrying-disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
 import type { Mark } from '../files/mark-file.ts'
-import type { VoteFile } from '../files/vote-file.ts'
-import { ReplicaState } from '../files/vote-slot.ts'
+import { CERTAIN, ReplicaState } from '../files/vote-slot.ts'
 import { StoredJournal } from '../journal/stored-journal.ts'
 import type { RecoveredGroup } from '../log/log-state.ts'
 import { SegmentedGroupLog } from '../log/segmented-group-log.ts'
 import { groupFolder, listGroups, type StoreContext } from '../log/store-context.ts'
 import { newReplica } from '../recovery/new-replica.ts'
 import { type GroupRecovery, recoverGroup } from '../recovery/recovery.ts'
-import { judgeBallot } from '../recovery/recovery-table.ts'
+import { afterAnyLoss, judgeLoss, uncertainEndOf } from '../recovery/recovery-table.ts'
 import type { ReadFiles } from '../resources/read-files.ts'
 import { purgeGroup } from './purge-group.ts'
 import { openSharedParts, type SharedParts } from './shared-parts.ts'
 import type { SegmentedLogStoreOptions } from './store-options.ts'
 import { StoredDataCheck } from './stored-data-check.ts'
+import { StoredPeerRecovery } from './stored-peer-recovery.ts'
 
 export type { SegmentedLogStoreOptions }
 
@@ -56,6 +57,7 @@ export async function openSegmentedLogStore(options: SegmentedLogStoreOptions): 
 }
 
 class SegmentedLogStore implements LogStore {
+  readonly peerRecovery: PeerRecovery
   readonly #dir: string
   readonly #context: StoreContext
   readonly #disk: RetryingDisk
@@ -72,6 +74,7 @@ class SegmentedLogStore implements LogStore {
     this.#context = context
     this.#disk = disk
     this.#readFiles = readFiles
+    this.peerRecovery = new StoredPeerRecovery(context, this.#groups)
   }
 
   static async open(options: SegmentedLogStoreOptions): Promise<SegmentedLogStore> {
@@ -222,6 +225,7 @@ class SegmentedLogStore implements LogStore {
   async #recover(found: Mark | null): Promise<void> {
     const { mark, votes, disk, trash } = this.#context
     const cleanStop = found?.clean ?? false
+    const doubtsLastWrite = mark.witnesses.isActive && !cleanStop
     await mark.write(false)
     await trash.open()
     if (!cleanStop) await votes.rewriteAll()
@@ -232,33 +236,35 @@ class SegmentedLogStore implements LogStore {
       const recovery = await recoverGroup(this.#context, this.#dir, group, {
         mark: found?.entries.get(group),
         cleanStop,
+        doubtsLastWrite,
         journal,
       })
       if (recovery.kind === 'log' && !cleanStop) await disk.syncFolder(groupFolder(this.#dir, group))
       await this.#addRecovered(group, recovery)
     })
-    await this.#takeOverJournal(journal)
+    await this.#takeOverJournal(journal, doubtsLastWrite)
     if (cleanStop) return
     await disk.syncFolder(`${this.#dir}/groups`)
     await disk.syncFolder(this.#dir)
   }
 
-  async #takeOverJournal(stored: StoredJournal): Promise<void> {
+  async #takeOverJournal(stored: StoredJournal, doubtsLastWrite: boolean): Promise<void> {
     const { journal, votes, onProblem } = this.#context
     for (const { path, position } of stored.damage)
       onProblem(new LogError('DAMAGED', `${path}: the record at byte ${position} is unreadable`))
     // Persist the journal loss for Raft groups that failed to open: they may open at a later start, when the loss is no
     // longer detectable.
+    const { unattributedLoss } = stored
+    const damagedWrite = doubtsLastWrite && stored.isLastRecordDamaged ? 'unknown' : undefined
     for (const slot of votes.slots()) {
-      if (stored.unattributedLoss === 0 || !this.#refused.has(slot.group)) continue
-      const ballot = judgeBallot(slot, stored.unattributedLoss)
-      await this.#changeSlot(slot.group, {
-        ...ballot,
-        uncertainIndex: Number.MAX_SAFE_INTEGER,
-        uncertainTerm: slot.term,
-      })
+      if (!this.#refused.has(slot.group)) continue
+      const anyEnd = { index: Number.MAX_SAFE_INTEGER, term: slot.term }
+      const loss = judgeLoss(slot, anyEnd, { lost: undefined, unattributedLoss, damagedWrite })
+      if (loss !== undefined) await votes.write(slot.group, loss)
     }
-    const uncertain = this.groups().filter(({ recovered }) => recovered.uncertainUntil !== undefined)
+    const uncertain = this.groups().filter(
+      ({ recovered: { uncertainUntil } }) => uncertainUntil !== undefined && uncertainUntil.isDoubt !== true,
+    )
     await journal.takeOver(
       stored,
       [...this.refused(), ...uncertain].map(({ group }) => group),
@@ -281,13 +287,10 @@ class SegmentedLogStore implements LogStore {
   }
 
   async #startLog(group: number, recovery: RecoveredGroup): Promise<SegmentedGroupLog | null> {
-    const { newUncertainEnd, finishCreation, rewrite } = recovery
-    if (newUncertainEnd !== null) {
-      await this.#changeSlot(group, { uncertainIndex: newUncertainEnd.index, uncertainTerm: newUncertainEnd.term })
-    }
-    const { ballot } = recovery.state
-    if (ballot.term !== this.#context.votes.slotOf(group)?.term) await this.#changeSlot(group, ballot)
-    if (finishCreation) await this.#changeSlot(group, { state: ReplicaState.created })
+    const { votes } = this.#context
+    const { loss, finishCreation, rewrite } = recovery
+    if (loss !== undefined) await votes.write(group, loss)
+    if (finishCreation) await votes.write(group, { state: ReplicaState.created })
     const log = new SegmentedGroupLog(this.#context, recovery)
     if (rewrite !== null && !(await log.rewrite(rewrite.frames))) return null
     this.#groups.set(group, log)
@@ -296,7 +299,7 @@ class SegmentedLogStore implements LogStore {
 
   async #createReplica(group: number, replica: NewReplica): Promise<GroupLog> {
     const { disk, votes, mark } = this.#context
-    const { replicaId, ballot = { term: 0, vote: 0 } } = replica
+    const { replicaId, ballot: initial = { term: 0, vote: 0 } } = replica
     const slot = votes.slotOf(group)
     if (slot !== undefined && slot.state !== ReplicaState.intended && slot.replicaId === replicaId) {
       throw new LogError('REPLICA_LOST', `replica ${replicaId} of group ${group} was dropped; use a new replica id`)
@@ -306,15 +309,19 @@ class SegmentedLogStore implements LogStore {
       mark.forget(group)
       await mark.writeBothCopies()
     }
-    const first = { ...ballot, uncertainIndex: 0, uncertainTerm: 0 }
-    await this.#changeSlot(group, { replicaId, state: ReplicaState.intended, ...first })
+    // The folder from which an older copy was made may have had this replica.
+    const first = mark.witnesses.isAccepted ? afterAnyLoss(initial.term) : { ...initial, ...CERTAIN }
+    await votes.write(group, { replicaId, state: ReplicaState.intended, unfit: undefined, ...first })
     const folder = groupFolder(this.#dir, group)
     await disk.makeFolder(folder)
     await disk.syncFolder(`${this.#dir}/groups`)
     const base = { ...replica.base, voidBelow: 0 }
     await writeBaseFile(disk, folder, { group, replicaId, base })
-    await this.#changeSlot(group, { state: ReplicaState.created })
-    const log = await this.#startLog(group, newReplica(group, { replicaId, base, ballot }, folder))
+    await votes.write(group, { state: ReplicaState.created })
+    mark.witnesses.changed()
+    const ballot = { term: first.term, vote: first.vote }
+    const recovery = newReplica(group, { replicaId, base, ballot }, folder, uncertainEndOf(first))
+    const log = await this.#startLog(group, recovery)
     if (log === null) throw new RangeError('a new replica has no round to write again')
     return log
   }
@@ -322,7 +329,7 @@ class SegmentedLogStore implements LogStore {
   async #dropReplica(group: number, log: SegmentedGroupLog | undefined): Promise<void> {
     const { mark, trash, disk, votes } = this.#context
     await log?.abandon()
-    if (votes.slotOf(group) !== undefined) await this.#changeSlot(group, { state: ReplicaState.dropped })
+    if (votes.slotOf(group) !== undefined) await votes.write(group, { state: ReplicaState.dropped })
     // The journal may discard the replica's frames only after the drop is durable.
     await log?.close()
     mark.forget(group)
@@ -336,10 +343,6 @@ class SegmentedLogStore implements LogStore {
     this.#refused.set(group, reason)
     this.#context.onProblem(reason)
     log?.close().catch(this.#context.onProblem)
-  }
-
-  #changeSlot(group: number, change: Parameters<VoteFile['change']>[1]): Promise<void> {
-    return new Promise(resolve => this.#context.votes.change(group, change, resolve))
   }
 
   #assertOpen(): void {

@@ -92,7 +92,7 @@ export async function openSharedParts(
   try {
     const lastMark = await readMark(disk, dir)
     votes = await VoteFile.open(disk, dir, faults, scheduler)
-    const mark = await MarkFile.open(disk, dir, lastMark, clock, scheduler, faults)
+    const mark = await MarkFile.open(disk, dir, lastMark, clock, scheduler, faults, options.allowsPeerRecovery)
     const counters = { bytesWritten: 0 }
     journal = new Journal(
       { disk, clock, random, faults, space, ballast, scheduler, mark, counters, storeFolder: dir },

@@ -36,6 +36,11 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
    * Enables the journal as soon as the store opens, with these limits. Default: disabled until `LogStore.allowJournal`.
    */
   readonly journal?: Partial<JournalLimits> | undefined
+  /**
+   * @internal Whether the folder is at feature level 21, so that a damaged last write leaves a doubt. Implies
+   * `PeerRecovery.allow`.
+   */
+  readonly allowsPeerRecovery?: boolean
   /** Flushes that may run at the same time. Default 2. */
   readonly flushSlots?: number
   /** Reads from disk that may run at the same time. Default 2. */
