@@ -15,6 +15,7 @@ export { BIRTH_INDEX, BIRTH_TERM, birthBallot, birthRecord, type GroupBirth } fr
 export { encodeLostRange, isGivenUp } from './group/lost-range.ts'
 export * from './group/machine-snapshots.ts'
 export * from './group/state-machine.ts'
+export { UnfitError } from './group/unfit-error.ts'
 export { type BootstrapOptions, FoundingError, type FoundingRefusal } from './node/group-bootstrap.ts'
 export * from './node/node.ts'
 export { createNode } from './node/raft-host.ts'
@@ -24,6 +25,7 @@ export type { PeerSecurity, PeerTlsMode } from './peers/grpc/server/peer-securit
 export * from './peers/snapshot-calls.ts'
 export type { StateAnswer, StateRequest } from './peers/state-calls.ts'
 export * from './peers/transport.ts'
+export type { WitnessOptions } from './peers/witnesses.ts'
 export {
   createRaft,
   type Raft,

@@ -156,8 +156,8 @@ test('above the commit index frames join the entries before a hole, and those af
   again.damage(GROUP, 8, 9)
   const { initial, tail } = await openGroup(again.groups()[0]!, { index: 6, term: TERM })
   expect(initial.entries?.map(({ index }) => index)).toEqual([10])
-  const check = (previousIndex: number, sent: readonly Frame[]): string | undefined =>
-    tail.check(previousIndex, TERM, entriesOfFrames(sent))
+  const check = (prevIndex: number, sent: readonly Frame[]): number | undefined =>
+    tail.forkIn({ prevIndex, prevTerm: TERM, entries: entriesOfFrames(sent) }, 6)
   const foreign = (index: number): Frame =>
     sealFrame(plainBody(FrameKind.noop, new Uint8Array(0)), {
       group: GROUP,
@@ -168,13 +168,13 @@ test('above the commit index frames join the entries before a hole, and those af
       previousChain: 99,
     })
   expect(check(7, more.slice(1, 2))).toBe(undefined)
-  expect(check(7, [foreign(8)])).toContain('does not join')
+  expect(check(7, [foreign(8)])).toBe(7)
   expect(check(9, more.slice(3))).toBe(undefined)
-  expect(check(9, [foreign(10)])).toContain('does not join')
+  expect(check(9, [foreign(10)])).toBe(9)
   // Inside the hole the chain is not known.
   expect(check(8, [foreign(9)])).toBe(undefined)
   tail.fill(more.slice(1, 3))
-  expect(check(8, [foreign(9)])).toContain('does not join')
+  expect(check(8, [foreign(9)])).toBe(8)
 })
 
 test('after a trim between changes that are never applied again the base record names the one in force', async () => {

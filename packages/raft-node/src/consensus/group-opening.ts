@@ -22,6 +22,7 @@ import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 import { BIRTH_INDEX } from '../group/initial-record.ts'
 import type { AppliedPosition } from '../group/machine-snapshots.ts'
+import { UnfitError } from '../group/unfit-error.ts'
 import { LogTail } from './log-tail.ts'
 
 /** Bytes of recent entries handed to the core at start; older ones are fetched when they are needed. */
@@ -43,8 +44,8 @@ export interface GroupOpening {
  * Builds the Raft core's initial state from a recovered log.
  *
  * @param acceptsPeerState whether the state machine can restore another replica's state, so that its own may be missing
- * @throws Error if the state machine has applied an entry that differs from the committed one, or needs entries that
- * were trimmed
+ * @throws UnfitError if the state machine has applied an entry that differs from the committed one
+ * @throws Error if it needs entries that were trimmed
  */
 export async function openGroup(
   log: GroupLog,
@@ -136,7 +137,8 @@ function startCommit(log: GroupLog, applied: AppliedPosition): LogIndex {
   const term = termAt(log, applied.index)
   if (term === applied.term) return Math.min(recovered.last.index, Math.max(known, applied.index))
   if (term !== undefined && applied.index <= known) {
-    throw new Error(
+    throw new UnfitError(
+      'stateDiffers',
       `state has applied index ${applied.index} of term ${applied.term}, the log holds term ${term} there`,
     )
   }

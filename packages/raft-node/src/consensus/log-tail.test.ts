@@ -30,8 +30,16 @@ function tailWith(frames: readonly Frame[]): LogTail {
   return tail
 }
 
-function check(tail: LogTail, frames: readonly Frame[], from: number, previousTerm: number): string | undefined {
-  return tail.check(from - 1, previousTerm, frames.slice(from - 2).map(entryOfFrame))
+function check(
+  tail: LogTail,
+  frames: readonly Frame[],
+  from: number,
+  prevTerm: number,
+  commit = 1,
+): string | undefined {
+  const append = { prevIndex: from - 1, prevTerm, entries: frames.slice(from - 2).map(entryOfFrame) }
+  const fork = tail.forkIn(append, commit)
+  return tail.check(append.prevIndex, append.entries) ?? (fork === undefined ? undefined : `fork at ${fork}`)
 }
 
 test('seals entries in order: dense offsets, chained, timestamps that never go back', () => {
@@ -47,7 +55,7 @@ test('seals entries in order: dense offsets, chained, timestamps that never go b
   expect(frames.map(frame => frame.header.timestamp)).toEqual([5_000, 6_000, 6_000])
   expect(entries.map(entry => entry.payload)).toEqual(frames)
   expect(tail.nextOffset).toBe(5)
-  expect(new LogTail(7, BASE).check(1, 1, entries)).toBeUndefined()
+  expect(new LogTail(7, BASE).check(1, entries)).toBeUndefined()
   expect(() => tail.seal(entries[2]!, at(1), NOBODY)).toThrow('sealed after 4')
 })
 
@@ -61,7 +69,7 @@ test('an entry after one with a time in the future gets the right time, if every
   const frames = entries.map((entry, i) => tail.seal(entry, times[i]!, NOBODY))
   // The clock of the next leader may be behind that of the last one, and right.
   expect(frames.map(frame => frame.header.timestamp)).toEqual([900_000, 20_000, 20_000, 21_000])
-  expect(new LogTail(7, BASE).check(1, 1, entries)).toBeUndefined()
+  expect(new LogTail(7, BASE).check(1, entries)).toBeUndefined()
 })
 
 test('frames that continue the log are accepted, and so is a message that begins earlier or is known already', () => {
@@ -76,15 +84,15 @@ test('a frame that does not join is refused with the reason', () => {
   const frames = framesOf([1, 1, 2, 2, 2])
   const tail = tailWith(frames.slice(0, 3))
   const foreign = framesOf([1, 1, 2, 2, 2], 'y')
-  expect(check(tail, foreign, 5, 2)).toContain('chain does not join this log at 4')
+  expect(check(tail, foreign, 5, 2)).toBe('fork at 4')
   expect(check(tail, [...frames.slice(0, 4), foreign[4]!], 5, 2)).toContain('chain does not join the frame before')
-  expect(tail.check(4, 2, [frames[4]!].map(entryOfFrame))).toContain('frame says index 6')
+  expect(tail.check(4, [frames[4]!].map(entryOfFrame))).toContain('frame says index 6')
   const other = new LogTail(8, BASE)
-  expect(other.check(1, 1, frames.map(entryOfFrame))).toContain('belongs to group 7')
+  expect(other.check(1, frames.map(entryOfFrame))).toContain('belongs to group 7')
   const bytes = Uint8Array.from(frames[3]!.bytes)
   bytes[105]! ^= 1
   const bad = entryOfFrame({ header: frames[3]!.header, bytes })
-  expect(tail.check(4, 2, [bad])).toContain('payload checksum does not match')
+  expect(tail.check(4, [bad])).toContain('payload checksum does not match')
 })
 
 test('frames of another term may replace a divergent tail: the core decides', () => {
@@ -100,11 +108,21 @@ test('frames of another term may replace a divergent tail: the core decides', ()
   expect(() => tail.append(frames[0]!)).not.toThrow()
 })
 
+test('a conflict is a fork if the entry is committed, or has the same term', () => {
+  const frames = framesOf([1, 1, 2, 2])
+  const tail = tailWith(frames)
+  const newer = framesOf([1, 1, 3, 3, 3])
+  expect(check(tail, newer, 4, 1, 3)).toBeUndefined()
+  expect(check(tail, newer, 4, 1, 4)).toBe('fork at 4')
+  expect(check(tail, newer, 5, 3, 4)).toBe('fork at 4')
+  expect(check(tail, framesOf([1, 1], 'y'), 2, 1)).toBe('fork at 2')
+})
+
 test('a long committed log keeps only replaceable positions, and still checks messages that begin before them', () => {
   const frames = framesOf(new Array<number>(3_000).fill(1))
   const tail = tailWith(frames)
   tail.committed(2_500)
   expect(check(tail, frames, 2_000, 1)).toBeUndefined()
-  expect(check(tail, framesOf(new Array<number>(3_000).fill(1), 'z'), 2_000, 1)).toContain('differs from this log')
+  expect(check(tail, framesOf(new Array<number>(3_000).fill(1), 'z'), 2_000, 1)).toBe('fork at 2500')
   expect(() => tail.append(frames[100]!)).toThrow('outside')
 })

@@ -7,7 +7,7 @@
  * received frames can always be verified without reading the log.
  */
 import type { LogPosition } from '@millrace/log-store'
-import type { Configuration, Entry, LogIndex, Term } from '@millrace/raft-core'
+import type { AppendRequest, Configuration, Entry, LogIndex, Term } from '@millrace/raft-core'
 import { chainOf, crc32, type Frame, type FrameBody, framePayload, nextOffsetAfter } from '@millrace/record'
 import { countCopy } from '../base/payload-copies.ts'
 import { type EntryPayload, isSealed, sealEntry } from '../group/entry-frame.ts'
@@ -151,20 +151,25 @@ export class LogTail {
     this.#floor += drop
   }
 
+  /** The chain of an entry. Undefined if it is not in the log, not in memory, or unreadable. */
+  chainAt(index: LogIndex): number | undefined {
+    const chain = this.#chains[index - this.#floor]
+    return Number.isNaN(chain) ? undefined : chain
+  }
+
   /**
-   * Verifies that an append's frames are intact and continue this log's chain. If the append does not match the log
-   * (another term at `previousIndex`, or a gap), only the message itself is checked, because the core will reject it.
+   * Verifies that an append's frames are intact and continue each other.
    *
    * @returns a description of the fault, or undefined
    */
-  check(previousIndex: LogIndex, previousTerm: Term, entries: readonly Entry<EntryPayload>[]): string | undefined {
+  check(previousIndex: LogIndex, entries: readonly Entry<EntryPayload>[]): string | undefined {
     let before: Frame | undefined
     for (let i = 0; i < entries.length; i++) {
       const fault = this.#checkEntry(previousIndex + 1 + i, entries[i]!, before)
       if (fault !== undefined) return `entry ${previousIndex + 1 + i}: ${fault}`
       before = entries[i]!.payload as Frame
     }
-    return this.#checkJoin(previousIndex, previousTerm, entries)
+    return undefined
   }
 
   #checkEntry(index: LogIndex, entry: Entry<EntryPayload>, before: Frame | undefined): string | undefined {
@@ -183,21 +188,28 @@ export class LogTail {
     return undefined
   }
 
-  #checkJoin(previousIndex: LogIndex, previousTerm: Term, entries: readonly Entry<EntryPayload>[]): string | undefined {
-    const first = entries[0]?.payload
-    if (first === undefined || !isSealed(first) || previousIndex > this.lastIndex) return undefined
-    if (previousIndex >= this.#floor) {
-      const at = previousIndex - this.#floor
-      // The term differs, or is unknown because the entry is damaged. Either way the core rejects the append.
-      if (this.#terms[at] !== previousTerm) return undefined
-      const joins = chainOf(first.bytes, this.#chains[at]!) === first.header.chain
-      return joins ? undefined : `chain does not join this log at ${previousIndex}`
+  /**
+   * Compares a checked append of the current leader with this log. Raft guarantees that entries of equal index and term
+   * are equal, and that every leader has all committed entries.
+   *
+   * @returns the index of an entry that breaks this, or undefined
+   */
+  forkIn(
+    { prevIndex, prevTerm, entries }: Pick<AppendRequest<EntryPayload>, 'prevIndex' | 'prevTerm' | 'entries'>,
+    commit: LogIndex,
+  ): LogIndex | undefined {
+    const chainBefore = this.chainAt(prevIndex)
+    const first = entries[0]?.payload as Frame | undefined
+    if (chainBefore !== undefined) {
+      if (this.#terms[prevIndex - this.#floor] !== prevTerm) return prevIndex <= commit ? prevIndex : undefined
+      if (first !== undefined && chainOf(first.bytes, chainBefore) !== first.header.chain) return prevIndex
     }
-    // The AppendEntries request starts in the committed prefix, whose checksums are not in memory. Check for divergence
-    // at the oldest entry whose checksum is.
-    const atFloor = entries[this.#floor - previousIndex - 1]?.payload
-    if (atFloor === undefined || !isSealed(atFloor)) return undefined
-    const { term, chain } = atFloor.header
-    return term === this.#terms[0] && chain === this.#chains[0] ? undefined : `differs from this log at ${this.#floor}`
+    for (const { index, term, payload } of entries) {
+      if (index > this.lastIndex) break
+      const chain = this.chainAt(index)
+      if (chain === undefined || chain === (payload as Frame).header.chain) continue
+      return index <= commit || this.#terms[index - this.#floor] === term ? index : undefined
+    }
+    return undefined
   }
 }

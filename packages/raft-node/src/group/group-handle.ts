@@ -1,6 +1,6 @@
 /** One Raft group on this node, as the layers above see it. */
 
-import type { GroupLog, SnapshotInfo } from '@millrace/log-store'
+import type { GroupLog, SnapshotInfo, UnfitCause } from '@millrace/log-store'
 import type { ConfigChangeStep, Configuration, DropReason, HoleRange, LogIndex, Role } from '@millrace/raft-core'
 import type { Frame, FrameBody } from '@millrace/record'
 import type { LostRange } from './lost-range.ts'
@@ -128,6 +128,10 @@ export interface GroupStatus {
   readonly state?: StateRepair
   /** Why this replica has halted. Absent while it runs. */
   readonly halted?: string
+  /** Set if the replica has halted, and must not run under its id again. */
+  readonly unfit?: UnfitCause
+  /** Set while the replica's last write is in doubt, so that its vote may not count towards a majority. */
+  readonly isInDoubt?: true
   /** Set if the replica was closed normally, so that `halted` does not indicate a failure. */
   readonly isClosed?: true
   /** The entry that blocks apply, if any. */

@@ -8,6 +8,7 @@ import type { GroupFounding } from '../group/group-founding.ts'
 import type { GroupHandle } from '../group/group-handle.ts'
 import type { StateMachine } from '../group/state-machine.ts'
 import type { Transport } from '../peers/transport.ts'
+import type { WitnessOptions } from '../peers/witnesses.ts'
 import type { RepairTraffic } from '../repair/repair-budget.ts'
 import type { CreateCore } from '../replica/host-services.ts'
 import type { SnapshotOptions } from '../snapshots/snapshot-options.ts'
@@ -54,6 +55,8 @@ export interface NodeOptions {
    * first election. Default: none.
    */
   readonly urgentGroups?: readonly number[]
+  /** @internal Default: nobody notices that the data folder has gone back. */
+  readonly witnesses?: WitnessOptions
   /** Lets simulators observe the core or change its settings. Default: a plain `RaftGroup`. */
   readonly createCore?: CreateCore
   /**

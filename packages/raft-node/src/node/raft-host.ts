@@ -21,7 +21,8 @@ import { PeerSendQueues } from '../peers/peer-send-queues.ts'
 import { QuietPeers } from '../peers/quiet-peers.ts'
 import type { IncomingSnapshot, SnapshotAnswer, SnapshotOffer } from '../peers/snapshot-calls.ts'
 import type { StateAnswer, StateRequest } from '../peers/state-calls.ts'
-import type { GroupMessage, GroupPresence, QuietBeat, TransportHandler } from '../peers/transport.ts'
+import type { Greeting, GroupMessage, GroupPresence, QuietBeat, TransportHandler } from '../peers/transport.ts'
+import { Witnesses } from '../peers/witnesses.ts'
 import { FrameServer } from '../repair/frame-server.ts'
 import { RepairBudget } from '../repair/repair-budget.ts'
 import { GroupReplica } from '../replica/group-replica.ts'
@@ -99,6 +100,18 @@ class RaftHost implements RaftNode, TransportHandler {
             send: (node, beat) => options.transport.sendBeat(node, beat),
             wake: group => this.#handles.get(group)?.replica.wake(),
           })
+    const witnesses =
+      options.witnesses &&
+      new Witnesses(options.witnesses, {
+        nodeId: options.nodeId,
+        clock,
+        transport: options.transport,
+        silenceMs: timing.electionTimeoutMinMs,
+        report,
+        onMet: () => {
+          for (const replica of this.#replicas()) replica.requestTurn()
+        },
+      })
     const services: HostServices = {
       nodeId: options.nodeId,
       clock,
@@ -116,6 +129,7 @@ class RaftHost implements RaftNode, TransportHandler {
       createCore: options.createCore,
       inbound: new InboundCredit(options.inbound),
       quiet,
+      witnesses,
       isConnected,
       reach: (node, address) => this.#reach(node, address),
       isGone: node => this.#gone.has(node),
@@ -152,7 +166,10 @@ class RaftHost implements RaftNode, TransportHandler {
       ticksPerBatch: Math.max(1, Math.min(TICKS_PER_BATCH_MAX, Math.floor(electionTicks / 3))),
       groupsTickedSinglyMax: options.groupsTickedSinglyMax,
       replicas: this.#ticking,
-      quietTick: () => quiet?.tick(),
+      quietTick: () => {
+        quiet?.tick()
+        witnesses?.tick()
+      },
       beforeTicks: () => {
         loopHealth.check()
         health.check()
@@ -248,6 +265,17 @@ class RaftHost implements RaftNode, TransportHandler {
     this.#services.quiet?.receive(fromNode, beat)
   }
 
+  greeting(toNode: number): Greeting {
+    return this.#services.witnesses?.greeting(toNode) ?? { told: 0, heard: 0 }
+  }
+
+  greeted(fromNode: number, greeting: Greeting): void {
+    const { witnesses } = this.#services
+    witnesses?.greeted(fromNode, greeting)
+    if (witnesses?.hasGoneBack === true)
+      for (const replica of this.#replicas()) replica.close('its data folder has gone back')
+  }
+
   unreachable(node: number): void {
     // Every send to a node that is down ends up here, so notify the replicas at most once per heartbeat interval.
     const nowMs = this.#services.clock.monotonicMs()
@@ -293,7 +321,7 @@ class RaftHost implements RaftNode, TransportHandler {
 
   snapshotOffered(fromNode: number, offer: SnapshotOffer, answer: (answer: SnapshotAnswer) => void): IncomingSnapshot {
     const replica = this.#handles.get(offer.group)?.replica
-    if (replica !== undefined) {
+    if (replica?.listensTo(offer.from) === true) {
       const receiver = offer.stateOnly === true ? replica.state.fetch : replica.snapshots
       return receiver.offered(fromNode, offer, answer)
     }

@@ -31,6 +31,21 @@ export interface GroupMessage {
    * replace the Raft group's own. On the response it accepts the offer.
    */
   readonly quiet?: number
+  /** On an accepting `appendResponse`, the chain checksum of the acknowledged entry, if the sender has it in memory. */
+  readonly chain?: number
+  /**
+   * On a heartbeat or an `appendResponse` that must not be stepped: the logs of the two replicas have forked. With
+   * `outvoted`, the leader has committed a further entry without the receiver.
+   */
+  readonly fork?: 'found' | 'outvoted'
+}
+
+/** The numbers with which two nodes notice that a data folder has gone back. Each is 0 if there is none. */
+export interface Greeting {
+  /** The sender's number for the receiver. */
+  readonly told: number
+  /** The highest number that the sender has had from the receiver. */
+  readonly heard: number
 }
 
 /**
@@ -85,6 +100,10 @@ export interface TransportHandler {
   gone(node: number): void
   /** Called when a connection to a peer is established. */
   connected(node: number): void
+  /** Returns the numbers with which each stream and call to a peer begins, and with which a stream is answered. */
+  greeting?(toNode: number): Greeting
+  /** Called with a peer's numbers, before any message that follows them. */
+  greeted?(fromNode: number, greeting: Greeting): void
   /** Handles a peer's request for this node's bootstrap state of a Raft group. */
   describeGroup(group: number): GroupPresence
   /**

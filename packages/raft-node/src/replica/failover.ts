@@ -66,7 +66,8 @@ export class Failover {
    * connections change, or the leader is lost.
    */
   connectivity(): void {
-    const { leaderless, services, initialLeaderNode } = this.#replica
+    const { leaderless, gate, services, initialLeaderNode } = this.#replica
+    if (!gate.isOpen) return
     const term = this.#term
     this.#noticeVote()
     if (!leaderless || this.#timer !== undefined || this.#quorumTerm === term || !this.#quorumConnected()) return

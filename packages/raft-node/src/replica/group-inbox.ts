@@ -6,6 +6,7 @@ import { type AppendRequest, type Input, type Message, NONE } from '@millrace/ra
 import { type Frame, framePayload } from '@millrace/record'
 import type { EntryPayload } from '../group/entry-frame.ts'
 import { busyAnswer } from '../peers/busy-answer.ts'
+import type { GroupMessage } from '../peers/transport.ts'
 import type { GroupReplica } from './group-replica.ts'
 import type { Responses } from './group-storage.ts'
 
@@ -34,14 +35,16 @@ export class GroupInbox {
   }
 
   /** @returns why the message was refused, or undefined */
-  receive(fromNode: number, message: Message<Frame>): string | undefined {
-    const { replicaId, places } = this.#replica
+  receive(fromNode: number, received: GroupMessage): string | undefined {
+    const { message } = received
+    const { replicaId, places, stepper } = this.#replica
     if (REFUSED_TYPES.has(message.type)) return `messages of type ${message.type} are not accepted by this version`
     if (message.to !== replicaId && message.to !== NONE) return `it is for replica ${message.to}, here is ${replicaId}`
     if (!places.admits(message.from, fromNode)) {
       return `replica ${message.from} is on node ${places.nodeOf(message.from)}`
     }
-    if (message.type === 'append' && !this.#closed && !this.#reserveCapacity(message)) {
+    if (this.#closed || !stepper.forks.admits(received)) return undefined
+    if (message.type === 'append' && !this.#reserveCapacity(message)) {
       this.#answerBusy(message)
       return undefined
     }

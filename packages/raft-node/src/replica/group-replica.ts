@@ -6,7 +6,7 @@
  * the next turn. A failure of the core permanently halts only this replica. So does a failure of the state machine,
  * unless it supports skipping entries (apply-halt.ts).
  */
-import type { GroupLog } from '@millrace/log-store'
+import type { GroupLog, RecoveredLog, UnfitCause } from '@millrace/log-store'
 import { type LogIndex, NONE, type ReplicaId, type SoftState, type StepResult, type Term } from '@millrace/raft-core'
 import { type Frame, type FrameBody, FrameKind, framePayload, MillraceError } from '@millrace/record'
 import type { NodeEvent } from '../base/node-event.ts'
@@ -23,6 +23,7 @@ import { losesVote } from '../group/loses-vote.ts'
 import { haltedError } from '../group/proposal-refusals.ts'
 import { ReplicaPlacements } from '../group/replica-placements.ts'
 import type { EntryContent, StateMachine } from '../group/state-machine.ts'
+import { UnfitError } from '../group/unfit-error.ts'
 import type { GroupMessage } from '../peers/transport.ts'
 import { ApplyHalt } from './apply-halt.ts'
 import { Failover } from './failover.ts'
@@ -36,6 +37,7 @@ import { LimitedElection } from './limited-election.ts'
 import { RepairedLog } from './repaired-log.ts'
 import { StateRecovery } from './state-recovery.ts'
 import type { TurnLoop } from './turn-loop.ts'
+import { WitnessGate } from './witness-gate.ts'
 
 export interface GroupReplicaOptions {
   readonly services: HostServices
@@ -68,6 +70,7 @@ export class GroupReplica {
   readonly snapshots: GroupSnapshots
   readonly state: StateRecovery
   readonly failover: Failover
+  readonly gate: WitnessGate
   readonly election: LimitedElection = new LimitedElection(this)
   readonly observers: Observers<Parameters<GroupObserver>[0]> = new Observers()
   /** The node of the Raft group's initial leader if this replica was just created; otherwise 0. */
@@ -82,6 +85,7 @@ export class GroupReplica {
   #configuration: GroupConfiguration
   #configurationIndex: LogIndex
   #halted: string | undefined
+  #unfit: UnfitCause | undefined
   #isClosed = false
 
   /** Construction order matters: a component's constructor may use only the components created before it. */
@@ -112,14 +116,21 @@ export class GroupReplica {
     this.snapshots = new GroupSnapshots(this, machine.snapshots, opening)
     this.state = new StateRecovery(this, machine)
     this.failover = new Failover(this)
+    this.gate = new WitnessGate(this)
     this.repair.start()
     this.state.start()
-    const lostEnd = log.recovered.uncertainUntil?.index
-    if (lostEnd !== undefined)
-      this.report(
-        'error',
-        `the log has lost its end, up to entry ${lostEnd}; this replica does not vote until a leader has sent it again`,
-      )
+    const { uncertainUntil } = log.recovered
+    if (uncertainUntil !== undefined) this.report('error', describeLoss(uncertainUntil))
+  }
+
+  /** The reason why the replica has halted, if it must not run under its id again. */
+  get unfit(): UnfitCause | undefined {
+    return this.#unfit
+  }
+
+  /** Whether messages and snapshots of a peer count. */
+  listensTo(peer: ReplicaId): boolean {
+    return this.gate.isOpen && !this.stepper.forks.has(peer)
   }
 
   /** Why the replica has stopped. Undefined while it runs. */
@@ -202,7 +213,10 @@ export class GroupReplica {
   }
 
   /** Queues a peer's message for the next turn. */
-  receive(fromNode: number, { message, busy, quiet }: GroupMessage): void {
+  receive(fromNode: number, received: GroupMessage): void {
+    const { message, busy, quiet } = received
+    this.gate.check(message)
+    if (!this.gate.isOpen) return
     if (busy === true) {
       // Treat a busy follower's refusal as a lost append: the leader probes once per heartbeat until it is accepted.
       if (this.places.admits(message.from, fromNode)) this.inbox.input({ type: 'unreachable', peer: message.from })
@@ -215,7 +229,7 @@ export class GroupReplica {
     // entries.
     if (message.type === 'timeoutNow' && this.applyHalt.status?.isEverywhere === false) return
     if (quiet !== undefined) this.stepper.quiescence.marked(message, quiet)
-    const refusal = this.inbox.receive(fromNode, message)
+    const refusal = this.inbox.receive(fromNode, received)
     if (refusal !== undefined) this.reportOnce('warn', `dropped a message of node ${fromNode}: ${refusal}`)
   }
 
@@ -279,6 +293,7 @@ export class GroupReplica {
     this.#guard('consensus failed', () => {
       const { clock, timing } = this.services
       const nowMs = clock.monotonicMs()
+      this.gate.check()
       const ticks = this.stepper.stepInbox()
       this.#campaignIfDue()
       const ask = (context: number): StepResult => this.stepper.step({ type: 'readIndex', context })
@@ -357,8 +372,9 @@ export class GroupReplica {
   }
 
   /** Permanently stops this replica because of a failure. The node's other Raft groups continue. */
-  halt(reason: string): void {
+  halt(reason: string, unfit?: UnfitCause): void {
     if (this.#halted !== undefined) return
+    this.#unfit = unfit
     this.report('error', `replica halted: ${reason}`)
     this.#end(reason, false, haltedError(this.group, reason))
     this.observers.notify({ type: 'halted' })
@@ -432,7 +448,14 @@ export class GroupReplica {
     try {
       run()
     } catch (error) {
-      this.halt(`${what}: ${error instanceof Error ? error.message : String(error)}`)
+      if (error instanceof UnfitError) this.halt(error.message, error.unfit)
+      else this.halt(`${what}: ${error instanceof Error ? error.message : String(error)}`)
     }
   }
+}
+
+function describeLoss({ index, isDoubt }: NonNullable<RecoveredLog['uncertainUntil']>): string {
+  if (isDoubt !== true)
+    return `the log has lost its end, up to entry ${index}; this replica does not vote until a leader has sent it again`
+  return 'the last writes of the log are damaged or missing, and may have been acknowledged; until a leader has sent them again, an election needs a majority without this replica, or all voters'
 }

@@ -5,6 +5,7 @@
  * is durable, because responses are released by the write that they depend on.
  */
 import {
+  type Heartbeat,
   type Input,
   type LogIndex,
   type Message,
@@ -23,7 +24,8 @@ import type { LogTail } from '../consensus/log-tail.ts'
 import { Quiescence } from '../consensus/quiescence.ts'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
-import type { GroupMessage } from '../peers/transport.ts'
+import { UnfitError } from '../group/unfit-error.ts'
+import { ForkWatch } from './fork-watch.ts'
 import type { GroupReplica } from './group-replica.ts'
 import { GroupStorage, type Responses } from './group-storage.ts'
 
@@ -46,6 +48,7 @@ const TRIM_CHECK_TURNS = 8
 
 export class GroupStepper {
   readonly quiescence: Quiescence
+  readonly forks: ForkWatch
   readonly #replica: GroupReplica
   readonly #core: RaftGroup<EntryPayload>
   readonly #tail: LogTail
@@ -56,6 +59,7 @@ export class GroupStepper {
     const { services, group, replicaId, places } = replica
     this.#replica = replica
     this.#tail = opening.tail
+    this.forks = new ForkWatch(replica, opening.tail)
     const config: RaftConfig = {
       id: replicaId,
       electionTicks: electionTicksOf(services.timing),
@@ -149,7 +153,7 @@ export class GroupStepper {
     const ticks = inbox.takeTicks()
     if (ticks > 0 && this.quiescence.isQuiescent) this.quiescence.wake()
     const nowMs = ticks > 0 ? services.leaseClock.nowMs() : 0
-    const timePasses = ticks > 0 && !(this.#replica.leaderless && this.awaitsVotes)
+    const timePasses = ticks > 0 && this.#replica.gate.isOpen && !(this.#replica.leaderless && this.awaitsVotes)
     for (let i = 0; timePasses && i < ticks; i++) this.#core.step({ type: 'tick', nowMs })
     for (const input of inbox.takeInputs()) this.step(input)
     for (const message of inbox.takeMessages()) this.#stepMessage(message as Message<EntryPayload>)
@@ -210,22 +214,38 @@ export class GroupStepper {
       services.disks.stored(places.nodeOf(message.from), group, message.index)
     }
     if (message.type === 'preVoteResponse' && this.#replica.election.keeps(message)) return
+    if ((message.type === 'append' || message.type === 'heartbeat') && !this.#accepts(message)) return
     this.quiescence.beforeStep(message)
     if (message.type !== 'append' || message.entries.length === 0) {
       this.#core.step({ type: 'message', message })
       this.quiescence.afterStep(message)
       return
     }
-    const fault = this.#tail.check(message.prevIndex, message.prevTerm, message.entries)
-    // Entries of equal index and term must have equal checksums, so drop an append that violates this. A deposed
-    // leader's append is exempt from the check: the core must answer it with the newer term.
-    if (fault !== undefined && message.term >= this.#core.status().term) {
-      this.#replica.report('error', `dropped an append of replica ${message.from}: ${fault}`)
-      return
-    }
     this.#core.step({ type: 'message', message })
     // Process accepted entries now, because the next append's chain is verified against them.
     this.drain()
+  }
+
+  /** @throws UnfitError */
+  #accepts(message: Extract<Message<EntryPayload>, { type: 'append' | 'heartbeat' }>): boolean {
+    if (message.type === 'append') {
+      const fault = this.#tail.check(message.prevIndex, message.entries)
+      if (fault === undefined) return this.forks.fits(message)
+      this.#replica.report('error', `dropped an append of replica ${message.from}: ${fault}`)
+      return false
+    }
+    if (message.commit > this.#tail.lastIndex) this.#assertAcknowledged(message)
+    return this.forks.fits(message)
+  }
+
+  /** A heartbeat commits only entries that this replica has acknowledged. @throws UnfitError if it lacks them unawares */
+  #assertAcknowledged({ term, commit }: Heartbeat): void {
+    const { term: ownTerm, lastIndex, uncertainUntil } = this.#core.status()
+    if (term < ownTerm || commit <= lastIndex || uncertainUntil !== undefined) return
+    throw new UnfitError(
+      'lostEntries',
+      `commit index ${commit} is beyond the end of the log at ${lastIndex}: entries were lost`,
+    )
   }
 
   #carryOut(output: Output<EntryPayload>): void {
@@ -254,7 +274,8 @@ export class GroupStepper {
       // Time only appends sent during a local write. Older entries may be resends that the peer has already stored.
       const isNew = message.type === 'append' && message.entries.length > 0 && !this.#storage.idle
       if (isNew) services.disks.sent(node, group, message.entries.at(-1)!.index)
-      services.post(node, { group, message, ...(quiet !== undefined && { quiet }) } as GroupMessage)
+      const outgoing = this.forks.outgoing(message as Message<Frame>)
+      if (outgoing !== undefined) services.post(node, quiet === undefined ? outgoing : { ...outgoing, quiet })
     }
   }
 }

@@ -14,6 +14,7 @@ import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
 import type { QuietPeers } from '../peers/quiet-peers.ts'
 import type { StateAnswer, StateRequest } from '../peers/state-calls.ts'
 import type { GroupMessage } from '../peers/transport.ts'
+import type { Witnesses } from '../peers/witnesses.ts'
 import type { RepairBudget } from '../repair/repair-budget.ts'
 import type { SnapshotSends } from '../snapshots/snapshot-sends.ts'
 
@@ -42,6 +43,8 @@ export interface HostServices {
   readonly inbound: InboundCredit
   /** Node-level heartbeats. Undefined if the election timeout is too short for quiescence. */
   readonly quiet: QuietPeers | undefined
+  /** Undefined if no peers witness the data folder. */
+  readonly witnesses: Witnesses | undefined
   /** Registers a node's peer address with the transport. */
   reach(node: number, address: string): void
   isConnected(node: number): boolean

@@ -65,6 +65,8 @@ export class RaftGroupHandle implements GroupHandle {
       configurationIndex: replica.configurationIndex,
       membersFinal: halted === undefined && core.configurationFinal,
       ...(halted === undefined ? {} : { halted }),
+      ...(replica.unfit && { unfit: replica.unfit }),
+      ...(core.uncertainUntil?.isDoubt === true && { isInDoubt: true }),
       ...(replica.isClosed && { isClosed: true }),
       ...(applyFailure && { applyFailure }),
       ...(damage && { damage }),

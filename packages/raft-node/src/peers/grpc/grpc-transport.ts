@@ -164,7 +164,9 @@ class PeerTransport implements GrpcTransport {
         return this.#handler.snapshotOffered(fromNode, offer, answer)
       },
       levelInForce: () => this.#levelInForce,
+      greeting: node => this.#handler?.greeting?.(node),
       saw: hello => {
+        this.#handler?.greeted?.(hello.fromNode, hello)
         this.#levels.set(hello.fromNode, levelIn(hello))
         this.#peers.get(hello.fromNode)?.connection.incarnationSeen(hello.incarnation)
       },
@@ -186,7 +188,7 @@ class PeerTransport implements GrpcTransport {
   addPeer(node: number, address: string): void {
     if (node === this.#options.nodeId || this.#peers.get(node)?.address === address) return
     this.#peers.get(node)?.connection.close()
-    const hello = encodeHello(this.#self, node)
+    const hello = (): Buffer => encodeHello(this.#self, node, this.#handler?.greeting?.(node))
     const receive = (batch: ControlBatch): void => this.#receive(node, batch)
     const { clusterId } = this.#options
     const credentials = channelCredentials(this.#security, { clusterId, node })
@@ -208,6 +210,7 @@ class PeerTransport implements GrpcTransport {
       randomInt: this.#options.randomInt ?? systemRandomInt,
       receive,
       greeted: welcome => {
+        this.#handler?.greeted?.(node, welcome)
         const level = levelIn(welcome)
         this.#levels.set(node, level)
         return refuseLevel(node, level.known, this.#levelInForce)
@@ -266,21 +269,21 @@ class PeerTransport implements GrpcTransport {
     const peer = this.#peers.get(node)
     const client = peer?.connection.client
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await requestPresence(client, peer.hello, group)
+    return await requestPresence(client, peer.hello(), group)
   }
 
   async fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer> {
     const peer = this.#peers.get(node)
     const client = peer?.connection.longCalls
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await requestFrames(client, peer.hello, request)
+    return await requestFrames(client, peer.hello(), request)
   }
 
   async fetchState(node: number, request: StateRequest): Promise<StateAnswer> {
     const peer = this.#peers.get(node)
     const client = peer?.connection.client
     if (peer === undefined || client === undefined) throw new Error(`node ${node} is not connected`)
-    return await requestState(client, peer.hello, request)
+    return await requestState(client, peer.hello(), request)
   }
 
   isConnected(node: number): boolean {
@@ -321,7 +324,7 @@ class PeerTransport implements GrpcTransport {
         return peer?.connection.sendControl(messages) ?? false
       case 'votes': {
         const client = peer?.connection.client
-        return peer !== undefined && client !== undefined && peer.voteCaller.ask(client, peer.hello, messages)
+        return peer !== undefined && client !== undefined && peer.voteCaller.ask(client, peer.hello(), messages)
       }
       case 'appendAnswers':
         return this.#server.sendAppendResponses(toNode, messages)

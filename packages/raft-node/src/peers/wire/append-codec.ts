@@ -174,12 +174,26 @@ export function readFrames(bytes: Uint8Array): Frame[] {
 
 export function encodeAppendResponses(messages: readonly GroupMessage[]): Buffer {
   const writer = new WireWriter(messages.length * 48)
-  for (const { group, message, busy } of messages) {
+  for (const { group, message, busy, chain = 0, fork } of messages) {
     if (message.type !== 'appendResponse') continue
     const { from, to, term, rejected, index, hintIndex, hintTerm, lostTail } = message
     const lost = lostTail === true ? 1 : 0
     const over = busy === true ? 1 : 0
-    writer.uints(RESPONSES, [group, from, to, term, rejected ? 1 : 0, index, hintIndex, hintTerm, over, lost])
+    const forked = fork === undefined ? 0 : 1
+    writer.uints(RESPONSES, [
+      group,
+      from,
+      to,
+      term,
+      rejected ? 1 : 0,
+      index,
+      hintIndex,
+      hintTerm,
+      over,
+      lost,
+      chain,
+      forked,
+    ])
   }
   return writer.finish()
 }
@@ -189,11 +203,13 @@ export function decodeAppendResponses(bytes: Uint8Array): GroupMessage[] {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field !== RESPONSES) continue
-    const f = reader.uints(10)
+    const f = reader.uints(12)
     const envelope = { type: 'appendResponse', from: f[2]!, to: f[3]!, term: f[4]! } as const
     const message = { ...envelope, rejected: f[5] !== 0, index: f[6]!, hintIndex: f[7]!, hintTerm: f[8]! }
     const answer = { group: f[1]!, message: f[10] === 0 ? message : ({ ...message, lostTail: true } as const) }
-    out.push(f[9] === 0 ? answer : { ...answer, busy: true })
+    if (f[9] !== 0) out.push({ ...answer, busy: true })
+    else if (f[12] !== 0) out.push({ ...answer, fork: 'found' })
+    else out.push(f[11] === 0 ? answer : { group: answer.group, message: answer.message, chain: f[11]! })
   }
   return out
 }

@@ -16,6 +16,8 @@ const LATE_VOTES = 5
 const VOTES = 2
 /** Wire value for a vote response that omits the optional index and term of the voter's last committed entry. */
 const NO_COMMITTED = { index: 0, term: 0 }
+/** By their numbers on the wire. */
+const FORKS = [undefined, 'found', 'outvoted'] as const
 /** Typical size of a control message, for sizing buffers. */
 const MESSAGE_BYTES = 32
 
@@ -38,7 +40,9 @@ export function encodeHeartbeats(items: readonly ControlItem[]): Buffer {
       continue
     }
     const { group, message: m, quiet = 0 } = item
-    if (m.type === 'heartbeat') writer.uints(HEARTBEATS, [group, m.from, m.to, m.term, m.commit, m.context, quiet])
+    const fork = FORKS.indexOf(item.fork)
+    if (m.type === 'heartbeat')
+      writer.uints(HEARTBEATS, [group, m.from, m.to, m.term, m.commit, m.context, quiet, fork])
     else if (m.type === 'timeoutNow') writer.uints(TIMEOUTS_NOW, [group, m.from, m.to, m.term])
     else if (m.type === 'readIndex') writer.uints(READ_INDEXES, [group, m.from, m.to, m.term, m.context])
   }
@@ -54,12 +58,13 @@ export function decodeHeartbeats(bytes: Uint8Array): ControlBatch {
     if (reader.field === QUIET) beat = decodeBeat(reader.message(), false)
     if (reader.field < HEARTBEATS || reader.field > READ_INDEXES) continue
     const type = reader.field
-    const f = reader.uints(7)
+    const f = reader.uints(8)
     const group = f[1]!
     const envelope = { from: f[2]!, to: f[3]!, term: f[4]! }
     if (type === HEARTBEATS) {
       const message = { type: 'heartbeat', ...envelope, commit: f[5]!, context: f[6]! } as const
-      out.push(f[7] === 0 ? { group, message } : { group, message, quiet: f[7]! })
+      if (f[8] !== 0) out.push({ group, message, fork: FORKS[f[8]!] ?? 'found' })
+      else out.push(f[7] === 0 ? { group, message } : { group, message, quiet: f[7]! })
     } else if (type === TIMEOUTS_NOW) {
       out.push({ group, message: { type: 'timeoutNow', ...envelope } })
     } else {
@@ -165,7 +170,8 @@ function encodeVoteResponse(writer: WireWriter, field: number, { group, message:
   if (m.type !== 'voteResponse' && m.type !== 'preVoteResponse') return
   const preVote = m.type === 'preVoteResponse' ? 1 : 0
   const { index, term } = m.committed ?? NO_COMMITTED
-  writer.uints(field, [group, m.from, m.to, m.term, preVote, m.granted ? 1 : 0, index, term])
+  const conditional = m.conditional === true ? 1 : 0
+  writer.uints(field, [group, m.from, m.to, m.term, preVote, m.granted ? 1 : 0, index, term, conditional])
 }
 
 export function decodeVoteResponses(bytes: Uint8Array): GroupMessage[] {
@@ -178,9 +184,10 @@ export function decodeVoteResponses(bytes: Uint8Array): GroupMessage[] {
 }
 
 function decodeVoteResponse(reader: WireReader): GroupMessage {
-  const f = reader.uints(8)
+  const f = reader.uints(9)
   const type = f[5] === 0 ? 'voteResponse' : 'preVoteResponse'
-  const message = { type, from: f[2]!, to: f[3]!, term: f[4]!, granted: f[6] !== 0 } as const
+  const conditional = f[9] !== 0 && { conditional: true }
+  const message = { type, from: f[2]!, to: f[3]!, term: f[4]!, granted: f[6] !== 0, ...conditional } as const
   const hasCommitted = f[7] !== NO_COMMITTED.index
   return { group: f[1]!, message: hasCommitted ? { ...message, committed: { index: f[7]!, term: f[8]! } } : message }
 }

@@ -2,7 +2,7 @@
  * The first message on every stream, in both directions: it names caller, receiver, cluster and protocol. A call
  * that is not meant for this node of this cluster is refused before anything else on it is read.
  */
-import type { KnownLevel } from '../transport.ts'
+import type { Greeting, KnownLevel } from '../transport.ts'
 import { WireReader, WireWriter } from './wire.ts'
 
 /** Versions of the peer protocol are feature levels. This software supports every level that a cluster may still be at. */
@@ -20,7 +20,9 @@ export interface PeerIdentity {
   readonly level: KnownLevel
 }
 
-export interface PeerHello {
+const NO_NUMBERS: Greeting = { told: 0, heard: 0 }
+
+export interface PeerHello extends Greeting {
   readonly clusterId: string
   readonly fromNode: number
   readonly toNode: number
@@ -30,16 +32,16 @@ export interface PeerHello {
   readonly holdsFeatureLevel: boolean
 }
 
-export interface PeerWelcome {
+export interface PeerWelcome extends Greeting {
   readonly incarnation: number
   readonly protocol: number
   readonly holdsFeatureLevel: boolean
 }
 
 /** Encodes this node's handshake for `toNode`, as the `hello` field of any request. */
-export function encodeHello(self: PeerIdentity, toNode: number): Buffer {
+export function encodeHello(self: PeerIdentity, toNode: number, { told, heard }: Greeting = NO_NUMBERS): Buffer {
   const clusterId = Buffer.from(self.clusterId, 'utf8')
-  const hello = new WireWriter(clusterId.length + 48)
+  const hello = new WireWriter(clusterId.length + 72)
   hello.header(1, clusterId.length)
   hello.raw(clusterId)
   hello.uint(2, self.nodeId)
@@ -48,7 +50,9 @@ export function encodeHello(self: PeerIdentity, toNode: number): Buffer {
   hello.uint(5, PROTOCOL_MIN)
   hello.uint(6, self.level.known)
   hello.bool(7, self.level.holds)
-  const request = new WireWriter(clusterId.length + 64)
+  hello.uint(8, told)
+  hello.uint(9, heard)
+  const request = new WireWriter(clusterId.length + 88)
   request.message(GREETING, hello)
   return request.finish()
 }
@@ -72,6 +76,7 @@ function readHello(reader: WireReader): PeerHello {
     protocolMin: 0,
     protocolMax: 0,
     holdsFeatureLevel: false,
+    ...NO_NUMBERS,
   }
   while (reader.next()) {
     switch (reader.field) {
@@ -95,6 +100,12 @@ function readHello(reader: WireReader): PeerHello {
         break
       case 7:
         hello.holdsFeatureLevel = reader.bool()
+        break
+      case 8:
+        hello.told = reader.uint()
+        break
+      case 9:
+        hello.heard = reader.uint()
         break
       default:
         // Skip fields added by newer versions.
@@ -138,12 +149,14 @@ export function refuseHello(self: PeerIdentity, hello: PeerHello | undefined, in
 }
 
 /** Encodes the reply to an accepted handshake, as the `welcome` field of any response. */
-export function encodeWelcome(self: PeerIdentity, hello: PeerHello): Buffer {
-  const welcome = new WireWriter(16)
+export function encodeWelcome(self: PeerIdentity, hello: PeerHello, { told, heard }: Greeting = NO_NUMBERS): Buffer {
+  const welcome = new WireWriter(40)
   welcome.fixed64(1, self.incarnation)
   welcome.uint(2, Math.min(self.level.known, hello.protocolMax))
   welcome.bool(3, self.level.holds)
-  const response = new WireWriter(24)
+  welcome.uint(4, told)
+  welcome.uint(5, heard)
+  const response = new WireWriter(48)
   response.message(GREETING, welcome)
   return response.finish()
 }
@@ -156,12 +169,14 @@ export function decodeWelcome(bytes: Uint8Array): PeerWelcome | undefined {
   const response = new WireReader(bytes)
   while (response.next()) {
     if (response.field !== GREETING) continue
-    const welcome = { incarnation: 0, protocol: 0, holdsFeatureLevel: false }
+    const welcome = { incarnation: 0, protocol: 0, holdsFeatureLevel: false, ...NO_NUMBERS }
     const reader = response.message()
     while (reader.next()) {
       if (reader.field === 1) welcome.incarnation = reader.fixed64()
       else if (reader.field === 2) welcome.protocol = reader.uint()
       else if (reader.field === 3) welcome.holdsFeatureLevel = reader.bool()
+      else if (reader.field === 4) welcome.told = reader.uint()
+      else if (reader.field === 5) welcome.heard = reader.uint()
     }
     return welcome
   }

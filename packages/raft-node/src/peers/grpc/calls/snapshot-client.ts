@@ -11,7 +11,7 @@ export interface CalledPeer {
   readonly address: string
   readonly credentials: ChannelCredentials
   /** This node's handshake message for the peer. */
-  readonly hello: Buffer
+  readonly hello: () => Buffer
 }
 
 export class SnapshotClient implements SnapshotCall {
@@ -38,7 +38,7 @@ export class SnapshotClient implements SnapshotCall {
     call.on('data', (bytes: Buffer) => this.#data(bytes))
     call.on('error', (error: ServiceError) => this.end(reasonOf(error)))
     call.on('end', () => this.end('the peer ended the call'))
-    call.write(Buffer.concat([hello, encodeOffer(offer)]))
+    call.write(Buffer.concat([hello(), encodeOffer(offer)]))
   }
 
   send(chunk: SnapshotChunk): void {

@@ -12,7 +12,7 @@ import {
   status as StatusCode,
 } from '@grpc/grpc-js'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
-import type { GroupMessage, TransportHandler } from '../../transport.ts'
+import type { Greeting, GroupMessage, TransportHandler } from '../../transport.ts'
 import { encodeAppendResponses } from '../../wire/append-codec.ts'
 import { type ControlBatch, type ControlItem, decodeVotes, encodeHeartbeatResponses } from '../../wire/control-codec.ts'
 import { decodeHello, encodeWelcome, type PeerHello, type PeerIdentity, refuseHello } from '../../wire/handshake.ts'
@@ -44,6 +44,7 @@ export interface PeerServerOptions {
   readonly stateAsked: TransportHandler['stateAsked']
   /** Feature level of the cluster. */
   readonly levelInForce: () => number
+  readonly greeting: (toNode: number) => Greeting | undefined
   /** Called with each accepted peer handshake. */
   readonly saw: (hello: PeerHello) => void
   /** Called when a stream from `node` has ended. */
@@ -189,7 +190,7 @@ export class PeerServer {
           if (hello !== undefined) return this.#receive(kind, hello.fromNode, bytes)
           hello = this.#greet(call, bytes)
           closeQueue = this.#openQueue(kind, hello.fromNode, call)
-          call.write(encodeWelcome(this.#options.self, hello))
+          call.write(encodeWelcome(this.#options.self, hello, this.#options.greeting(hello.fromNode)))
         } catch (error) {
           refuse(error)
         }

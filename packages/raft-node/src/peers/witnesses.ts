@@ -1,0 +1,114 @@
+/**
+ * Exchanges numbers with the peers, so that a node whose data folder was put back from an older copy learns of it before
+ * its replicas vote, acknowledge or lead. See docs/internals/recovery.md.
+ */
+import type { WitnessNumbers } from '@millrace/log-store'
+import type { Clock } from '../base/clock.ts'
+import type { NodeEvent } from '../base/node-event.ts'
+import type { Greeting, Transport } from './transport.ts'
+
+/** Lets the peers witness a node's data folder. Needs a transport that carries greetings. */
+export interface WitnessOptions {
+  readonly numbers: WitnessNumbers
+  /**
+   * Whether this process has already worked with a majority. A witness that it meets only then may be on the wrong side of
+   * a fork itself, so its number is adopted.
+   */
+  hasServed(): boolean
+  /** Called once, when a peer proves that the folder has gone back. No replica takes part in its Raft group from then on. */
+  onGoneBack(witness: number): void
+}
+
+export interface WitnessServices {
+  readonly nodeId: number
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly transport: Pick<Transport, 'describeGroup' | 'isConnected' | 'troubleWith'>
+  /** The time after the start for which a silent peer is waited for. */
+  readonly silenceMs: number
+  readonly report: (event: NodeEvent) => void
+  /** Called when a peer has greeted for the first time. */
+  readonly onMet: () => void
+}
+
+interface Witness {
+  /** The highest number that the peer is known to have heard. */
+  confirmed: number
+  isCalled: boolean
+}
+
+export class Witnesses {
+  readonly #options: WitnessOptions
+  readonly #services: WitnessServices
+  readonly #met = new Map<number, Witness>()
+  readonly #waitsUntilMs: number
+  #hasGoneBack = false
+
+  constructor(options: WitnessOptions, services: WitnessServices) {
+    this.#options = options
+    this.#services = services
+    this.#waitsUntilMs = services.clock.monotonicMs() + services.silenceMs
+  }
+
+  get hasGoneBack(): boolean {
+    return this.#hasGoneBack
+  }
+
+  greeting(node: number): Greeting {
+    const { numbers } = this.#options
+    return { told: numbers.told(node), heard: numbers.heard(node) }
+  }
+
+  greeted(node: number, { told, heard }: Greeting): void {
+    if (this.#hasGoneBack) return
+    const { numbers, hasServed, onGoneBack } = this.#options
+    const known = this.#met.get(node)
+    numbers.hear(node, told)
+    const verdict = numbers.compare(node, heard, known === undefined && hasServed())
+    if (verdict === 'goneBack') {
+      this.#hasGoneBack = true
+      onGoneBack(node)
+      return
+    }
+    if (verdict === 'adopted') {
+      const message = `node ${node} has seen this data folder further on than it is now: it was put back from an older copy, and acknowledged records may be lost`
+      this.#services.report({ level: 'warn', message, details: { node } })
+    }
+    if (known !== undefined) return
+    this.#met.set(node, { confirmed: heard, isCalled: false })
+    this.#services.onMet()
+  }
+
+  /** Whether a majority of these nodes has greeted, and the others have refused a connection or stayed silent. */
+  haveGreeted(nodes: readonly number[]): boolean {
+    const { nodeId, clock, transport } = this.#services
+    const missing = nodes.filter(node => node !== nodeId && !this.#met.has(node))
+    if (this.#hasGoneBack || (missing.length > 0 && 2 * missing.length >= nodes.length)) return false
+    return (
+      clock.monotonicMs() >= this.#waitsUntilMs || missing.every(node => transport.troubleWith?.(node) !== undefined)
+    )
+  }
+
+  /** Sends the numbers that have risen. Call once per heartbeat interval. */
+  tick(): void {
+    if (this.#hasGoneBack) return
+    for (const [node, witness] of this.#met) {
+      const told = this.#options.numbers.told(node)
+      if (told > witness.confirmed && !witness.isCalled && this.#services.transport.isConnected(node))
+        void this.#tell(node, witness, told)
+    }
+  }
+
+  /** Every call begins with a greeting, so the answer to any call shows that the peer has heard the number. */
+  async #tell(node: number, witness: Witness, told: number): Promise<void> {
+    witness.isCalled = true
+    // A call that fails is repeated at the next tick.
+    const isHeard = await this.#services.transport.describeGroup(node, 0).then(
+      () => true,
+      () => false,
+    )
+    witness.isCalled = false
+    if (!isHeard) return
+    witness.confirmed = told
+    this.#options.numbers.compare(node, told, false)
+  }
+}

@@ -1,0 +1,43 @@
+/** Keeps a replica from voting, acknowledging and leading until its peers have found that the data folder is current. */
+import type { Message, Term } from '@millrace/raft-core'
+import type { GroupReplica } from './group-replica.ts'
+
+/** A leader that is heard for so many election timeouts has passed a quorum check without this replica. */
+const LEADER_TIMEOUTS = 3
+
+export class WitnessGate {
+  readonly #replica: GroupReplica
+  #isOpen: boolean
+  #leader: { readonly term: Term; readonly sinceMs: number } | undefined
+
+  constructor(replica: GroupReplica) {
+    this.#replica = replica
+    this.#isOpen = this.#isWitnessed()
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
+  /** @param received a peer's message, which is dropped unless the gate is open afterwards */
+  check(received?: Message): void {
+    if (this.#isOpen || this.#replica.services.witnesses?.hasGoneBack === true) return
+    this.#isOpen = this.#isWitnessed() || (received?.type === 'heartbeat' && this.#hasLasted(received.term))
+    if (this.#isOpen) this.#replica.failover.connectivity()
+  }
+
+  #isWitnessed(): boolean {
+    const { configuration, places, services } = this.#replica
+    const haveGreeted = (voters: readonly number[]): boolean =>
+      services.witnesses?.haveGreeted(voters.map(id => places.nodeOf(id))) ?? true
+    return haveGreeted(configuration.voters) && haveGreeted(configuration.votersOutgoing)
+  }
+
+  /** The voters that this replica knows may have left the cluster while it was down, so that they never greet. */
+  #hasLasted(term: Term): boolean {
+    const { clock, timing } = this.#replica.services
+    const nowMs = clock.monotonicMs()
+    if (this.#leader?.term !== term) this.#leader = { term, sinceMs: nowMs }
+    return nowMs - this.#leader.sinceMs > LEADER_TIMEOUTS * timing.electionTimeoutMinMs
+  }
+}
