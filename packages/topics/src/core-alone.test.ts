@@ -67,6 +67,8 @@ async function startNode(nodeId: number) {
     clusterId: 'core',
     onContradiction,
     whenCatalogueCurrent: queueMicrotask,
+    isNewGroup: () => true,
+    markUnfit: async () => void errors.push('unfit'),
     log,
   }
   const replicas = new ReplicaSet(stores, clock, await NoticedGroups.open(undefined, log), CORE)

@@ -8,8 +8,10 @@
  * a snapshot.
  */
 
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { CallOptions } from '@connectrpc/connect'
 import type { LogStore } from '@millrace/log-store'
-import type { JoinClusterResponse } from '@millrace/proto'
+import type { JoinClusterRequestSchema } from '@millrace/proto'
 import { joinGroup } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
@@ -49,8 +51,11 @@ const PROBE_TIMEOUT_MS = 3_000
  */
 export async function joinCluster(parts: ClusterJoining): Promise<readonly ClusterNodeConfig[]> {
   const { identity, logStore, log } = parts
-  const { catalogueReplica: replica, nodes } = await requestAdmission(parts)
+  const { catalogueReplica: replica, nodes } = await askCluster(parts, (client, options) =>
+    client.joinCluster(joinRequest(parts), options),
+  )
   const existing = logStore.groups().find(({ group }) => group === CATALOGUE)
+  await logStore.peerRecovery?.startFolder(replica)
   if (existing === undefined) await joinGroup(logStore, { group: CATALOGUE, replica })
   else if (existing.recovered.replicaId !== replica) {
     throw new StartError(
@@ -62,14 +67,19 @@ export async function joinCluster(parts: ClusterJoining): Promise<readonly Clust
   return nodes.map(({ node, clientUrl, peerAddress }) => ({ node, clientUrl, peerAddress }))
 }
 
-async function requestAdmission(parts: ClusterJoining): Promise<JoinClusterResponse> {
-  const { signal } = parts
+/** Makes a call at each known node in turn, until one succeeds. @throws StartError; the reason of the signal */
+export async function askCluster<T>(
+  parts: ClusterJoining,
+  ask: (client: ReturnType<typeof peerClient>, options: CallOptions) => Promise<T>,
+): Promise<T> {
+  const { tls, signal } = parts
+  const options = { timeoutMs: ANSWER_TIMEOUT_MS, ...(signal && { signal }) }
   const report = waitingReporter(parts)
   for (;;) {
     for (const [url, node] of targetsOf(parts)) {
       signal?.throwIfAborted()
       try {
-        return await ask(url, node, parts)
+        return await ask(peerClient(url, node, tls), options)
       } catch (error) {
         if (error instanceof StartError) throw error
         report(url, `${url}: ${toMillraceError(error).message}`)
@@ -81,23 +91,23 @@ async function requestAdmission(parts: ClusterJoining): Promise<JoinClusterRespo
 }
 
 /** URLs to send the join request to, with their node ids where known. */
-function targetsOf({ joining, nodes, identity }: ClusterJoining): ReadonlyMap<string, number | undefined> {
+export function targetsOf({ joining, nodes, identity }: ClusterJoining): ReadonlyMap<string, number | undefined> {
   const others = nodes.filter(({ node }) => node !== identity.nodeId)
   const given = joining.urls.map(url => [url, undefined] as const)
   return new Map([...given, ...others.map(({ node, clientUrl }) => [clientUrl, node] as const)])
 }
 
-function ask(
-  url: string,
-  target: number | undefined,
-  { identity, joining, nodes, tls, signal }: ClusterJoining,
-): Promise<JoinClusterResponse> {
+/** @throws StartError CONFIG_INVALID */
+export function joinRequest({
+  identity,
+  joining,
+  nodes,
+}: ClusterJoining): MessageInitShape<typeof JoinClusterRequestSchema> {
   const { nodeId: node, clusterId } = identity
   const own = nodes.find(entry => entry.node === node)
   if (own === undefined) throw new StartError('CONFIG_INVALID', `cluster.nodes does not list this node, ${node}`)
   const { clientUrl, peerAddress } = own
-  const request = { node, clusterId, folder: joining.folder, clientUrl, peerAddress }
-  return peerClient(url, target, tls).joinCluster(request, { timeoutMs: ANSWER_TIMEOUT_MS, ...(signal && { signal }) })
+  return { node, clusterId, folder: joining.folder, clientUrl, peerAddress }
 }
 
 /** Logs why a node refused admission: immediately if the reason is new, otherwise every 30 s. */

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'
-import { inspectDataFolder, type LogError } from '@millrace/log-store'
+import { inspectDataFolder, LogError } from '@millrace/log-store'
 import { createGrpcTransport, type GrpcTransport } from '@millrace/raft-node'
 import { checkOptions, FEATURE_LEVEL } from '@millrace/record'
 import type { Logger } from 'pino'
@@ -22,6 +22,7 @@ import { bind } from '../ports/server/http-listener.ts'
 import { joinInstead } from './init-node.ts'
 import { droppedLogLines, nodeLog, raftLog } from './node-log.ts'
 import { addressOf, type NodePorts, openPorts } from './ports.ts'
+import { restartingNode } from './restarting-node.ts'
 import { type RunningNode, runNode } from './running-node.ts'
 
 /** How `serveNode` works with the process that runs it. */
@@ -57,6 +58,21 @@ export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<
   const log = hooks.log ?? nodeLog(config.log.level, config.node)
   for (const warning of checkPlaintext(config)) log.warn(warning)
   checkListed(config)
+  const failed = (error: unknown): void => {
+    const message = `the node could not start again to rebuild its replicas: ${String(error)}`
+    log.fatal(message)
+    hooks.onFatal(new LogError('IO', message, error))
+  }
+  return await restartingNode(
+    (signal, onUnfit) => serveOrJoin(config, { ...hooks, signal, onUnfit }, log),
+    hooks.signal,
+    failed,
+  )
+}
+
+type StartHooks = ServeHooks & { readonly onUnfit: () => void }
+
+async function serveOrJoin(config: NodeConfig, hooks: StartHooks, log: Logger): Promise<RunningNode> {
   try {
     return await serveFolder(config, hooks, log)
   } catch (error) {
@@ -68,7 +84,7 @@ export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<
   return serveFolder(config, hooks, log)
 }
 
-async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): Promise<RunningNode> {
+async function serveFolder(config: NodeConfig, hooks: StartHooks, log: Logger): Promise<RunningNode> {
   await checkPrepared(config)
   const folder = await lockStorage({
     dataDir: config.dataDir,
@@ -109,6 +125,7 @@ async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): 
     timing,
     durable: true,
     foldThread: hooks.foldThread,
+    onUnfit: hooks.onUnfit,
     log,
     ...(signal && { signal }),
     ...(onRemoved && { onRemoved }),

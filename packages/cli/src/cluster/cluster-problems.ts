@@ -7,7 +7,13 @@ import type { ClusterSummary, NodeReport, PartitionSummary } from './cluster-sum
 import { lagText } from './lag-text.ts'
 
 /** Problem codes that `cluster status --wait` ignores, because the remedy may be a rolling restart. */
-const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMORY_FULL', 'MEMORY_EXHAUSTED']
+const WARNINGS: readonly string[] = [
+  'CERTIFICATE_ENDS',
+  'PROVIDER_AWAY',
+  'MEMORY_FULL',
+  'MEMORY_EXHAUSTED',
+  'FORK_SET_ASIDE',
+]
 
 /** A node that another one cannot reach. */
 export interface UnreachableNode {

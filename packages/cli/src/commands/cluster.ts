@@ -6,6 +6,7 @@ import { settledStatus } from '../reports/settled-status.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
 import { parseDuration } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { acceptCommand } from './cluster/accept.ts'
 import { lostRangeCommand } from './cluster/lost-range.ts'
 import { mayStopCommand } from './cluster/may-stop.ts'
 import { memberCommands } from './cluster/members.ts'
@@ -47,6 +48,7 @@ export function clusterCommand(terminal: Terminal, setExitCode: (code: ExitCode)
   return cluster
     .addCommand(mayStopCommand(terminal, setExitCode))
     .addCommand(upgradeCommand(terminal))
+    .addCommand(acceptCommand(terminal))
     .addCommand(recoverCommand(terminal))
     .addCommand(lostRangeCommand(terminal))
 }

@@ -73,6 +73,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     revoke_account: 13,
     readmit_account: 13,
     start_timeline: 15,
+    renew_replica: 21,
   },
   'millrace.v1alpha1.CatalogueConsumerGroup': {
     id: 2,
@@ -705,6 +706,13 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.RemoveNodeCommand': {
     node: 1,
     catalogue: 1,
+  },
+  'millrace.v1alpha1.RenewReplicaCommand': {
+    node: 21,
+    folder: 21,
+    group: 21,
+    replica: 21,
+    catalogue: 21,
   },
   'millrace.v1alpha1.ReplicaPlace': {
     replica: 1,

@@ -27,6 +27,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'CatalogueCommand.move_replicas': 'moves of replicas',
   'CatalogueCommand.note_uses': 'uses of identities',
   'CatalogueCommand.readmit_account': 'revocations of accounts',
+  'CatalogueCommand.renew_replica': 'rebuilds of replicas',
   'CatalogueCommand.revoke_account': 'revocations of accounts',
   'CatalogueCommand.revoke_identity': 'identities',
   'CatalogueCommand.update_node': 'changes of nodes',

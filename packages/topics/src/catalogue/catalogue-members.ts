@@ -4,11 +4,13 @@
  * committed commands only.
  *
  * A replica id belongs to one data folder. When the folder is lost, its ids are never used again: the folder that
- * replaces it gets new ones, and only after an operator has confirmed that the old folder is lost.
+ * replaces it gets new ones, and only after an operator has confirmed that the old folder is lost, or the folder itself
+ * has found that it is an older copy.
  */
+import type { ReplicaPlace } from '@millrace/raft-node'
 import type { CatalogueKey } from './catalogue-result.ts'
 import type { DesiredMembers } from './desired-members.ts'
-import { extended, replaced, withoutNodes } from './desired-members.ts'
+import { extended, renewed, replaced, withoutNodes } from './desired-members.ts'
 
 export interface CatalogueMember {
   readonly node: number
@@ -76,6 +78,14 @@ export class CatalogueMembers {
     this.#set({ ...joined, ...(firstGroup !== undefined && { firstGroup }) })
     const desired = this.#catalogue
     if (desired !== undefined) this.#setCatalogue(replaced(desired, node, node) ?? extended(desired, node))
+  }
+
+  /** @returns whether the node has got a new replica of the catalogue in place of this one */
+  renew(place: ReplicaPlace, current: DesiredMembers): boolean {
+    this.#recordCatalogue(current)
+    const changed = renewed(this.#catalogue!, place)
+    if (changed !== undefined) this.#setCatalogue(changed)
+    return changed !== undefined
   }
 
   remove(node: number, current: DesiredMembers): void {

@@ -16,6 +16,8 @@ export type CatalogueResult =
   | { readonly type: 'admitted' }
   /** `catalogueReplica` is the id of the node's catalogue replica. */
   | { readonly type: 'claimed'; readonly catalogueReplica: number }
+  /** `replica` is the id of the node's replica now, or 0. `isNew` is set if the command has assigned it. */
+  | { readonly type: 'renewed'; readonly replica: number; readonly isNew: boolean }
   | { readonly type: 'removed' }
   | { readonly type: 'drained' }
   | { readonly type: 'moved' }

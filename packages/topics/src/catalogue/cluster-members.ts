@@ -8,17 +8,26 @@ import type { NodeLevel } from '../base/cluster-level.ts'
 import type { PartitionInfo } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { balancePlan, movedGroups, type ReplicaMove } from './balance-plan.ts'
-import type { CatalogueCommand, NodeChanges, NodeInfo } from './catalogue-command.ts'
+import type { CatalogueCommand, NodeChanges, NodeInfo, UnfitPlace } from './catalogue-command.ts'
 import type { CatalogueMachine } from './catalogue-machine.ts'
 import { CATALOGUE_GROUP } from './catalogue-machine.ts'
 import { type CatalogueProposals, changesNodes } from './catalogue-proposals.ts'
 import type { DesiredMembers } from './desired-members.ts'
 import type { FeatureLevels } from './feature-levels.ts'
+import { isFolderOf } from './wanted-replicas.ts'
 
 /** A node that joins the cluster, possibly again with a new data folder. */
 export interface JoiningNode extends NodeInfo {
   /** Random id of the node's data folder, the same in every attempt to join. */
   readonly folder: string
+  /** The id that the folder had until it was found to be an older copy. Admits it, if that is the node's folder. */
+  readonly replacedFolder?: string | undefined
+}
+
+/** The id that the catalogue has for a node's replica, or 0. It may be used only if this call has assigned it. */
+export interface RenewedReplica {
+  readonly replica: number
+  readonly isNew: boolean
 }
 
 export interface MemberNode {
@@ -56,6 +65,12 @@ export interface ClusterMembers {
    * @throws MillraceError INVALID_ARGUMENT when the node was not admitted, or another folder has joined in its place
    */
   claim(joining: JoiningNode): Promise<{ readonly catalogueReplica: number }>
+  /**
+   * Gives the node a new replica id in place of this one.
+   *
+   * @throws MillraceError INVALID_ARGUMENT if the node has another folder; UNSUPPORTED
+   */
+  renew(unfit: UnfitPlace): Promise<RenewedReplica>
   /**
    * Removes the node and moves its replicas to others.
    *
@@ -128,13 +143,27 @@ export function clusterMembers(
       checkNode(node)
       await proposals.propose({ type: 'admitNode', node, replace, catalogue: membersOf(handle) })
     },
-    async claim(joining) {
+    async claim({ replacedFolder, ...joining }) {
       proposals.mustLead()
-      checkNode(joining.node)
-      if (!/^[\x21-\x7e]{1,64}$/.test(joining.folder)) throw invalid('a folder id has 1 to 64 printable characters')
-      const result = await proposals.propose({ type: 'claimNode', ...joining })
+      const { node, folder } = joining
+      checkNode(node)
+      if (!/^[\x21-\x7e]{1,64}$/.test(folder)) throw invalid('a folder id has 1 to 64 printable characters')
+      const claim = () => proposals.propose({ type: 'claimNode', ...joining })
+      const replace = async (): ReturnType<typeof claim> => {
+        if (!isFolderOf(machine.state, node, replacedFolder!)) return await claim()
+        const admit = proposals.propose({ type: 'admitNode', node, replace: true, catalogue: membersOf(handle) })
+        return (await Promise.all([admit, claim()]))[1]
+      }
+      const result = await (replacedFolder === undefined ? claim() : proposals.after(changesNodes, replace))
       if (result.type !== 'claimed') throw new MillraceError('INTERNAL', `a claim was answered with ${result.type}`)
       return { catalogueReplica: result.catalogueReplica }
+    },
+    async renew(unfit) {
+      proposals.mustLead()
+      const members = unfit.group === CATALOGUE_GROUP && { catalogue: membersOf(handle) }
+      const result = await proposals.propose({ type: 'renewReplica', ...unfit, ...members })
+      if (result.type !== 'renewed') throw new MillraceError('INTERNAL', `a renewal was answered with ${result.type}`)
+      return { replica: result.replica, isNew: result.isNew }
     },
     async remove(node) {
       proposals.mustLead()

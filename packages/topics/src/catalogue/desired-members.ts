@@ -25,6 +25,16 @@ export function replaced(
   return { replicas: replicas.with(at, { replica: nextReplica, node: to }), nextReplica: nextReplica + 1 }
 }
 
+/** Gives a replica a new id on its node; undefined if it is not desired. */
+export function renewed(desired: DesiredMembers, { node, replica }: ReplicaPlace): DesiredMembers | undefined {
+  return replicaOn(desired, node) === replica ? replaced(desired, node, node) : undefined
+}
+
+/** The id of a node's replica, or 0. */
+export function replicaOn({ replicas }: Pick<DesiredMembers, 'replicas'>, node: number): number {
+  return replicas.find(place => place.node === node)?.replica ?? 0
+}
+
 /** Adds a replica on a node that has none. */
 export function extended({ replicas, nextReplica }: DesiredMembers, node: number): DesiredMembers {
   return { replicas: [...replicas, { replica: nextReplica, node }], nextReplica: nextReplica + 1 }

@@ -35,6 +35,9 @@ export const CHANGE_LEVEL = 3
 export const JOBS_LEVEL = 5
 /** From this feature level on, a partition can look up record ids in another partition for deduplication. */
 export const MOVED_IDS_LEVEL = 8
+/** From this feature level on, peers witness a data folder, and unfit replicas are rebuilt. */
+export const RECOVERY_LEVEL = 21
+
 const CHECK_INTERVAL_MS = 1_000
 
 export class FeatureLevels {

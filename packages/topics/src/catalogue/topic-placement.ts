@@ -8,7 +8,7 @@
 import type { ReplicaPlace } from '@millrace/raft-node'
 import { grownReplication, type PartitionInfo, type TopicInfo } from '../base/topic-config.ts'
 import type { DesiredMembers } from './desired-members.ts'
-import { extended, movedTo, nextReplicaAfter, replaced, shortened, withoutNodes } from './desired-members.ts'
+import { extended, movedTo, nextReplicaAfter, renewed, replaced, shortened, withoutNodes } from './desired-members.ts'
 import type { Growth } from './partition-history.ts'
 import type { ReplicaLoad } from './replica-load.ts'
 
@@ -66,6 +66,14 @@ export function withNewReplicasOn(topic: CatalogueTopicEntry, node: number, node
       return replaced(desired, node, node) ?? (replicas.length < replication ? extended(desired, node) : undefined)
     },
   )
+}
+
+export function withRenewedReplica(
+  topic: CatalogueTopicEntry,
+  group: number,
+  place: ReplicaPlace,
+): CatalogueTopicEntry {
+  return withMembers(topic, (partition, desired) => (partition.group === group ? renewed(desired, place) : undefined))
 }
 
 /** @param load replica counts of the eligible nodes */

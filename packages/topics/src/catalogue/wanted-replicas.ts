@@ -33,12 +33,14 @@ export class WantedReplicas {
    * cluster, because no Raft group is placed in that folder yet.
    */
   readonly nextGroup: number
+  /** Whether the node has caught up with the catalogue since it started. */
+  readonly isCurrent: boolean
   readonly #state: CatalogueState
   readonly #nodeId: number
   readonly #partitions = new Map<number, readonly [CatalogueTopicEntry, PartitionInfo]>()
 
   /** @param folder id of the data folder; '' for one from the founding of the cluster */
-  constructor(state: CatalogueState, nodeId: number, folder: string) {
+  constructor(state: CatalogueState, nodeId: number, folder: string, isCurrent = true) {
     const plans = new Map<number, ReplicaPlan>()
     const isOwnFolder = isFolderOf(state, nodeId, folder)
     for (const entry of isOwnFolder ? state.topics() : []) {
@@ -49,6 +51,7 @@ export class WantedReplicas {
       }
     }
     this.plans = plans
+    this.isCurrent = isCurrent
     this.nextGroup = isOwnFolder ? state.counters.nextGroup : 0
     this.#state = state
     this.#nodeId = nodeId

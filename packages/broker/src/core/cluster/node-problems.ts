@@ -18,6 +18,8 @@ type ProblemSource = (context: BrokerContext) => readonly NodeProblem[]
 const SOURCES: readonly ProblemSource[] = [
   haltedReplicas,
   refusedReplicas,
+  forkedFiles,
+  doubts,
   unreadableRecords,
   stuckDisk,
   fullMemory,
@@ -50,6 +52,22 @@ function haltedReplicas({ topics }: BrokerContext): readonly NodeProblem[] {
 
 function refusedReplicas({ failedReplicas }: BrokerContext): readonly NodeProblem[] {
   return failedReplicas().map(({ group, reason }) => ({ code: 'REPLICA_CLOSED', message: `group ${group}: ${reason}` }))
+}
+
+function forkedFiles({ topics }: BrokerContext): readonly NodeProblem[] {
+  return topics.asideFolders.flatMap(({ group, isForked, path }) => {
+    const message = `its replica of group ${group} had another history than the majority, and acknowledged records may be only in ${path}: save what you need, and delete that folder`
+    return isForked ? [{ code: 'FORK_SET_ASIDE', message }] : []
+  })
+}
+
+function doubts({ topics }: BrokerContext): readonly NodeProblem[] {
+  return topics.replicas().flatMap(({ topic, partition, handle }) => {
+    if (handle.leaderNode !== 0 || handle.status().isInDoubt !== true) return []
+    const name = topic === '' ? 'the catalogue' : `${topic}/${partition}`
+    const message = `its last writes to ${name} are lost, and may have been acknowledged: start all nodes with a replica. If one is gone for good, see millrace cluster accept --lost-writes`
+    return [{ code: 'WRITES_IN_DOUBT', message }]
+  })
 }
 
 function unreadableRecords({ topics }: BrokerContext): readonly NodeProblem[] {

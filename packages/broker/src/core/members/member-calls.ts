@@ -19,15 +19,29 @@ export const admitNode: Handler<Calls['admitNode']> = async (context, { node, re
 
 /** @throws MillraceError INVALID_ARGUMENT */
 export const joinCluster: Handler<Calls['joinCluster']> = async (context, request) => {
-  const { node, folder, clientUrl, peerAddress } = request
-  const { catalogueReplica } = await context.members.claim({ node, folder, clientUrl, peerAddress })
+  const { node, folder, replacedFolder, clientUrl, peerAddress } = request
+  if (replacedFolder !== undefined) checkDisconnected(context, node)
+  const { catalogueReplica } = await context.members.claim({ node, folder, replacedFolder, clientUrl, peerAddress })
   return { catalogueReplica, nodes: describeCluster(context).nodes }
+}
+
+/** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
+export const renewReplica: Handler<Calls['renewReplica']> = async (context, { node, folder, group, replica }) => {
+  if (group === 0n) checkDisconnected(context, node)
+  const renewed = await context.members.renew({ node, folder, group: Number(group), replica })
+  return { ...renewed, nodes: describeCluster(context).nodes }
+}
+
+/** A node without a catalogue does not talk to its peers, so a connection belongs to another copy of its folder. */
+function checkDisconnected({ nodeId, isConnected }: BrokerContext, node: number): void {
+  if (node !== nodeId && !isConnected(node)) return
+  throw new MillraceError('INVALID_ARGUMENT', `node ${node} is running: never run a copy of a data folder beside it`)
 }
 
 /** @throws MillraceError INVALID_ARGUMENT, PERMISSION_DENIED */
 export function checkJoin(
   context: BrokerContext,
-  { node, clusterId }: JoinClusterRequest,
+  { node, clusterId }: Pick<JoinClusterRequest, 'node' | 'clusterId'>,
   { access, forwarded }: HandledCall,
 ): void {
   if (clusterId !== context.clusterId) {

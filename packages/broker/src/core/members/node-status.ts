@@ -73,7 +73,7 @@ export function levelHeldBy(nodes: ReturnType<ClusterMembers['featureLevels']>, 
 /** Raft groups whose log the log store refused, or whose replica could not be opened. */
 function refusedGroups({ logStore, failedReplicas }: BrokerContext): RefusedGroup[] {
   const reasons = new Map(failedReplicas().map(({ group, reason }) => [group, reason]))
-  for (const { group, reason } of logStore?.refused() ?? []) reasons.set(group, reason.message)
+  for (const { group, reason } of logStore?.refused() ?? []) if (!reasons.has(group)) reasons.set(group, reason.message)
   return [...reasons].map(([group, reason]) => create(RefusedGroupSchema, { group: BigInt(group), reason }))
 }
 

@@ -18,25 +18,28 @@ import {
 import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
 import { Semaphore } from '@millrace/record'
 import {
+  type AsideFiles,
   DiskKeptStore,
   type KeptStore,
   type KeyStore,
   type NotesFile,
   openDiskKeyStore,
   openLmdbStateStore,
+  RECOVERY_LEVEL,
   type StateStore,
 } from '@millrace/topics'
 import { MemoryKeptStore, MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
 import type { Logger } from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
+import { AsideFolders } from './aside-folder.ts'
 import { DiskUsage } from './disk-usage.ts'
 import { type Founding, foundingOf, type Joining, markServed, type NodeIdentity } from './founding.ts'
 import { BALLAST_BYTES, checkFreeSpace, withBallast } from './free-space.ts'
 import { NOTES, notesIn, notesInMemory } from './notes-file.ts'
 import { readRestored } from './restored.ts'
 import { SpaceLog } from './space-log.ts'
-import { checkFinished, markFeatureLevel } from './unfinished.ts'
+import { checkFinished, markedFeatureLevel, markFeatureLevel } from './unfinished.ts'
 
 const JOURNAL_LEVEL = 18
 
@@ -49,6 +52,8 @@ export interface Storage {
   readonly keys: KeyStore
   /** Store of the kept files, which hold the records that compaction has moved out of the logs. */
   readonly kept: KeptStore
+  /** The files of replicas that are being rebuilt. Undefined for an in-memory node. */
+  readonly aside: AsideFiles | undefined
   /** Measures the data folder's size. Undefined for an in-memory node. */
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
@@ -161,6 +166,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       checkBytesPerSecondMax: storage.checkBytesPerSecondMax,
       ballastBytes: storage.diskReserveBytes === 0 ? 0 : BALLAST_BYTES,
       tailCacheBytesMax: storage.tailCacheBytesMax,
+      allowsPeerRecovery: (await markedFeatureLevel(folder.path)) >= RECOVERY_LEVEL,
       onFatal,
       onProblem,
       onSpaceChange: change => spaceLog.changed(change),
@@ -188,6 +194,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       snapshots,
       keys,
       kept,
+      aside: await AsideFolders.open(folder.path),
       usage: new DiskUsage(folder.path),
       foundingNodes,
       restoredFrom: foundingNodes === undefined ? undefined : await readRestored(folder.path),
@@ -203,6 +210,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
         // Enable the journal only after the feature level is marked on disk: older versions, which would ignore the
         // journal, then refuse to open this folder.
         if (level >= JOURNAL_LEVEL) logStore.allowJournal?.()
+        if (level >= RECOVERY_LEVEL) logStore.peerRecovery?.allow()
       },
       close,
     }
@@ -245,6 +253,7 @@ export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
     snapshots,
     keys: new MemoryKeyStore([randomInt(2 ** 32), randomInt(2 ** 32)]),
     kept: new MemoryKeptStore(),
+    aside: undefined,
     usage: undefined,
     foundingNodes: [identity.nodeId],
     joining: undefined,

@@ -1,5 +1,7 @@
 /** Small auxiliary files in the data folder, each replaced atomically. */
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { nodeDisk } from '@millrace/log-store'
 import type { NotesFile } from '@millrace/topics'
 import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
@@ -21,6 +23,8 @@ export const NOTES = {
    * tokens.
    */
   providerKeys: 'openid-keys.json',
+  /** The id under which an older copy of a data folder joins again, until the cluster has assigned it replicas. */
+  nextFolder: 'next-folder',
 } as const
 
 export function notesIn(dataDir: string, name: string): NotesFile {
@@ -28,6 +32,12 @@ export function notesIn(dataDir: string, name: string): NotesFile {
     load: () => readIfExists(join(dataDir, name)),
     save: text => writeDurably(dataDir, name, text),
   }
+}
+
+/** Deletes a file durably, if it exists. */
+export async function removeNotes(dataDir: string, name: string): Promise<void> {
+  await rm(join(dataDir, name), { force: true })
+  await nodeDisk.syncFolder(dataDir)
 }
 
 export function notesInMemory(text: string): NotesFile {

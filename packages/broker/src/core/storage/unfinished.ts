@@ -38,6 +38,12 @@ export async function markFeatureLevel(dataDir: string, featureLevel: number): P
   await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(mark)}\n`)
 }
 
+/** The feature level that the data folder is marked with, or 1. */
+export async function markedFeatureLevel(dataDir: string): Promise<number> {
+  const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
+  return (text === undefined ? undefined : workOf(text).featureLevel) ?? 1
+}
+
 /** Durably removes the marker of an unfinished offline operation, if any, so that nodes may run in the folder again. */
 export async function endWork(dataDir: string): Promise<void> {
   try {

@@ -77,8 +77,13 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
     .filter(({ group, replicas }) => stored.has(group) && !replicas.some(({ node }) => node === context.nodeId))
     .filter(({ partition }) => context.topics.partition(name, partition) === undefined)
     .map(({ partition }) => assumedPending(partition, 'the files of a former replica are not deleted yet'))
+  const aside = context.topics.asideFolders.flatMap(({ group, path }) =>
+    partitions
+      .filter(entry => entry.group === group)
+      .map(({ partition }) => assumedPending(partition, `the files of an unfit replica are still in ${path}`)),
+  )
   return {
-    replicas: [...former, ...(await Promise.all(own.map(replica => purgeOf(replica, request.key))))],
+    replicas: [...former, ...aside, ...(await Promise.all(own.map(replica => purgeOf(replica, request.key))))],
     senders: others.flatMap(({ topic, erasures }) => {
       const sinceMs = erasures.copiesSinceMs(id)
       return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }

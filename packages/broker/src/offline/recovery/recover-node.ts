@@ -27,6 +27,7 @@ import { writeDurably } from '../../base/support/durable-file.ts'
 import { StartError } from '../../base/support/start-error.ts'
 import { foundingOf } from '../../core/storage/founding.ts'
 import { lockStorage, type Storage } from '../../core/storage/node-storage.ts'
+import { NOTES, removeNotes } from '../../core/storage/notes-file.ts'
 import { OfflineLogWriter } from '../../core/storage/offline-log-writer.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
 import { beginWork, endWork } from '../../core/storage/unfinished.ts'
@@ -87,6 +88,8 @@ export async function recoverNode(
     const clusterId = randomUUID()
     await beginWork(dataDir, WORK)
     const findings = await continueLogs(storage, survivor, clusterId, disk)
+    await storage.logStore.peerRecovery?.startCluster()
+    await removeNotes(dataDir, NOTES.nextFolder)
     const record = `recovery-${Date.now()}.json`
     const done = { recoveredAt: new Date().toISOString(), ...about, ...findings, clusterId }
     await writeDurably(dataDir, record, `${JSON.stringify(done, null, 1)}\n`)

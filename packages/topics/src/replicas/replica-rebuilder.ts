@@ -1,0 +1,182 @@
+/**
+ * Rebuilds this node's unfit partition replicas from their peers, under new ids. See docs/internals/recovery.md.
+ *
+ *     unfit ── the catalogue assigns an id ── the Raft group adds that learner ── the files go aside ── the copy votes
+ *
+ * Invariant: a replica's files stay in place until a majority has worked without it, and aside until its copy votes. An id
+ * is used only if no earlier state of this folder can have used it.
+ */
+import { type LogStore, REPLACE_NODE_ADVICE } from '@millrace/log-store'
+import type { Clock, GroupStatus, NodeEvent } from '@millrace/raft-node'
+import { TOPIC_LIMITS } from '../base/topic-limits.ts'
+import { CATALOGUE_GROUP } from '../catalogue/catalogue-machine.ts'
+import type { RenewedReplica } from '../catalogue/cluster-members.ts'
+import type { ReplicaPlan, WantedReplicas } from '../catalogue/wanted-replicas.ts'
+import type { AsideFiles, AsideFolder } from './aside-files.ts'
+import type { FinalMembers, FinalMembersLookup } from './left-replicas.ts'
+import type { ReplicaSet } from './replica-set.ts'
+import { type UnfitReplica, unfitReplicas } from './unfit-replicas.ts'
+
+/** The services of a durable node that a rebuild needs. */
+export interface RebuildServices {
+  readonly aside: AsideFiles
+  /** Asks the catalogue's leader for a new id in place of this one. */
+  renew(group: number, replica: number): Promise<RenewedReplica>
+}
+
+export interface RebuilderOptions extends RebuildServices {
+  readonly clock: Pick<Clock, 'setTimer'>
+  readonly logStore: LogStore
+  readonly replicas: ReplicaSet
+  readonly groupMembers: FinalMembersLookup
+  /** Whether the cluster's feature level allows rebuilds. */
+  isAllowed(): boolean
+  /** The replicas that belong on this node. Undefined until the node has caught up with the catalogue. */
+  wanted(): WantedReplicas | undefined
+  /** Undefined unless a replica of the Raft group runs on this node. */
+  statusOf(group: number): GroupStatus | undefined
+  /** Whether a partition has purged an erased key, which no file may keep. */
+  hasPurged(group: number): boolean
+  readonly log: (event: NodeEvent) => void
+}
+
+const IDLE_MS = 1_000
+/** The interval while a rebuild makes progress. */
+const BUSY_MS = 200
+
+export class ReplicaRebuilder {
+  readonly #options: RebuilderOptions
+  /** The ids that this process has been assigned, by Raft group. */
+  readonly #renewed = new Map<number, number>()
+  /** The Raft groups that this process has begun to copy. A disk that spoils the copy too would do so again. */
+  readonly #copied = new Set<number>()
+  #round: Promise<void> | undefined
+  #timer: { cancel(): void } | undefined
+  #lastFailure = ''
+  #isStopped = false
+
+  constructor(options: RebuilderOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    this.#schedule(BUSY_MS)
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    await this.#round
+  }
+
+  /** Says what becomes of an unfit replica, for an operator. */
+  remedyFor({ group, places }: ReplicaPlan, { cause }: UnfitReplica): string {
+    const { isAllowed, logStore } = this.#options
+    const accept = 'stop the node and see millrace cluster accept --older-folder'
+    const lastResort = cause === 'damaged' ? 'restore the file' : accept
+    if (!isAllowed()) return `Restore the file, or ${REPLACE_NODE_ADVICE}`
+    if (places.length < 3) return `No majority can rebuild it: ${lastResort}, or restore a backup`
+    if (this.#copied.has(group))
+      return 'It was rebuilt before: check the disk, and restart the node to rebuild it again'
+    if (!logStore.acceptsAppends) return 'It is rebuilt from its peers once the disk has space'
+    return `It is rebuilt from its peers once they have a leader. If they never will, ${lastResort}`
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isStopped) return
+    this.#timer = this.#options.clock.setTimer(delayMs, () => {
+      this.#round = this.#advance()
+        .catch((error: unknown) => this.#failed(error))
+        .then(isBusy => this.#schedule(isBusy ? BUSY_MS : IDLE_MS))
+    })
+  }
+
+  /** @returns whether a rebuild is under way */
+  async #advance(): Promise<boolean> {
+    const { logStore, replicas, aside, groupMembers, isAllowed, wanted } = this.#options
+    const unfit = [...unfitReplicas(logStore)].filter(([group]) => group !== CATALOGUE_GROUP)
+    if (unfit.length === 0 && aside.folders.length === 0) return false
+    for (const [group, { reason }] of unfit) replicas.closeUnfit(group, reason)
+    await aside.refresh()
+    if (wanted() === undefined || !isAllowed()) return unfit.length > 0
+    const hasLeft = ({ group }: AsideFolder): boolean => wanted()?.plans.has(group) === false
+    const members = unfit.length > 0 || aside.folders.some(hasLeft) ? await groupMembers() : new Map()
+    if (this.#isStopped) return false
+    for (const folder of aside.folders) if (this.#isObsolete(folder, members)) await aside.remove(folder)
+    const copying = aside.folders.filter(({ group }) => this.#isCopying(group)).length
+    const due = unfit
+      .filter(([group]) => this.#mayStep(group, members.get(group)))
+      .slice(0, Math.max(0, TOPIC_LIMITS.memberChangesMax - copying))
+    await Promise.all(due.map(([group, replica]) => this.#step(group, replica, members.get(group)!)))
+    return due.length > 0 || copying > 0
+  }
+
+  /** A copy without a leader makes no progress, and must not hold up the others. */
+  #isCopying(group: number): boolean {
+    const status = this.#options.statusOf(group)
+    return status !== undefined && status.leaderNode !== 0 && !hasTakenOver(status)
+  }
+
+  /** @param members undefined unless the Raft group has a leader */
+  #mayStep(group: number, members: FinalMembers | undefined): boolean {
+    const { logStore, wanted } = this.#options
+    if (members === undefined) return false
+    if (wanted()?.plans.has(group)) return !this.#copied.has(group) && logStore.acceptsAppends
+    return wasRemoved(this.#idOf(group), members)
+  }
+
+  async #step(group: number, unfit: UnfitReplica, members: FinalMembers): Promise<void> {
+    const { replicas, renew, wanted } = this.#options
+    const plan = wanted()?.plans.get(group)
+    if (plan === undefined) return void (await replicas.discard(group, () => this.#setAside(group, unfit)))
+    // The claim of a new folder id has renewed all replicas of an older folder.
+    const isClaimed = unfit.cause === 'olderFolder' && this.#idOf(group) < plan.replica
+    const renewed = this.#renewed.get(group) ?? 0
+    if (!isClaimed && renewed < plan.replica) {
+      const { replica, isNew } = await renew(group, plan.replica)
+      if (isNew) this.#renewed.set(group, replica)
+    } else if (renewed <= plan.replica && members.replicas.has(plan.replica)) {
+      if (!(await replicas.discard(group, () => this.#setAside(group, unfit)))) return
+      this.#copied.add(group)
+      const message = `${plan.topic}/${plan.partition} is rebuilt from its peers, as replica ${plan.replica}`
+      this.#options.log({ level: 'warn', group, message })
+    }
+  }
+
+  #setAside(group: number, { cause }: UnfitReplica): Promise<void> {
+    return this.#options.aside.add({ group, replica: this.#idOf(group), isForked: cause === 'forked' })
+  }
+
+  #idOf(group: number): number {
+    return this.#options.logStore.peerRecovery?.lastReplica(group) ?? 0
+  }
+
+  #isObsolete({ group, replica, isForked }: AsideFolder, members: ReadonlyMap<number, FinalMembers>): boolean {
+    const { wanted, statusOf, hasPurged } = this.#options
+    if (wanted()?.isDeleted(group)) return true
+    const status = statusOf(group)
+    if (status !== undefined && status.replica > replica && hasTakenOver(status)) return !isForked || hasPurged(group)
+    const hasLeft = group !== CATALOGUE_GROUP && wanted()?.plans.has(group) === false
+    const final = members.get(group)
+    return hasLeft && !isForked && final !== undefined && !final.replicas.has(replica)
+  }
+
+  #failed(error: unknown): false {
+    const message = `unfit replicas cannot be rebuilt yet: ${String(error)}; trying again`
+    if (message !== this.#lastFailure && !this.#isStopped) this.#options.log({ level: 'warn', message })
+    this.#lastFailure = message
+    return false
+  }
+}
+
+/** Whether a replica votes in place of its node's earlier ones. Some replicas of the catalogue never vote. */
+function hasTakenOver({ group, replica, configuration: { voters, learners, places }, halted }: GroupStatus): boolean {
+  const node = places.find(place => place.replica === replica)?.node
+  const isAlone = places.every(place => place.node !== node || place.replica === replica)
+  const isMember = voters.includes(replica) || (group === CATALOGUE_GROUP && learners.includes(replica))
+  return isMember && isAlone && halted === undefined
+}
+
+function wasRemoved(replica: number, { replicas, highest }: FinalMembers): boolean {
+  return replica > 0 && replica <= highest && !replicas.has(replica)
+}
