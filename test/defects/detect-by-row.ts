@@ -28,7 +28,7 @@ function violationOf(row: string, seed: number, env: NodeJS.ProcessEnv): string 
   const args = [
     '--conditions=millrace-source',
     pathOf('test/world/main.ts'),
-    `table: ${row}`,
+    `: ${row}`,
     '--seed',
     String(seed),
     '--log',

@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
 import { Asked } from './base/asked.ts'
 import { type Excuse, type Finding, isExcused, type Span, since } from './base/findings.ts'
+import { setAside } from './base/folders.ts'
 import type { Programs } from './base/parts.ts'
 import { type Check, Program } from './base/program.ts'
 import { WAIT_MS } from './base/records.ts'
@@ -102,6 +103,9 @@ export class Meeting implements AsyncDisposable {
   async judge(): Promise<Verdicts> {
     await Promise.all(this.#running.map(({ program }) => program.stopWriting()))
     await this.stage.assertNodesRun()
+    for (const node of this.stage.cluster.nodes)
+      if (setAside(node) && !this.stage.harmed.has(node))
+        throw new Error(`node ${node.node} has rebuilt an intact replica`)
     const judged = this.#running.map(async running => [running.program.name, await violationsOf(running)] as const)
     return new Map(await Promise.all(judged))
   }

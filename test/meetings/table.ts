@@ -22,6 +22,7 @@ import {
 import { difficultJobs } from './events/difficult-jobs.ts'
 import { recover, restore } from './events/disasters.ts'
 import { damagedRange, diskAtReserve } from './events/disks.ts'
+import { damagedLastWrite, olderFolder } from './events/forgetting.ts'
 import { GrowingCluster, growth } from './events/growth.ts'
 import { clockSkew, lostAnswers, oneWayCuts, powerCut, slowDisk } from './events/machines.ts'
 import { smallHeap } from './events/memory.ts'
@@ -216,6 +217,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
       erasing: runs('lost'),
     },
   },
+  'a folder is put back from an older copy': { ...HARMLESS, event: olderFolder },
+  'a last write is damaged': { ...HARMLESS, event: damagedLastWrite },
   'the disk is at its reserve': {
     event: diskAtReserve,
     cells: {

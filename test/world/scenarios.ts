@@ -5,6 +5,7 @@ import { meetDrawn } from '../meetings/drawn.ts'
 import { meet, violationsIn } from '../meetings/meeting.ts'
 import { programsIn, TABLE } from '../meetings/table.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
+import { RECOVERIES } from './recovery.ts'
 
 /** @returns what is wrong */
 export type Scenario = (world: SimulatedWorld) => Promise<string[]>
@@ -32,6 +33,9 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     .map(([name, row]) => [`table: ${name}`, () => meet(row, programsIn(row)).then(violationsIn)] as const),
   ...Object.entries(LASTING_TROUBLES).map(
     ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
+  ),
+  ...Object.entries(RECOVERIES).map(
+    ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
   ['drawn', drawn],
 ])

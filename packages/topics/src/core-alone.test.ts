@@ -68,6 +68,7 @@ async function startNode(nodeId: number) {
     onContradiction,
     whenCatalogueCurrent: queueMicrotask,
     isNewGroup: () => true,
+    remedyFor: () => undefined,
     markUnfit: async () => void errors.push('unfit'),
     log,
   }

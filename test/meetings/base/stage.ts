@@ -56,6 +56,8 @@ export class Stage implements AsyncDisposable {
   parkingChance = 0
   /** The jobs that were parked, and have not come again. */
   readonly parked = new Set<string>()
+  /** The nodes whose files were damaged or put back. No other may rebuild a replica. */
+  readonly harmed = new Set<NodeProcess>()
   /** Multiplies the work of the workloads. */
   readonly load: number
   /** Ends clients and other things that last as long as the meeting. */

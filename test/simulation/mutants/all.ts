@@ -22,6 +22,7 @@ import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
 import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
+import { RECOVERY } from './recovery.ts'
 import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
 import { RESULT_SIZES } from './result-sizes.ts'
@@ -55,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHANGES,
   ...MANY_ELECTIONS,
   ...MEETINGS,
+  ...RECOVERY,
   ...GUARDS,
   ...BROKER,
   ...CLIENT,

@@ -7,7 +7,7 @@ export interface Mutant extends Defect {
   readonly description: string
   /** The simulation that has to find it. Default: that of Raft groups. */
   readonly simulation?: SmallSimulation
-  /** The row of the table that has to find it, instead of a simulation. */
+  /** The row of the table, or another run of the simulated world, that has to find it, instead of a simulation. */
   readonly row?: string
   /** Whether replicas run in the host of a node instead of the simulator's own. */
   readonly hosted?: boolean

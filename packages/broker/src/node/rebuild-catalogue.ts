@@ -6,7 +6,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { joinGroup } from '@millrace/raft-node'
-import { RECOVERY_LEVEL, type UnfitReplica, unfitReplicas } from '@millrace/topics'
+import { RECOVERY_LEVEL, type UnfitReplica, unfitReplica } from '@millrace/topics'
 import type { ClusterNodeConfig } from '../base/config/node-config.ts'
 import { foundingOf, writeJoining } from '../core/storage/founding.ts'
 import type { Storage } from '../core/storage/node-storage.ts'
@@ -44,7 +44,7 @@ export async function rebuildCatalogue(parts: CatalogueRebuild): Promise<Rebuilt
   const founding = await foundingOf(dataDir)
   if (founding.state !== 'founded') return undefined
   const cluster = { ...parts, identity, logStore, joining: founding.joined ?? { folder: '', urls: [] } }
-  const unfit = unfitReplicas(logStore).get(CATALOGUE) ?? interruptedRebuild(storage)
+  const unfit = unfitReplica(logStore, CATALOGUE) ?? interruptedRebuild(storage)
   const nextFolder = await notesIn(dataDir, NOTES.nextFolder).load()
   if (nextFolder !== undefined || unfit?.cause === 'olderFolder') {
     const otherwise = 'If no majority is left, stop the node and see millrace cluster accept --older-folder'

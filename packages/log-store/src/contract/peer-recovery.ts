@@ -42,8 +42,9 @@ export interface PeerRecovery {
   lastReplica(group: number): number
   /** Whether the folder has begun to create a replica of a Raft group at any time. */
   hasHad(group: number): boolean
-  /** The replicas that were marked as unfit, by Raft group. Their logs can be read, but they must not run. */
-  readonly unfit: ReadonlyMap<number, UnfitCause>
+  /** Undefined unless the replica was marked as unfit. Its log can be read, but it must not run. */
+  unfitCause(group: number): UnfitCause | undefined
+  unfitGroups(): readonly number[]
   /** Durably marks replicas as unfit, and moves their entries out of the journal. They must not be written any more. */
   markUnfit(groups: readonly number[], cause: UnfitCause): Promise<void>
   /**

@@ -19,8 +19,13 @@ export class StoredPeerRecovery implements PeerRecovery {
     return this.#context.mark.witnesses
   }
 
-  get unfit(): ReadonlyMap<number, UnfitCause> {
-    return new Map(this.#replicas(isUnfit).map(({ group, unfit }) => [group, unfit!]))
+  unfitCause(group: number): UnfitCause | undefined {
+    const slot = this.#context.votes.slotOf(group)
+    return slot?.state === ReplicaState.created ? slot.unfit : undefined
+  }
+
+  unfitGroups(): readonly number[] {
+    return this.#replicas(isUnfit).map(({ group }) => group)
   }
 
   allow(): void {
@@ -56,7 +61,7 @@ export class StoredPeerRecovery implements PeerRecovery {
   }
 
   async acceptOlderFolder(): Promise<readonly number[]> {
-    if (this.unfit.size === 0) return []
+    if (this.unfitGroups().length === 0) return []
     const { mark, faults } = this.#context
     mark.witnesses.accept()
     await faults.unlessHalted(mark.writeBothCopies())

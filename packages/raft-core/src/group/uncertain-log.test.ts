@@ -77,3 +77,66 @@ describe('a replica whose log has lost its end', () => {
     expect(damaged.group.status().uncertainUntil).toBeUndefined()
   })
 })
+
+describe('a replica whose last write is in doubt', () => {
+  const DOUBT = { index: 4, term: 2, isDoubt: true }
+
+  /** Entries 3 and 4 were committed by the replicas in `written`. Those in `damaged` have lost them. */
+  function withDoubts(voters: number[], written: number[], damaged: number[]): TestCluster {
+    const cluster = new TestCluster(voters, PLAIN)
+    cluster.elect(1)
+    cluster.isolate(...voters.filter(id => !written.includes(id)))
+    cluster.propose(1, 'a', 'b')
+    cluster.settle()
+    cluster.heal()
+    for (const id of voters) {
+      const replica = cluster.at(id)
+      if (damaged.includes(id)) replica.disk.entries.length = 1
+      replica.disk.hard = { ...replica.disk.hard, commit: 2 }
+      replica.restart({ applied: 1, ...(damaged.includes(id) && { uncertainUntil: DOUBT }) })
+    }
+    return cluster
+  }
+
+  function wins(cluster: TestCluster, id: number): boolean {
+    cluster.at(id).group.step({ type: 'campaign' })
+    cluster.settle()
+    return cluster.at(id).group.status().role === 'leader'
+  }
+
+  it('makes no majority for a log without that write, not even for its own', () => {
+    const cluster = withDoubts([1, 2, 3], [1, 2], [2])
+    cluster.isolate(1)
+    expect([wins(cluster, 3), wins(cluster, 2)]).toEqual([false, false])
+    cluster.heal()
+    expect([wins(cluster, 3), wins(cluster, 2)]).toEqual([false, false])
+  })
+
+  it('gives a full vote to a log with that write, and is certain once it has it again', () => {
+    const cluster = withDoubts([1, 2, 3], [1, 2], [2])
+    cluster.isolate(3)
+    expect(wins(cluster, 1)).toBe(true)
+    expect(cluster.at(2).group.status()).not.toHaveProperty('uncertainUntil')
+  })
+
+  it('needs every voter if no copy of the write is left', () => {
+    const cluster = withDoubts([1, 2, 3, 4, 5], [1, 2, 3], [1, 2, 3])
+    cluster.isolate(5)
+    expect(wins(cluster, 1)).toBe(false)
+    cluster.heal()
+    expect(wins(cluster, 1)).toBe(true)
+    for (const id of [1, 2, 3]) expect(cluster.at(id).group.status()).not.toHaveProperty('uncertainUntil')
+  })
+
+  it('decides alone if it is the only voter', () => {
+    expect(wins(withDoubts([1], [1], [1]), 1)).toBe(true)
+  })
+
+  it('stays in doubt after messages that its leader had sent before the write', () => {
+    const damaged = withDoubts([1, 2, 3], [1, 3], [3]).at(3)
+    damaged.receive({ type: 'heartbeat', from: 1, to: 3, term: 2, commit: 2, context: 0 })
+    damaged.receive(append(1, 2, 2, 3))
+    damaged.drain()
+    expect(damaged.group.status().uncertainUntil).toEqual(DOUBT)
+  })
+})

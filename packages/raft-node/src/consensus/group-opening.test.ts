@@ -171,8 +171,8 @@ test('above the commit index frames join the entries before a hole, and those af
   expect(check(7, [foreign(8)])).toBe(7)
   expect(check(9, more.slice(3))).toBe(undefined)
   expect(check(9, [foreign(10)])).toBe(9)
-  // Inside the hole the chain is not known.
-  expect(check(8, [foreign(9)])).toBe(undefined)
+  // Inside the hole the chain is not known, only at its end.
+  expect(check(8, [foreign(9)])).toBe(9)
   tail.fill(more.slice(1, 3))
   expect(check(8, [foreign(9)])).toBe(8)
 })

@@ -124,6 +124,16 @@ export class NodeDisk {
     return true
   }
 
+  /** Changes the last byte of the newest segment of a folder that is not zero, to another one that is not. */
+  damageLastWrite(folder: string): boolean {
+    const path = this.#segments(folder).at(-1)
+    if (path === undefined) return false
+    const bytes = this.#files.contentOf(path)
+    const at = bytes.findLastIndex(byte => byte !== 0)
+    bytes[at] = ((bytes[at] ?? 0) % 255) + 1
+    return true
+  }
+
   #flip(random: RandomStream, matches: (path: string) => boolean): boolean {
     const paths = this.#files.files().filter(matches).sort()
     if (paths.length === 0) return false

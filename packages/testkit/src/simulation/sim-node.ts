@@ -211,6 +211,7 @@ export class SimNode {
         for (let i = 0; i < bytes.length; i++) bytes[i] = random.disk.int(256)
       },
       ...plan.store,
+      allowsPeerRecovery: plan.faults.has('damagedLastWrite'),
       // Only the real host repairs damage while it runs.
       ...(this.#world.hosting !== undefined && BACKGROUND_CHECK),
       onFatal: () => this.#failStop(process),

@@ -6,7 +6,7 @@
  * Invariant: a replica's files stay in place until a majority has worked without it, and aside until its copy votes. An id
  * is used only if no earlier state of this folder can have used it.
  */
-import { type LogStore, REPLACE_NODE_ADVICE } from '@millrace/log-store'
+import { LogError, type LogStore, REPLACE_NODE_ADVICE } from '@millrace/log-store'
 import type { Clock, GroupStatus, NodeEvent } from '@millrace/raft-node'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { CATALOGUE_GROUP } from '../catalogue/catalogue-machine.ts'
@@ -15,7 +15,7 @@ import type { ReplicaPlan, WantedReplicas } from '../catalogue/wanted-replicas.t
 import type { AsideFiles, AsideFolder } from './aside-files.ts'
 import type { FinalMembers, FinalMembersLookup } from './left-replicas.ts'
 import type { ReplicaSet } from './replica-set.ts'
-import { type UnfitReplica, unfitReplicas } from './unfit-replicas.ts'
+import { type UnfitReplica, unfitGroups, unfitReplica } from './unfit-replicas.ts'
 
 /** The services of a durable node that a rebuild needs. */
 export interface RebuildServices {
@@ -69,17 +69,19 @@ export class ReplicaRebuilder {
     await this.#round
   }
 
-  /** Says what becomes of an unfit replica, for an operator. */
-  remedyFor({ group, places }: ReplicaPlan, { cause }: UnfitReplica): string {
+  /** Says what becomes of a replica, for an operator. Undefined unless it is unfit. */
+  remedyFor({ group, places }: ReplicaPlan): string | undefined {
     const { isAllowed, logStore } = this.#options
-    const accept = 'stop the node and see millrace cluster accept --older-folder'
-    const lastResort = cause === 'damaged' ? 'restore the file' : accept
-    if (!isAllowed()) return `Restore the file, or ${REPLACE_NODE_ADVICE}`
-    if (places.length < 3) return `No majority can rebuild it: ${lastResort}, or restore a backup`
+    const cause = unfitReplica(logStore, group)?.cause
+    if (cause === undefined) return undefined
+    const lastResort =
+      cause === 'damaged' ? 'restore the file' : 'stop the node and see millrace cluster accept --older-folder'
+    if (!isAllowed()) return `restore the file, or ${REPLACE_NODE_ADVICE}`
+    if (places.length < 3) return `no majority can rebuild it: ${lastResort}, or restore a backup`
     if (this.#copied.has(group))
-      return 'It was rebuilt before: check the disk, and restart the node to rebuild it again'
-    if (!logStore.acceptsAppends) return 'It is rebuilt from its peers once the disk has space'
-    return `It is rebuilt from its peers once they have a leader. If they never will, ${lastResort}`
+      return 'it was rebuilt before: check the disk, and restart the node to rebuild it again'
+    if (!logStore.acceptsAppends) return 'it is rebuilt from its peers once the disk has space'
+    return `it is rebuilt from its peers once they have a leader. If they never will, ${lastResort}`
   }
 
   #schedule(delayMs: number): void {
@@ -94,21 +96,36 @@ export class ReplicaRebuilder {
   /** @returns whether a rebuild is under way */
   async #advance(): Promise<boolean> {
     const { logStore, replicas, aside, groupMembers, isAllowed, wanted } = this.#options
-    const unfit = [...unfitReplicas(logStore)].filter(([group]) => group !== CATALOGUE_GROUP)
+    await this.#renewUsedIds()
+    const unfit = unfitGroups(logStore).filter(group => group !== CATALOGUE_GROUP)
     if (unfit.length === 0 && aside.folders.length === 0) return false
-    for (const [group, { reason }] of unfit) replicas.closeUnfit(group, reason)
+    for (const group of unfit)
+      if (replicas.get(group)) replicas.closeUnfit(group, unfitReplica(logStore, group)!.reason)
     await aside.refresh()
     if (wanted() === undefined || !isAllowed()) return unfit.length > 0
     const hasLeft = ({ group }: AsideFolder): boolean => wanted()?.plans.has(group) === false
     const members = unfit.length > 0 || aside.folders.some(hasLeft) ? await groupMembers() : new Map()
     if (this.#isStopped) return false
-    for (const folder of aside.folders) if (this.#isObsolete(folder, members)) await aside.remove(folder)
+    for (const folder of aside.folders) if (this.#isObsolete(folder, members)) await this.#remove(folder)
     const copying = aside.folders.filter(({ group }) => this.#isCopying(group)).length
     const due = unfit
-      .filter(([group]) => this.#mayStep(group, members.get(group)))
+      .filter(group => this.#mayStep(group, members.get(group)))
       .slice(0, Math.max(0, TOPIC_LIMITS.memberChangesMax - copying))
-    await Promise.all(due.map(([group, replica]) => this.#step(group, replica, members.get(group)!)))
+    await Promise.all(due.map(group => this.#step(group, members.get(group)!)))
     return due.length > 0 || copying > 0
+  }
+
+  /** A catalogue that has lost entries in a fork assigns ids again that this folder has used for other replicas. */
+  async #renewUsedIds(): Promise<void> {
+    const { logStore, replicas, renew, wanted, isAllowed } = this.#options
+    if (wanted() === undefined || !isAllowed()) return
+    for (const { plan, error } of [...replicas.failed()]) {
+      const { group, replica } = plan
+      const isUsed = error instanceof LogError && (error.code === 'IDENTITY' || error.code === 'REPLICA_LOST')
+      if (!isUsed || replica > this.#idOf(group) || unfitReplica(logStore, group) !== undefined) continue
+      if (error.code === 'IDENTITY') await logStore.peerRecovery?.markUnfit([group], 'forked')
+      else await renew(group, replica)
+    }
   }
 
   /** A copy without a leader makes no progress, and must not hold up the others. */
@@ -125,8 +142,9 @@ export class ReplicaRebuilder {
     return wasRemoved(this.#idOf(group), members)
   }
 
-  async #step(group: number, unfit: UnfitReplica, members: FinalMembers): Promise<void> {
-    const { replicas, renew, wanted } = this.#options
+  async #step(group: number, members: FinalMembers): Promise<void> {
+    const { logStore, replicas, renew, wanted } = this.#options
+    const unfit = unfitReplica(logStore, group)!
     const plan = wanted()?.plans.get(group)
     if (plan === undefined) return void (await replicas.discard(group, () => this.#setAside(group, unfit)))
     // The claim of a new folder id has renewed all replicas of an older folder.
@@ -155,10 +173,17 @@ export class ReplicaRebuilder {
     const { wanted, statusOf, hasPurged } = this.#options
     if (wanted()?.isDeleted(group)) return true
     const status = statusOf(group)
-    if (status !== undefined && status.replica > replica && hasTakenOver(status)) return !isForked || hasPurged(group)
+    if (status !== undefined && status.replica !== replica && hasTakenOver(status)) return !isForked || hasPurged(group)
     const hasLeft = group !== CATALOGUE_GROUP && wanted()?.plans.has(group) === false
     const final = members.get(group)
     return hasLeft && !isForked && final !== undefined && !final.replicas.has(replica)
+  }
+
+  async #remove(folder: AsideFolder): Promise<void> {
+    const { group, path, isForked } = folder
+    await this.#options.aside.remove(folder)
+    const why = isForked ? 'may hold erased or deleted records' : 'is not needed any more'
+    this.#options.log({ level: isForked ? 'warn' : 'info', group, message: `${path} ${why}, and is deleted` })
   }
 
   #failed(error: unknown): false {

@@ -14,11 +14,18 @@ const REASONS: Readonly<Record<UnfitCause, string>> = {
   olderFolder: 'the data folder was put back from an older copy',
 }
 
-/** @returns the unfit replicas by Raft group */
-export function unfitReplicas(logStore: LogStore): ReadonlyMap<number, UnfitReplica> {
-  const unfit = new Map<number, UnfitReplica>()
-  for (const { group, reason } of logStore.refused())
-    if (reason.code !== 'FORMAT_VERSION') unfit.set(group, { cause: 'damaged', reason: reason.message })
-  for (const [group, cause] of logStore.peerRecovery?.unfit ?? []) unfit.set(group, { cause, reason: REASONS[cause] })
-  return unfit
+/** Undefined if the data folder has no replica of the Raft group, or a fit one. */
+export function unfitReplica(logStore: LogStore, group: number): UnfitReplica | undefined {
+  const cause = logStore.peerRecovery?.unfitCause(group)
+  if (cause !== undefined) return { cause, reason: REASONS[cause] }
+  const refusal = logStore.refused().find(refused => refused.group === group)?.reason
+  return refusal === undefined || refusal.code === 'FORMAT_VERSION'
+    ? undefined
+    : { cause: 'damaged', reason: refusal.message }
+}
+
+/** The Raft groups of all unfit replicas. */
+export function unfitGroups(logStore: LogStore): number[] {
+  const refused = logStore.refused().flatMap(({ group, reason }) => (reason.code === 'FORMAT_VERSION' ? [] : group))
+  return [...new Set([...refused, ...(logStore.peerRecovery?.unfitGroups() ?? [])])]
 }

@@ -31,6 +31,7 @@ export const FAULTS = [
   'checkpointLost',
   'lostSegments',
   'liveRot',
+  'damagedLastWrite',
 ] as const
 export type FaultName = (typeof FAULTS)[number]
 

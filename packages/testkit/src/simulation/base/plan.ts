@@ -96,6 +96,9 @@ export function planOf(schedule: Schedule): Plan {
   const tickUs = random.pick([20_000, 50_000, 100_000])
   const config = configOf(random, electionTicks, (electionTicks * tickUs) / 1000)
   const faults = choose(random, FAULTS, schedule)
+  // A torn sector may hold anything, which leaves a doubt on any number of replicas. Elections then need lost ones, too.
+  if (faults.has('damagedLastWrite') && faults.has('tornWrite'))
+    faults.delete(schedule.seed % 4 < 2 ? 'damagedLastWrite' : 'tornWrite')
   const operations = new Set<OperationName>(['propose', ...choose(random, OPERATIONS, schedule)])
   const faultEveryUs = random.pick([1_000_000, 2_000_000, 4_000_000, 8_000_000])
   const proposeEveryUs = random.pick([10_000, 20_000, 50_000, 200_000])
@@ -165,7 +168,11 @@ const NOT_HOSTED: readonly (FaultName | OperationName)[] = [
 ]
 
 /** Drawn from random streams of their own, so that they do not change the rest of a seed's plan. */
-const DRAWN_SEPARATELY: ReadonlySet<FaultName | OperationName> = new Set(['lostSegments', 'liveRot'])
+const DRAWN_SEPARATELY: ReadonlySet<FaultName | OperationName> = new Set([
+  'lostSegments',
+  'liveRot',
+  'damagedLastWrite',
+])
 
 /** Enables each name with a probability that the seed chooses: some seeds have few faults, some nearly all. */
 function choose<T extends FaultName | OperationName>(

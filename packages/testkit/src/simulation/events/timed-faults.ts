@@ -41,6 +41,7 @@ const TIMED: Partial<Record<FaultName, Fault>> = {
   wipe,
   lostSegments,
   liveRot,
+  damagedLastWrite,
 }
 
 /** Schedules every fault of the seed until the faults end. */
@@ -253,6 +254,23 @@ function liveRot(scene: Scene, random: RandomStream): boolean {
   if (!victim.isRunning || !victim.node.isServing || !survives(victim.group, victim.id)) return false
   if (!victim.node.disk.flipInSealed(`log/groups/${victim.group.id}`, random)) return false
   victim.disk.hasRot = true
+  return true
+}
+
+/** A node is killed, and the last write to one of its logs goes bad, before or after the mark has recorded it. */
+function damagedLastWrite(scene: Scene, random: RandomStream): boolean {
+  const victim = someReplica(scene, random)
+  if (victim === undefined || !victim.isRunning || !survives(victim.group, victim.id)) return false
+  const { node, group } = victim
+  // If the machine keeps running, a later power loss cannot take the write away, and the evidence with it.
+  if (!node.disk.isNewestSegmentDurable(`log/groups/${group.id}`)) return false
+  node.crash('killed')
+  scene.world.network.reset(node.id)
+  scene.world.queue.after(duration(scene, random), () => node.start())
+  if (!node.disk.damageLastWrite(`log/groups/${group.id}`)) return false
+  victim.disk.isDamaged = true
+  victim.disk.hasRot = true
+  node.disk.hasFlip = true
   return true
 }
 

@@ -91,6 +91,10 @@ const CALLS: Record<string, Call> = {
     fs.renameSync(from, to)
     host.powerCut?.renamed(from, to)
   },
+  link({ host }, from: string, to: string) {
+    fs.linkSync(from, to)
+    host.powerCut?.created(to, fs.readFileSync(to))
+  },
   mkdir({ host }, path: string, options?: fs.MakeDirectoryOptions) {
     const first = fs.mkdirSync(path, options)
     host.powerCut?.madeFolder(path)

@@ -5,6 +5,8 @@ import { EventEmitter } from 'node:events'
 import { statSync, writeFileSync } from 'node:fs'
 import http from 'node:http'
 import net from 'node:net'
+import { constants } from 'node:os'
+import { PassThrough } from 'node:stream'
 import tls from 'node:tls'
 import type { Listener } from '../ports.ts'
 import { worldOf } from '../simulated-world.ts'
@@ -68,6 +70,20 @@ subscribe('http2.client.stream.finish', () => currentProcess() && Reflect.get(pr
 function socketBelow(secure: { _handle?: { _parentWrap?: { stream: WorldSocket } } }): WorldSocket | undefined {
   return secure._handle?._parentWrap?.stream
 }
+
+// HTTP/2 may write after it has ended its socket. A real one answers with EPIPE; Node's wrapper of a stream asserts.
+const sample = new tls.TLSSocket(new PassThrough() as never)
+const wrapper = Object.getPrototypeOf(Reflect.get(sample, '_handle')._parentWrap)
+sample.destroy()
+const { doShutdown, doWrite } = wrapper
+const ended = new WeakSet<object>()
+replace(wrapper, 'doShutdown', function (this: object, _, request: object) {
+  ended.add(this)
+  return doShutdown.call(this, request)
+})
+replace(wrapper, 'doWrite', function (this: object, _, ...args: unknown[]) {
+  return ended.has(this) ? -constants.errno.EPIPE : doWrite.apply(this, args)
+})
 
 // Handshakes take a fifth of a run. A refused connection needs none, and the others no post-quantum key.
 tls.DEFAULT_ECDH_CURVE = 'X25519'

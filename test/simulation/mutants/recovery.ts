@@ -1,0 +1,49 @@
+/** Defects in the rules by which a replica learns that it has forgotten something. */
+import type { Mutant } from './mutant.ts'
+
+const LEDGER = 'log-store/files/witness-ledger.ts'
+const FORKS = 'raft-node/replica/fork-watch.ts'
+
+export const RECOVERY: readonly Mutant[] = [
+  {
+    name: 'numbers-never-rise',
+    description: 'the peers cannot tell an older copy of a folder from the folder',
+    row: 'an older folder and a node that is behind wait for the third',
+    edits: [{ file: LEDGER, from: 'told: peer.told + 1,', to: '' }],
+  },
+  {
+    name: 'votes-before-a-majority-has-greeted',
+    description: 'an older folder votes for the only node that it reaches',
+    row: 'an older folder that reaches no witness does not vote',
+    edits: [{ file: 'raft-node/peers/witnesses.ts', from: '2 * missing.length >= nodes.length', to: 'false' }],
+  },
+  {
+    name: 'forked-acknowledgements-count',
+    description: 'a follower with another history stays a member, and stores nothing',
+    row: 'only the forked node is rebuilt, with a lower term',
+    edits: [{ file: FORKS, from: 'this.#forks.set(peer, this.#tail.lastIndex)', to: 'return' }],
+  },
+  {
+    name: 'either-side-of-a-fork-gives-up',
+    description: 'a follower halts as soon as any leader reports a fork',
+    row: 'only the forked node is rebuilt, with a higher term',
+    edits: [{ file: FORKS, from: "if (fork === 'outvoted')", to: 'if (fork !== undefined)' }],
+  },
+  {
+    name: 'damaged-last-write-is-dropped',
+    description: 'a last write that has gone bad counts as never acknowledged',
+    edits: [{ file: 'log-store/recovery/recovery.ts', from: 'if (!doubtsLastWrite) return', to: 'return' }],
+  },
+  {
+    name: 'conditional-votes-are-full',
+    description: 'a replica in doubt helps to elect a leader without its last write',
+    row: 'a damaged last write waits for its only copy, of 3 nodes',
+    edits: [{ file: 'raft-core/group/election.ts', from: 'return endsInDoubt(s, end) ?', to: 'return false ?' }],
+  },
+  {
+    name: 'torn-write-leaves-a-doubt',
+    description: 'a power cut needs all nodes to return',
+    row: 'a torn write needs only a majority, of 3 nodes',
+    edits: [{ file: 'log-store/segments/last-write.ts', from: ' || hasZeroSector(', to: ' && hasZeroSector(' }],
+  },
+]

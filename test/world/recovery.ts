@@ -1,0 +1,339 @@
+/** Schedules in which replicas have forgotten promises. Node A has what the others lack. */
+import assert from 'node:assert/strict'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Client, text } from '@millrace/client'
+import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
+import { filesWith } from '../end-to-end/files-with.ts'
+import { type NodeProcess, runMillrace, startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { copyFolder, flipBit, newestSegment, setAside, WITNESSED_MS } from '../meetings/base/folders.ts'
+import { until } from '../meetings/base/stage.ts'
+import { changeSettings } from '../meetings/events/disks.ts'
+
+const CATALOGUE = 0
+/** The Raft group of the topic `orders`. */
+const ORDERS = 1
+const HEADER_BYTE = 40
+/** Longer than two elections. */
+const WAIT_MS = 8_000
+
+/** A schedule uses as many nodes as it has asked for. */
+type Opened = [Shop, NodeProcess, NodeProcess, NodeProcess, NodeProcess, NodeProcess]
+
+/** A cluster with the topic `orders`, which has one partition on all nodes and the record `first`. */
+class Shop {
+  readonly cluster: TestCluster
+  readonly client: Client
+
+  /** A new client knows nothing of the records that a restore has taken back. */
+  constructor(cluster: TestCluster) {
+    this.cluster = cluster
+    this.client = cluster.connect()
+  }
+
+  static async open(nodes = 3): Promise<Opened> {
+    const shop = new Shop(await startCluster({ nodes, secure: false }))
+    await shop.client.topics.create('orders', { partitions: 1, replication: nodes, keys: true })
+    await shop.append('first')
+    await sleep(WITNESSED_MS)
+    return [shop, ...shop.cluster.nodes] as Opened
+  }
+
+  async append(value: string, topic = 'orders'): Promise<void> {
+    await this.client.topic(topic, { value: text }).append({ key: value.slice(0, 20), value })
+  }
+
+  /** Appends a record, and waits until the running nodes can witness that. */
+  async witness(value: string): Promise<void> {
+    await this.append(value)
+    await sleep(WITNESSED_MS)
+  }
+
+  async assertValues(expected: readonly string[], topic = 'orders'): Promise<void> {
+    const batches = await Array.fromAsync(this.client.topic(topic, { value: text }).read({ from: 'earliest' }))
+    const values = batches.flatMap(({ records }) => Array.from(records, ({ value }) => value))
+    assert.deepEqual(values, expected)
+  }
+
+  /** Starts these nodes, which must not elect a leader. */
+  async assertWaiting(...nodes: readonly NodeProcess[]): Promise<void> {
+    await Promise.all(nodes.map(node => node.start()))
+    await sleep(WAIT_MS)
+    const { partitions } = await this.cluster.processes.summary()
+    assert.equal(partitions.find(({ topic }) => topic === 'orders')?.leader ?? 0, 0, 'the partition has a leader')
+  }
+
+  async millrace(...args: readonly string[]): Promise<string> {
+    const { exitCode, stdout, stderr } = await runMillrace(args, { env: this.cluster.env })
+    assert.equal(exitCode, 0, stdout + stderr)
+    return stdout
+  }
+
+  async status(): Promise<string> {
+    return (await runMillrace(['cluster', 'status'], { env: this.cluster.env })).stdout
+  }
+
+  /** Starts all nodes, and waits until the cluster is healthy and has no files aside. @returns the nodes that were rebuilt */
+  async heal(): Promise<number[]> {
+    const { nodes, processes } = this.cluster
+    await processes.start()
+    await until('a healthy cluster', async () => (await this.millrace('cluster', 'status')).includes('Healthy'), 500)
+    await until('the removal of old files', () => nodes.every(node => !setAside(node)?.length))
+    return nodes.filter(setAside).map(({ node }) => node)
+  }
+}
+
+const stop = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.stop()))
+const crash = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.crash()))
+const restart = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.restart()))
+
+/** Changes the bytes of a record in the newest segment of `orders`. */
+function changeRecord(node: NodeProcess, value: string, change: (bytes: Buffer, at: number) => void): void {
+  const path = newestSegment(node, ORDERS)!
+  const bytes = readFileSync(path)
+  assert.ok(bytes.includes(value), `${path} lacks the record`)
+  change(bytes, bytes.indexOf(value))
+  writeFileSync(path, bytes)
+}
+
+/** B and C are put back, and serve. A returns with other committed entries in all Raft groups. */
+async function fork(termsOfA: number): Promise<[Shop, NodeProcess]> {
+  const [shop, a, b, c] = await Shop.open()
+  const putBack = await Promise.all([b, c].map(copyFolder))
+  for (let term = 0; term < termsOfA; term++)
+    await shop.millrace('cluster', 'move-leader', 'orders', '0', term % 2 === 0 ? '2' : '1')
+  // The second entry stores that the first is committed.
+  for (const name of ['of-a', 'also-of-a']) await shop.client.topics.create(name, { partitions: 1 })
+  for (const value of ['old-1', 'old-2', 'old-3']) await shop.append(value)
+  await sleep(WITNESSED_MS)
+  await crash(a, b, c)
+  for (const copy of putBack) copy()
+  await restart(b, c)
+  const restored = new Shop(shop.cluster)
+  await restored.append('new')
+  // Its Raft group gets the number that `of-a` has on A.
+  await restored.client.topics.create('of-b', { partitions: 1 })
+  await restored.append('new', 'of-b')
+  await a.start()
+  await until('the rebuild of A', async () => {
+    const status = await shop.status()
+    return status.match(/had another history/g)?.length === 3 && !/under-replicated|refuses|has no/.test(status)
+  })
+  return [restored, a]
+}
+
+/** All nodes are put back. The copy of A is the newest, and that of B the oldest. */
+async function restoreAll(): Promise<[Shop, NodeProcess, NodeProcess, NodeProcess]> {
+  const [shop, a, b, c] = await Shop.open()
+  const putBack = [await copyFolder(b)]
+  await shop.witness('second')
+  putBack.push(await copyFolder(c))
+  await shop.client.topics.create('later', { partitions: 1 })
+  await shop.append('only on A', 'later')
+  await shop.witness('third')
+  putBack.push(await copyFolder(a))
+  await crash(a, b, c)
+  for (const copy of putBack) copy()
+  await a.start()
+  await sleep(1_000)
+  await shop.assertWaiting(b, c)
+  await stop(a, b, c)
+  assert.deepEqual([a, b, c].map(setAside), [undefined, undefined, undefined])
+  return [new Shop(shop.cluster), a, b, c]
+}
+
+/** The first of the nodes are a majority, and acknowledge a record. It goes bad on all of them but A. */
+async function damageLastWrite(size: number): Promise<Opened> {
+  const [shop, ...nodes] = await Shop.open(size)
+  const majority = nodes.slice(0, (size + 1) / 2)
+  await crash(...nodes.slice(majority.length))
+  await shop.witness('second')
+  await shop.append('paid')
+  await crash(...majority)
+  for (const node of majority.slice(1)) changeRecord(node, 'paid', (bytes, at) => bytes.write('P', at))
+  await shop.assertWaiting(...nodes.slice(1))
+  return [shop, ...nodes] as Opened
+}
+
+type Schedule = (world: SimulatedWorld) => Promise<void>
+
+/** Each fails by throwing. */
+export const RECOVERIES: Readonly<Record<string, Schedule>> = {
+  async 'damaged headers in different groups are rebuilt, although the nodes keep being killed'() {
+    const [shop, , b, c] = await Shop.open()
+    for (const [node, group] of [
+      [b, CATALOGUE],
+      [c, ORDERS],
+    ] as const) {
+      await node.stop()
+      flipBit(newestSegment(node, group)!, HEADER_BYTE)
+      for (let ms = 20; setAside(node)?.length !== 0 && ms < 4_000; ms *= 1.2 + Math.random() / 5) {
+        await node.start()
+        await sleep(ms)
+        await node.crash()
+      }
+      await node.restart()
+    }
+    assert.deepEqual(await shop.heal(), [2, 3])
+    await shop.cluster.nodes[0]!.crash()
+    await shop.assertValues(['first'])
+  },
+
+  async 'nothing moves while a group has no fit majority'() {
+    const [shop, , b, c] = await Shop.open()
+    await shop.cluster.processes.stop()
+    for (const node of [b, c]) flipBit(newestSegment(node, ORDERS)!, HEADER_BYTE)
+    await shop.assertWaiting(...shop.cluster.nodes)
+    assert.deepEqual([b, c].map(setAside), [undefined, undefined])
+    assert.match(
+      await shop.status(),
+      /node 2 refuses group 1: .*\.log: .* rebuilt from its peers once they have a leader/,
+    )
+    await b.stop()
+    flipBit(newestSegment(b, ORDERS)!, HEADER_BYTE)
+    assert.deepEqual(await shop.heal(), [3])
+    await shop.assertValues(['first'])
+  },
+
+  async 'a node without its votes is rebuilt'() {
+    const [shop, a, b] = await Shop.open()
+    await b.stop()
+    rmSync(join(b.layout.dataDir, 'log/votes'))
+    assert.deepEqual(await shop.heal(), [2])
+    await a.crash()
+    await shop.assertValues(['first'])
+  },
+
+  async 'an older folder and a node that is behind wait for the third'() {
+    const [shop, a, b, c] = await Shop.open()
+    const putBack = await copyFolder(b)
+    await shop.client.topics.create('later', { partitions: 3 })
+    await shop.witness('second')
+    await c.stop()
+    await Promise.all([shop.append('paid'), shop.append('paid', 'later')])
+    await stop(a, b)
+    putBack()
+    await shop.assertWaiting(b, c)
+    assert.deepEqual(await shop.heal(), [2])
+    await a.crash()
+    await shop.assertValues(['first', 'second', 'paid'])
+    await shop.assertValues(['paid'], 'later')
+  },
+
+  async 'a folder that is too recent for its witnesses is found by its leader'() {
+    const [shop, , b] = await Shop.open()
+    const putBack = await copyFolder(b)
+    await shop.append('second')
+    await sleep(100)
+    await b.crash()
+    putBack()
+    await b.restart()
+    await until('the rebuild', () => setAside(b))
+    assert.deepEqual(await shop.heal(), [2])
+  },
+
+  async 'an older folder that reaches no witness does not vote for a node that does'(world) {
+    const [shop, a, b, c, d, e] = await Shop.open(5)
+    await c.stop()
+    const putBack = await copyFolder(b)
+    await shop.witness('second')
+    await d.stop()
+    await shop.append('paid')
+    await stop(a, b, e)
+    putBack()
+    const [older, witness] = [world.host('node-2'), world.host('node-4')]
+    world.links.cut(older, witness, 2 * WAIT_MS)
+    world.links.cut(witness, older, 2 * WAIT_MS)
+    // With the vote of B, D would lead.
+    await shop.assertWaiting(b, c, d)
+    await sleep(WAIT_MS)
+    assert.deepEqual(await shop.heal(), [2])
+    await shop.assertValues(['first', 'second', 'paid'])
+  },
+
+  ...Object.fromEntries(
+    Object.entries({ 'a lower': 0, 'the same': 1, 'a higher': 4 }).map(([term, moves]): [string, Schedule] => [
+      `only the forked node is rebuilt, with ${term} term`,
+      async () => {
+        const [shop, a] = await fork(moves)
+        await shop.millrace('cluster', 'move-leader', 'orders', '0', '1')
+        await shop.assertValues(['first', 'new'])
+        const aside = ['group-0-replica-1-forked', 'group-1-replica-3-forked', 'group-2-replica-1-forked']
+        assert.deepEqual(shop.cluster.nodes.map(setAside), [aside, undefined, undefined])
+      },
+    ]),
+  ),
+
+  async 'an erasure removes the files of a fork'() {
+    const [shop, a] = await fork(0)
+    const orders = shop.client.topic('orders', { value: text })
+    const copies = () => filesWith([join(a.layout.dataDir, 'aside')], new Map([['old', Buffer.from('old-2')]]))
+    await orders.erase('old-2')
+    assert.match((await orders.erasure('old-2')).pending.map(({ reason }) => reason).join(), /aside\/group-1/)
+    assert.notDeepEqual(copies(), [])
+    await orders.erase('old-2', { now: true })
+    await until('the purge', async () => (await orders.erasure('old-2')).state === 'done')
+    assert.deepEqual(copies(), [])
+  },
+
+  async 'after all folders were put back, the accepted ones elect the newest logs'() {
+    const [shop, , b, c] = await restoreAll()
+    for (const { layout } of [b, c])
+      assert.match(await shop.millrace('cluster', 'accept', '--older-folder', '--data-dir', layout.dataDir), /: 0, 1\n/)
+    await shop.assertWaiting(b, c)
+    assert.deepEqual(await shop.heal(), [])
+    await shop.assertValues(['first', 'second', 'third'])
+    await shop.assertValues(['only on A'], 'later')
+  },
+
+  async 'after all folders were put back, the newest is recovered'() {
+    const [shop, a, ...others] = await restoreAll()
+    await shop.millrace('cluster', 'recover', '--data-dir', a.layout.dataDir, '--accept-data-loss')
+    changeSettings(a, ({ cluster }: { cluster: { nodes: unknown[] } }) => cluster.nodes.splice(1))
+    await a.restart()
+    for (const { node, layout } of others) {
+      rmSync(layout.dataDir, { recursive: true })
+      await shop.millrace('cluster', 'add-node', `${node}`, '--no-wait')
+      await shop.millrace('init', '--join', a.url, '--config', layout.configFile)
+    }
+    assert.deepEqual(await shop.heal(), [])
+    await shop.assertValues(['first', 'second', 'third'])
+  },
+
+  ...Object.fromEntries(
+    [3, 5].map((size): [string, Schedule] => [
+      `a damaged last write waits for its only copy, of ${size} nodes`,
+      async () => {
+        const [shop] = await damageLastWrite(size)
+        assert.match(await shop.status(), /node 2: its last writes to orders\/0 are lost/)
+        assert.deepEqual(await shop.heal(), [])
+        await shop.assertValues(['first', 'second', 'paid'])
+      },
+    ]),
+  ),
+
+  async 'an operator gives up a damaged last write'() {
+    const [shop, , b] = await damageLastWrite(3)
+    await b.stop()
+    await shop.millrace('cluster', 'accept', '--lost-writes', '--data-dir', b.layout.dataDir)
+    await b.restart()
+    await shop.assertValues(['first', 'second'])
+  },
+
+  ...Object.fromEntries(
+    [1, 3, 5].map((size): [string, Schedule] => [
+      `a torn write needs only a majority, of ${size} nodes`,
+      async () => {
+        const [shop, ...nodes] = await Shop.open(size)
+        const value = 'torn'.padEnd(2_000, 'x')
+        await shop.append(value)
+        await sleep(100)
+        await crash(...nodes)
+        for (const node of nodes) changeRecord(node, value, (bytes, at) => bytes.fill(0, at + 100, at + 1_200))
+        await restart(...nodes.slice(0, (size + 1) / 2))
+        await shop.assertValues(['first'])
+      },
+    ]),
+  ),
+}
