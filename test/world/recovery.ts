@@ -256,7 +256,7 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     Object.entries({ 'a lower': 0, 'the same': 1, 'a higher': 4 }).map(([term, moves]): [string, Schedule] => [
       `only the forked node is rebuilt, with ${term} term`,
       async () => {
-        const [shop, a] = await fork(moves)
+        const [shop] = await fork(moves)
         await shop.millrace('cluster', 'move-leader', 'orders', '0', '1')
         await shop.assertValues(['first', 'new'])
         const aside = ['group-0-replica-1-forked', 'group-1-replica-3-forked', 'group-2-replica-1-forked']

@@ -37,9 +37,9 @@ const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: 
 
 /** @param node id of the data folder's node; undefined if it cannot be read */
 export function adviceFor(damage: Damage, node: number | undefined): string {
-  return ADVICE.find(([matches]) => matches(damage))?.[1] ?? replaceAdvice(node)
+  return ADVICE.find(([matches]) => matches(damage))?.[1] ?? rebuildAdvice(node)
 }
 
-function replaceAdvice(node: number | undefined): string {
-  return `this replica stays closed; the node's other replicas run. If other nodes have replicas of all its Raft groups, replace this data folder with an empty one: millrace cluster replace-node ${node ?? 'NODE'} lists the steps`
+function rebuildAdvice(node: number | undefined): string {
+  return `start the node: it rebuilds this replica if its peers are a majority. Below feature level 21 the replica stays closed: then millrace cluster replace-node ${node ?? 'NODE'} lists the steps`
 }
