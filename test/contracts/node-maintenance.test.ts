@@ -102,6 +102,18 @@ describe('a cluster of three nodes', { tags: ['slow'] }, () => {
     expect((await draining).output).toContain('node 3 is drained and can be stopped')
   })
 
+  test('replaces a node that has the only replica of a partition only with --accept-data-loss', async () => {
+    const body = '{"name":"single","partitions":3,"replication":1}'
+    expect((await fetch(`${urlOf(1)}/v1/topics`, { method: 'POST', body })).ok).toBe(true)
+    await cluster.stop(2)
+    await expect(run('replace-node 2 --no-wait')).rejects.toThrow(
+      /node 2 is still needed: single\/\d has 0 of 1 replicas on other nodes.*--accept-data-loss/,
+    )
+    await expect
+      .poll(async () => (await run('replace-node 2 --no-wait --accept-data-loss')).output)
+      .toContain('node 2 may join')
+  })
+
   test('holds a stop back until a lost volume is replaced, for which replace-node is enough', async () => {
     const { clusterId } = cluster.nodes[0]!
     await cluster.stop(2)

@@ -13,8 +13,12 @@ const leader = (...followers: ReturnType<typeof follower>[]) => ({
   followers,
 })
 
-function report(node: number, status: MessageInitShape<typeof NodeStatusResponseSchema> = {}): NodeReport {
-  return { node, url: `http://node-${node}`, status: create(NodeStatusResponseSchema, { node, ...status }) }
+function report(
+  node: number,
+  status: Omit<MessageInitShape<typeof NodeStatusResponseSchema>, '$typeName'> = {},
+): NodeReport {
+  const replicas = node === 1 ? [] : [{ topic: 'orders', role: 'follower', leaderNode: 1 }]
+  return { node, url: `http://node-${node}`, status: create(NodeStatusResponseSchema, { node, replicas, ...status }) }
 }
 
 function expected(over: Partial<ClusterExpectation> = {}): ClusterExpectation {
@@ -31,6 +35,23 @@ test('nothing is wrong where every partition has its replicas', () => {
 test('a partition with fewer replicas than its topic should have is named, one that only learns not counted', () => {
   const nodes = [report(1, { replicas: [leader(follower(2), follower(3, true))] }), report(2), report(3)]
   expect(problemsOf(summarize(nodes), expected())).toEqual([expect.stringMatching(/^orders\/0 has 2 of 3 replicas/)])
+})
+
+test('a lag of one entry is a problem once it stands', () => {
+  const problemsWith = (stalled: boolean): string[] => {
+    const behind = { ...follower(3), lag: 1n, stalled }
+    const nodes = [report(1, { replicas: [leader(follower(2), behind)] }), report(2), report(3)]
+    return problemsOf(summarize(nodes), expected())
+  }
+  expect(problemsWith(false)).toEqual([])
+  expect(problemsWith(true)).toEqual(['orders/0 is under-replicated: node 3 by 1 (does not advance)'])
+})
+
+test('a replica that does not count is named, although its leader sees no lag', () => {
+  const nodes = [WHOLE[0]!, report(2, { replicas: [{ topic: 'orders', leaderNode: 1, lostEnd: true }] }), report(3)]
+  expect(problemsOf(summarize(nodes), expected())).toEqual([
+    'orders/0 is under-replicated: node 2 has lost the end of its log',
+  ])
 })
 
 test('a partition of which nothing is left is named', () => {

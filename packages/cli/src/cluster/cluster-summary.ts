@@ -1,5 +1,6 @@
 /** Pure functions that combine the nodes' status reports into a cluster summary. */
 import type { NodeStatusResponse, ReplicaStatus } from '@millrace/proto'
+import { type ReplicaFault, ReplicaJudge } from './replica-faults.ts'
 
 /** A node and its status, which is undefined if the node did not respond. */
 export interface NodeReport {
@@ -36,7 +37,9 @@ export interface PartitionSummary {
   readonly lag: ReadonlyMap<number, number>
   /** Progress of snapshot transfers, by receiving node. */
   readonly snapshots: ReadonlyMap<number, SnapshotProgress>
-  /** True if there is no leader, or a follower is out of contact or lags by more than `LAG_IN_FLIGHT` entries. */
+  /** Why replicas do not count, by node. Empty if the leader's status is missing. */
+  readonly faults: ReadonlyMap<number, ReplicaFault>
+  /** True if there is no leader, or a replica does not count. */
   readonly underReplicated: boolean
 }
 
@@ -51,9 +54,6 @@ export interface ClusterSummary {
   readonly freeBytes: number
 }
 
-/** A follower that lags by at most this many entries counts as in sync, since they may be in flight. */
-export const LAG_IN_FLIGHT = 64
-
 export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   const replicas = new Map<string, { node: number; replica: ReplicaStatus }[]>()
   for (const { node, status } of nodes) {
@@ -63,9 +63,11 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
     }
   }
   const unasked = new Set(nodes.filter(({ isConnected }) => isConnected).map(({ node }) => node))
+  // A node without a status is reported once, not for each of its partitions.
+  const judge = new ReplicaJudge(nodes, { trustsLeader: true })
   const partitions = [...replicas]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, found]) => summarizePartition(found, unasked))
+    .map(([, found]) => summarizePartition(found, unasked, judge))
   const disks = nodes.flatMap(({ status }) => status?.disk ?? [])
   return {
     nodes,
@@ -82,6 +84,7 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
 function summarizePartition(
   found: readonly { node: number; replica: ReplicaStatus }[],
   unasked: ReadonlySet<number>,
+  judge: ReplicaJudge,
 ): PartitionSummary {
   // Two replicas may briefly both claim leadership; the higher term wins.
   const leaders = found.filter(({ replica }) => replica.role === 'leader')
@@ -100,6 +103,8 @@ function summarizePartition(
         : [[node, { bytes: Number(snapshot.bytes), bytesTotal: Number(snapshot.bytesTotal) }] as const],
     ),
   )
+  const members = leader === undefined ? [] : judge.membersOf({ node: leader.node, status: leader.replica })
+  const faults = new Map(members.flatMap(({ node, fault }) => (fault === undefined ? [] : [[node, fault] as const])))
   const replicas = new Set([...found.map(({ node }) => node), ...lag.keys(), ...(leaderNode === 0 ? [] : [leaderNode])])
   return {
     topic: any.replica.topic,
@@ -111,7 +116,8 @@ function summarizePartition(
     voters: leader === undefined ? 0 : votersOf(leader),
     lag,
     snapshots,
-    underReplicated: leaderNode === 0 || [...lag.values()].some(entries => entries > LAG_IN_FLIGHT),
+    faults,
+    underReplicated: leaderNode === 0 || faults.size > 0,
   }
 }
 

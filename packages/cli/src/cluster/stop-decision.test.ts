@@ -12,6 +12,9 @@ interface TestNode {
   readonly stopStage?: StopStage
   readonly isDown?: boolean
   readonly problems?: { readonly code: string }[]
+  readonly isDiskFull?: boolean
+  readonly refused?: { readonly group: bigint }[]
+  readonly own?: { readonly halted?: boolean; readonly lostEnd?: boolean }
 }
 
 /** Nodes from 1 with one partition, which node 1 leads. */
@@ -19,16 +22,27 @@ function cluster(...nodes: readonly TestNode[]): NodeReport[] {
   const followers = nodes
     .map(({ follower }, at) => ({ node: at + 1, replica: at + 1, recentlyActive: true, ...follower }))
     .slice(1)
-  return nodes.map(({ isDown, stopStage = StopStage.UNSPECIFIED, replica, problems = [] }, at) => {
-    const node = at + 1
-    const role = node === 1 ? { role: 'leader', followers } : { role: 'follower' }
-    const own = { group: 1n, topic: 't', term: 2n, leaderNode: 1, replica: replica ?? node, ...role }
-    const status = create(NodeStatusResponseSchema, { node, stopStage, problems, replicas: replica === 0 ? [] : [own] })
-    return { node, url: '', status: isDown === true ? undefined : status }
-  })
+  return nodes.map(
+    ({ isDown, stopStage = StopStage.UNSPECIFIED, replica, problems = [], refused = [], ...rest }, at) => {
+      const node = at + 1
+      const role = node === 1 ? { role: 'leader', followers } : { role: 'follower' }
+      const own = { group: 1n, topic: 't', term: 2n, leaderNode: 1, replica: replica ?? node, ...role, ...rest.own }
+      const disk = { acceptsAppends: rest.isDiskFull !== true }
+      const status = create(NodeStatusResponseSchema, {
+        node,
+        stopStage,
+        problems,
+        refused,
+        disk,
+        replicas: replica === 0 ? [] : [own],
+      })
+      return { node, url: '', status: isDown === true ? undefined : status }
+    },
+  )
 }
 
 const DOWN = { isDown: true }
+const FULL = { isDiskFull: true }
 const WAITING = { stopStage: StopStage.WAITING }
 const STOPPING = { isStopping: true }
 const LEAVING = { stopStage: StopStage.LEAVING }
@@ -39,6 +53,11 @@ test.each([
   ['has a disk that hangs', { problems: [{ code: 'DISK_STUCK' }] }],
   ['does not have its replica yet', { replica: 0 }],
   ['does not have its replica yet', { replica: 4 }],
+  ['has a full disk', FULL],
+  ['has an unfit replica', { replica: 0, refused: [{ group: 1n }] }],
+  ['has an unfit replica', { own: { halted: true } }],
+  ['has lost the end of its log', { own: { lostEnd: true } }],
+  ['is behind and does not advance', { follower: { lag: 1n, stalled: true } }],
   ['is out of contact', { follower: { recentlyActive: false } }],
   ['is catching up', { follower: { lag: 65n } }],
   ['is catching up', { follower: { state: 'snapshot' } }],
@@ -53,6 +72,12 @@ test('a replica that is behind under load counts once it has what was committed 
   const reports = cluster({}, { follower: { lag: 500n, match: 9_000n } }, {})
   expect(decideStop(3, reports, { earlier: new Map([[1n, 9_001n]]) }).mayStop).toBe(false)
   expect(decideStop(3, reports, { earlier: new Map([[1n, 9_000n]]) }).mayStop).toBe(true)
+})
+
+test('a node with a full disk may stop beside other full disks, if those replicas are in step', () => {
+  expect(decideStop(3, cluster(FULL, FULL, FULL)).mayStop).toBe(true)
+  expect(decideStop(3, cluster(FULL, {}, {})).mayStop).toBe(false)
+  expect(decideStop(3, cluster({}, { ...FULL, follower: { lag: 1n, stalled: true } }, FULL)).mayStop).toBe(false)
 })
 
 test('five replicas can do without two, and a learner is no help', () => {

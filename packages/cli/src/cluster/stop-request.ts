@@ -13,7 +13,8 @@ import type { NodeReport } from './cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
 import { ask, describeCluster } from './node-api.ts'
 import { nodeReports, statusThrough } from './node-reports.ts'
-import { type Commits, commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
+import type { Commits } from './replica-faults.ts'
+import { commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
 
 /** Base backoff between checks. Jitter makes it up to twice as long. */
 const BACKOFF_MS = 500

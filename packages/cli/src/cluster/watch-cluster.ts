@@ -36,3 +36,8 @@ export async function watchCluster(
     await sleep(POLL_MS)
   }
 }
+
+/** Adds to a line of progress what the change may be waiting for. */
+export function withReason(progress: string, reason: string | undefined): string {
+  return reason === undefined ? progress : `${progress} (${reason})`
+}

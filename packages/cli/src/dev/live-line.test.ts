@@ -23,7 +23,7 @@ function report(node: number, replicas: readonly Replica[]): NodeReport {
   const status = create(NodeStatusResponseSchema, {
     node,
     replicas: replicas.map(replica => ({ term: 1n, ...replica, group: 1n })),
-    disk: { usedBytes: 1024n, freeBytes: BigInt(node) * 1024n },
+    disk: { usedBytes: 1024n, freeBytes: BigInt(node) * 1024n, acceptsAppends: true },
   })
   return { node, url: `http://127.0.0.1:${7069 + node}`, status }
 }

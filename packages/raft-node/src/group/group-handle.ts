@@ -130,6 +130,8 @@ export interface GroupStatus {
   readonly halted?: string
   /** Set if the replica has halted, and must not run under its id again. */
   readonly unfit?: UnfitCause
+  /** Set while the log may lack entries that the replica has acknowledged. */
+  readonly hasLostEnd?: true
   /** Set while the replica's last write is in doubt, so that its vote may not count towards a majority. */
   readonly isInDoubt?: true
   /** Set if the replica was closed normally, so that `halted` does not indicate a failure. */
@@ -144,6 +146,8 @@ export interface GroupStatus {
     readonly match: number
     readonly state: 'probe' | 'replicate' | 'snapshot'
     readonly recentlyActive: boolean
+    /** Set if the follower is behind, and has not advanced for ten seconds. */
+    readonly isStalled?: true
     /** The snapshot being sent to this follower. */
     readonly snapshot?: TransferProgress
   }[]

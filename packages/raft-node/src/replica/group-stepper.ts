@@ -22,6 +22,7 @@ import { electionTicksOf } from '../base/timing.ts'
 import { type GroupOpening, trimmedTo } from '../consensus/group-opening.ts'
 import type { LogTail } from '../consensus/log-tail.ts'
 import { Quiescence } from '../consensus/quiescence.ts'
+import { StalledFollowers } from '../consensus/stalled-followers.ts'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
 import { UnfitError } from '../group/unfit-error.ts'
@@ -49,6 +50,7 @@ const TRIM_CHECK_TURNS = 8
 export class GroupStepper {
   readonly quiescence: Quiescence
   readonly forks: ForkWatch
+  readonly stalled: StalledFollowers = new StalledFollowers(() => this.#core.status())
   readonly #replica: GroupReplica
   readonly #core: RaftGroup<EntryPayload>
   readonly #tail: LogTail
@@ -162,6 +164,8 @@ export class GroupStepper {
   }
 
   #ticked(): void {
+    const { leadership, services } = this.#replica
+    if (leadership.role === 'leader') this.stalled.ticked(services.clock.monotonicMs())
     this.quiescence.ticked()
     this.#turnsWithTicks += 1
     if (this.#turnsWithTicks % TRIM_CHECK_TURNS === 0) this.#noticeTrim()

@@ -52,6 +52,7 @@ export class RaftGroupHandle implements GroupHandle {
     const applyFailure = replica.applyHalt.status
     const damage = replica.repair.status
     const state = replica.state.fetch.status
+    const nowMs = replica.services.clock.monotonicMs()
     return {
       group: replica.group,
       replica: replica.replicaId,
@@ -66,6 +67,7 @@ export class RaftGroupHandle implements GroupHandle {
       membersFinal: halted === undefined && core.configurationFinal,
       ...(halted === undefined ? {} : { halted }),
       ...(replica.unfit && { unfit: replica.unfit }),
+      ...(core.uncertainUntil !== undefined && { hasLostEnd: true }),
       ...(core.uncertainUntil?.isDoubt === true && { isInDoubt: true }),
       ...(replica.isClosed && { isClosed: true }),
       ...(applyFailure && { applyFailure }),
@@ -80,6 +82,7 @@ export class RaftGroupHandle implements GroupHandle {
           match,
           state,
           recentlyActive: reachable ?? recentActive,
+          ...(replica.stepper.stalled.has({ id, match }, core.term, nowMs) && { isStalled: true as const }),
           ...(sends.has(id) && { snapshot: sends.get(id)! }),
         })),
       ...(receiving && { receiving }),

@@ -48,8 +48,8 @@ export function countUnderReplicated({ topics, seen }: PartitionSources): number
 
 function replicasUpToDate({ followers, lastIndex }: GroupStatus): number {
   let count = 1
-  for (const { learner, recentlyActive, match } of followers)
-    if (!learner && recentlyActive && lastIndex - match <= LAG_IN_FLIGHT) count++
+  for (const { learner, recentlyActive, isStalled, match } of followers)
+    if (!learner && recentlyActive && isStalled !== true && lastIndex - match <= LAG_IN_FLIGHT) count++
   return count
 }
 

@@ -96,11 +96,13 @@ function replicaStatus({ topic, partition, handle, highWatermark }: StartedGroup
     lastIndex: BigInt(status.lastIndex),
     highWatermark: BigInt(highWatermark),
     replica: status.replica,
+    halted: status.halted !== undefined,
+    lostEnd: status.hasLostEnd === true,
     membersFinalUpTo: finalMembers(status)?.highest ?? 0,
     ...(status.damage !== undefined && { damage: logDamage(status.damage) }),
     ...(status.state !== undefined && { state: stateRepair(status.state) }),
     ...(status.receiving !== undefined && { receiving: transfer(status.receiving) }),
-    followers: status.followers.map(({ node, replica, learner, match, state, recentlyActive, snapshot }) =>
+    followers: status.followers.map(({ node, replica, learner, match, state, recentlyActive, isStalled, snapshot }) =>
       create(FollowerStatusSchema, {
         node,
         match: BigInt(match),
@@ -109,6 +111,7 @@ function replicaStatus({ topic, partition, handle, highWatermark }: StartedGroup
         recentlyActive,
         replica,
         learner,
+        stalled: isStalled === true,
         ...(snapshot !== undefined && { snapshot: transfer(snapshot) }),
       }),
     ),

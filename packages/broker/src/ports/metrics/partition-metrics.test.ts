@@ -10,6 +10,7 @@ interface Follower {
   readonly learner: boolean
   recentlyActive: boolean
   match: number
+  isStalled?: true
 }
 
 const LAST_INDEX = 1_000
@@ -62,6 +63,13 @@ test('a replica that is far behind does not count, nor does one that is still be
   followers[0]!.match = LAST_INDEX - 65
   expect(await values()).toEqual([1, 0, 0])
   followers = [{ ...followers[1]! }, { learner: true, recentlyActive: true, match: LAST_INDEX }]
+  expect(await values()).toEqual([1, 0, 0])
+})
+
+test('a replica that is one entry behind counts until it stalls', async () => {
+  followers[0]!.match = LAST_INDEX - 1
+  expect(await values()).toEqual([0, 0, 0])
+  followers[0]!.isStalled = true
   expect(await values()).toEqual([1, 0, 0])
 })
 

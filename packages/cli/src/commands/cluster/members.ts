@@ -1,16 +1,28 @@
 /** `millrace cluster add-node`, `replace-node` and `remove-node`: change the membership of a running cluster. */
 import { ClusterService } from '@millrace/proto'
+import { sleep } from '@millrace/record/real-timers'
 import { Command, Option } from 'commander'
 import type { ClusterTarget } from '../../cluster/cluster-target.ts'
-import { type MemberProgress, memberProgress } from '../../cluster/member-progress.ts'
-import { change } from '../../cluster/node-api.ts'
-import { watchCluster } from '../../cluster/watch-cluster.ts'
+import { groupsAtRisk, holdUp } from '../../cluster/member-obstacles.ts'
+import { memberProgress } from '../../cluster/member-progress.ts'
+import { ask, change, describeCluster } from '../../cluster/node-api.ts'
+import { nodeReports } from '../../cluster/node-reports.ts'
+import type { Commits } from '../../cluster/replica-faults.ts'
+import { commitsOf } from '../../cluster/stop-decision.ts'
+import { watchCluster, withReason } from '../../cluster/watch-cluster.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, parseNode } from '../../options/common-options.ts'
+import { CliError } from '../../terminal/cli-error.ts'
+import { EXIT } from '../../terminal/exit-code.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 interface MemberOptions extends ClusterFlags {
   readonly wait: boolean
+  readonly acceptDataLoss?: boolean
 }
+
+/** How long `replace-node` waits for the Raft groups that the stopped node led to elect new leaders. */
+const ELECTIONS_MS = 8_000
+const POLL_MS = 250
 
 export function memberCommands(terminal: Terminal): readonly Command[] {
   return [
@@ -21,7 +33,7 @@ export function memberCommands(terminal: Terminal): readonly Command[] {
       'replace-node',
       'replace the lost data folder of a node with an empty one, and wait until it has caught up',
       (node, options) => admit(terminal, node, true, options),
-    ),
+    ).option('--accept-data-loss', 'replace it even if a partition has no majority on other nodes'),
     memberCommand(
       'remove-node',
       'move the replicas of a node to other nodes, and wait until it can be switched off',
@@ -43,14 +55,16 @@ function memberCommand(name: string, description: string, action: Action): Comma
 
 async function admit(terminal: Terminal, node: number, replace: boolean, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
+  if (replace && options.acceptDataLoss !== true) await checkMajorities(cluster, node)
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
   const start = `millrace init --join ${cluster.urls[0]}, then millrace serve`
   terminal.note(`node ${node} may join; ${whose}: ${start}, unless it is already waiting`)
   if (!options.wait) return
-  await watch(cluster, node, terminal, ({ admits, groups, settled }) => {
-    if (admits) return 'waits for the node to join'
-    return settled < groups ? `${settled} of ${groups} replicas have caught up` : undefined
+  await watchCluster(cluster, terminal, (members, statuses) => {
+    const { admits, groups, settled } = memberProgress(members, statuses, node)
+    if (admits) return `node ${node}: waits for the node to join`
+    return settled < groups ? `node ${node}: ${settled} of ${groups} replicas have caught up` : undefined
   })
   terminal.note(`node ${node} takes part in all its groups`)
 }
@@ -59,21 +73,32 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   const cluster = clusterOf(options)
   await change(cluster, ClusterService.method.removeNode, { node })
   if (!options.wait) return terminal.note(`node ${node} is being removed; leave it running`)
-  await watch(cluster, node, terminal, ({ groups }) =>
-    groups > 0 ? `${groups} groups have a replica there; leave it running` : undefined,
-  )
+  await watchCluster(cluster, terminal, (members, statuses, reports) => {
+    const { groups } = memberProgress(members, statuses, node)
+    if (groups === 0) return undefined
+    const progress = `node ${node}: ${groups} groups have a replica there; leave it running`
+    return withReason(progress, holdUp(node, members, reports))
+  })
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
-/** Prints the progress of a node's membership change until `describe` returns undefined. */
-function watch(
-  cluster: ClusterTarget,
-  node: number,
-  terminal: Terminal,
-  describe: (progress: MemberProgress) => string | undefined,
-): Promise<void> {
-  return watchCluster(cluster, terminal, (members, statuses) => {
-    const text = describe(memberProgress(members, statuses, node))
-    return text && `node ${node}: ${text}`
-  })
+/** @throws CliError unless every Raft group on the node has a majority without it */
+async function checkMajorities(cluster: ClusterTarget, node: number): Promise<void> {
+  const deadline = performance.now() + ELECTIONS_MS
+  let earlier: Commits | undefined
+  for (;;) {
+    const isLastAttempt = performance.now() > deadline
+    const members = await ask(cluster, ClusterService.method.describeMembers, {})
+    const reports = await nodeReports(cluster, await describeCluster(cluster))
+    const risks = groupsAtRisk(node, members, reports, earlier)
+    if (risks.length === 0) return
+    const named = risks.find(({ isFinal }) => isFinal || isLastAttempt)
+    if (named !== undefined) {
+      const more = risks.length > 1 ? `, and ${risks.length - 1} more` : ''
+      const remedy = 'Keep its data folder and start it again; if the folder is lost for good, add --accept-data-loss'
+      throw new CliError(`node ${node} is still needed: ${named.text}${more}. ${remedy}`, EXIT.usage)
+    }
+    earlier = commitsOf(reports)
+    await sleep(POLL_MS)
+  }
 }

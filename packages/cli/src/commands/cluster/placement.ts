@@ -5,10 +5,12 @@
 import { type BalanceClusterResponse, ClusterService } from '@millrace/proto'
 import { NODE_FIELDS, NODE_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
+import { holdUp } from '../../cluster/member-obstacles.ts'
 import { ledBy, unsettledGroups } from '../../cluster/member-progress.ts'
 import { change } from '../../cluster/node-api.ts'
-import { type Commits, commitsOf, decideStop } from '../../cluster/stop-decision.ts'
-import { watchCluster } from '../../cluster/watch-cluster.ts'
+import type { Commits } from '../../cluster/replica-faults.ts'
+import { commitsOf, decideStop } from '../../cluster/stop-decision.ts'
+import { watchCluster, withReason } from '../../cluster/watch-cluster.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption, parseNode } from '../../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../../options/field-options.ts'
 import { parseCount } from '../../terminal/quantities.ts'
@@ -85,13 +87,13 @@ async function drain(terminal: Terminal, node: number, { undo = false, wait, ...
   let earlier: Commits | undefined
   await watchCluster(cluster, terminal, (members, statuses, reports) => {
     const led = ledBy(statuses, node)
-    if (led > 0) return `node ${node} still leads ${led} groups`
+    if (led > 0) return withReason(`node ${node} still leads ${led} groups`, holdUp(node, members, reports))
     const { mayStop, reason, pausing } = decideStop(node, reports, { earlier })
     earlier = commitsOf(reports)
     if (!mayStop) return `node ${node} may not stop yet: ${reason}`
     const waiting = waitingFor(unsettledGroups(members, statuses))
     if (waiting === undefined && pausing.length > 0) terminal.note(pausingWarning(pausing))
-    return waiting
+    return waiting && withReason(waiting, holdUp(node, members, reports))
   })
   terminal.note(`node ${node} is drained and can be stopped; afterwards: millrace cluster drain-node ${node} --undo`)
 }
