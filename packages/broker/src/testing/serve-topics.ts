@@ -55,6 +55,7 @@ export async function serveTopics(
     writes: new OpenWrites(nodeId),
     kafkaAddress: '',
     failedReplicas: () => [],
+    asideStates: () => [],
     diskUsedBytes: async () => 0,
     isConnected: () => true,
     connectionProblem: () => undefined,

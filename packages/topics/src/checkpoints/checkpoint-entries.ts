@@ -73,7 +73,7 @@ export function writeCheckpoint(values: GroupValues, group: number, checkpoint: 
  *
  * @throws StateStoreError CORRUPT, FORMAT_VERSION
  */
-export function readCheckpoint(values: GroupValues, group: number): StoredState | undefined {
+export function readCheckpoint(values: Pick<GroupValues, 'all'>, group: number): StoredState | undefined {
   const check = new CheckpointCheck(group)
   const entries: StateEntry[] = []
   for (const { key, value } of values.all()) {

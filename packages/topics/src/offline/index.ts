@@ -1,5 +1,6 @@
 /** Tools for the data folder of a node that is not running, and for copies of one. */
 
+export { DATA_FILE as STATE_FILE } from '../checkpoints/lmdb-lock-file.ts'
 export type { StateEntry } from '../checkpoints/state-store.ts'
 export { loadState } from '../checkpoints/stored-state.ts'
 export { installArchive, scanArchive } from '../features/compaction/files/archive.ts'
@@ -7,6 +8,7 @@ export { KEPT_FOLDER } from '../features/compaction/files/disk-kept-store.ts'
 export { neededLogEnd } from '../features/compaction/files/manifest.ts'
 export { type ComparedResults, compareResults, type PartitionCopy, type ResultMismatch } from './compare-results.ts'
 export { type CopiedResults, copiedResults, type ForgottenFlow, forgottenIn } from './copied-results.ts'
+export { damageOfStateFile, intactStates } from './damaged-state.ts'
 export * from './group-replay.ts'
 export { LogContinuation } from './log-continuation.ts'
 export { type LostFork, lostForksIn, type TopicEnds } from './lost-forks.ts'

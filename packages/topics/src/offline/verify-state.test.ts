@@ -173,7 +173,7 @@ test('a foreign file or one of zeroes is reported as damage, with advice', () =>
   for (const content of [Buffer.alloc(40_000, 7), Buffer.alloc(40_000), Buffer.alloc(10, 1)]) {
     const { damage } = verified(content)
     expect(damage).toMatchObject([{ file: 'state/data.mdb', position: 0 }])
-    expect(damage[0]!.advice).toContain('move the folder "state" away')
+    expect(damage[0]!.advice).toContain('sets this file aside')
   }
 })
 

@@ -166,9 +166,8 @@ class StateVerification {
 
   #adviceForFile(): string {
     const cut = [...this.#logs.values()].filter(({ baseIndex }) => baseIndex > BIRTH_INDEX).map(({ group }) => group)
-    if (cut.length === 0)
-      return 'no record is lost: move the folder "state" away and start the node, it replays its logs'
-    return `records are in the log, but the logs of groups ${cut.join(', ')} were trimmed: move the folder "state" away and start the node, which uses a complete snapshot of the group on its disk or the state of another replica`
+    if (cut.length === 0) return 'no record is lost: start the node, it sets this file aside and replays its logs'
+    return `records are in the log, but the logs of groups ${cut.join(', ')} were trimmed: start the node, which sets this file aside, and uses a complete snapshot of the group on its disk or the state of another replica`
   }
 
   #adviceForGroup(group: number): string {

@@ -51,6 +51,8 @@ export interface BrokerContext {
   readonly writes: OpenWrites
   /** Replicas that are placed here and cannot run, with the reason. */
   readonly failedReplicas: () => readonly { readonly group: number; readonly reason: string }[]
+  /** Damaged files of the state store that are set aside. They may hold any key that this node has stored. */
+  readonly asideStates: () => readonly string[]
   /** Disk space that the data folder takes; 0 for a node in memory. */
   readonly diskUsedBytes: () => Promise<number>
   readonly isConnected: (node: number) => boolean

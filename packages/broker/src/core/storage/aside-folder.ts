@@ -80,7 +80,8 @@ async function linkFiles(from: string, to: string): Promise<void> {
   await nodeDisk.syncFolder(to)
 }
 
-async function linkOrCopy(from: string, to: string): Promise<void> {
+/** The caller syncs the folder of `to`. */
+export async function linkOrCopy(from: string, to: string): Promise<void> {
   try {
     await link(from, to)
   } catch (error) {

@@ -24,7 +24,6 @@ import {
   type KeyStore,
   type NotesFile,
   openDiskKeyStore,
-  openLmdbStateStore,
   RECOVERY_LEVEL,
   type StateStore,
 } from '@millrace/topics'
@@ -33,12 +32,14 @@ import type { Logger } from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
 import { AsideFolders } from './aside-folder.ts'
+import { AsideStates } from './aside-states.ts'
 import { DiskUsage } from './disk-usage.ts'
 import { type Founding, foundingOf, type Joining, markServed, type NodeIdentity } from './founding.ts'
 import { BALLAST_BYTES, checkFreeSpace, withBallast } from './free-space.ts'
 import { NOTES, notesIn, notesInMemory } from './notes-file.ts'
 import { readRestored } from './restored.ts'
 import { SpaceLog } from './space-log.ts'
+import { openStateFolder } from './state-folder.ts'
 import { checkFinished, markedFeatureLevel, markFeatureLevel } from './unfinished.ts'
 
 const JOURNAL_LEVEL = 18
@@ -54,6 +55,8 @@ export interface Storage {
   readonly kept: KeptStore
   /** The files of replicas that are being rebuilt. Undefined for an in-memory node. */
   readonly aside: AsideFiles | undefined
+  /** Damaged files of the state store. Undefined for an in-memory node. */
+  readonly asideStates: AsideStates | undefined
   /** Measures the data folder's size. Undefined for an in-memory node. */
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
@@ -172,7 +175,8 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       onSpaceChange: change => spaceLog.changed(change),
     })
     opened.push(logStore)
-    const stateStore = await retryOutOfFiles(() => openLmdbStateStore(join(folder.path, 'state')))
+    const asideStates = await AsideStates.open(folder.path)
+    const stateStore = await openStateFolder(folder.path, asideStates, log)
     opened.push(stateStore)
     const snapshots = await openSnapshotFolder({
       dir: folder.snapshotsDir,
@@ -195,6 +199,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       keys,
       kept,
       aside: await AsideFolders.open(folder.path),
+      asideStates,
       usage: new DiskUsage(folder.path),
       foundingNodes,
       restoredFrom: foundingNodes === undefined ? undefined : await readRestored(folder.path),
@@ -254,6 +259,7 @@ export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
     keys: new MemoryKeyStore([randomInt(2 ** 32), randomInt(2 ** 32)]),
     kept: new MemoryKeptStore(),
     aside: undefined,
+    asideStates: undefined,
     usage: undefined,
     foundingNodes: [identity.nodeId],
     joining: undefined,

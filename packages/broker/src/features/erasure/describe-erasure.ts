@@ -82,8 +82,18 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
       .filter(entry => entry.group === group)
       .map(({ partition }) => assumedPending(partition, `the files of an unfit replica are still in ${path}`)),
   )
+  const states = context
+    .asideStates()
+    .flatMap(path =>
+      partitions.map(({ partition }) => assumedPending(partition, `a damaged state is still in ${path}`)),
+    )
   return {
-    replicas: [...former, ...aside, ...(await Promise.all(own.map(replica => purgeOf(replica, request.key))))],
+    replicas: [
+      ...former,
+      ...aside,
+      ...states,
+      ...(await Promise.all(own.map(replica => purgeOf(replica, request.key)))),
+    ],
     senders: others.flatMap(({ topic, erasures }) => {
       const sinceMs = erasures.copiesSinceMs(id)
       return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }
