@@ -2,8 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { expect, test } from 'vitest'
+import type { StartError } from '../../base/support/start-error.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { beginWork, checkFinished, endWork, markFeatureLevel } from './unfinished.ts'
+import { beginWork, checkFinished, endWork, markedFeatureLevel, markFeatureLevel } from './unfinished.ts'
 
 test('software refuses a folder with an unknown feature level', async () => {
   const folder = temporaryFolder()
@@ -39,6 +40,20 @@ test('no node starts in a folder with unfinished work', async () => {
   await checkFinished(folder, 'a restore')
   await endWork(folder)
   await checkFinished(folder)
-  writeFileSync(join(folder, 'unfinished'), 'not JSON')
-  await expect(checkFinished(folder)).rejects.toThrow(/a restore or a recovery was interrupted/)
+})
+
+test('a flipped bit in a level mark either leaves its level intact, or is reported as damage of that file', async () => {
+  const folder = temporaryFolder()
+  const path = join(folder, 'unfinished')
+  await markFeatureLevel(folder, FEATURE_LEVEL)
+  const intact = readFileSync(path)
+  const outcomes = new Set<unknown>()
+  for (let at = 0; at < intact.length; at++) {
+    writeFileSync(path, intact.with(at, intact[at]! ^ 1))
+    const level = checkFinished(folder).then(() => markedFeatureLevel(folder))
+    outcomes.add(await level.catch((error: StartError) => `${error.code}: ${error.message}`))
+  }
+  expect(outcomes.delete(FEATURE_LEVEL)).toBe(true)
+  expect([...outcomes]).toEqual([expect.stringContaining(`STORAGE_DAMAGED: ${path} is damaged`)])
+  expect([...outcomes].join()).not.toMatch(/restore|recover/)
 })

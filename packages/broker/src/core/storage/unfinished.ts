@@ -11,6 +11,7 @@ import { isMissing, readIfExists, writeDurably } from '../../base/support/durabl
 import { StartError } from '../../base/support/start-error.ts'
 
 const UNFINISHED_FILE = 'unfinished'
+const GOING_BACK = 'going back to an older version'
 
 /** An unfinished offline operation, such as a restore, and the remedy if it was interrupted. */
 export interface UnfinishedWork {
@@ -32,16 +33,15 @@ export async function beginWork(dataDir: string, work: UnfinishedWork): Promise<
  */
 export async function markFeatureLevel(dataDir: string, featureLevel: number): Promise<void> {
   const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
-  if (text !== undefined && (workOf(text).featureLevel ?? 0) >= featureLevel) return
+  if (text !== undefined && (parseMarker(text)?.featureLevel ?? 0) >= featureLevel) return
   const advice = `its data has feature level ${featureLevel}: install a version of Millrace that knows it`
-  const mark: LevelMark = { what: 'going back to an older version', advice, featureLevel }
+  const mark: LevelMark = { what: GOING_BACK, advice, featureLevel }
   await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(mark)}\n`)
 }
 
 /** The feature level that the data folder is marked with, or 1. */
 export async function markedFeatureLevel(dataDir: string): Promise<number> {
-  const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
-  return (text === undefined ? undefined : workOf(text).featureLevel) ?? 1
+  return (await readMarker(dataDir))?.featureLevel ?? 1
 }
 
 /** Durably removes the marker of an unfinished offline operation, if any, so that nodes may run in the folder again. */
@@ -58,14 +58,16 @@ interface LevelMark extends UnfinishedWork {
   readonly featureLevel: number
 }
 
+type Marker = UnfinishedWork & Partial<LevelMark>
+
 /**
  * @param except the offline operation that may resume in the folder
- * @throws StartError FOLDER_EMPTY if another operation is unfinished; VERSION_TOO_OLD
+ * @throws StartError FOLDER_EMPTY if another operation is unfinished; VERSION_TOO_OLD, STORAGE_DAMAGED
  */
 export async function checkFinished(dataDir: string, except?: string): Promise<void> {
-  const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
-  if (text === undefined) return
-  const { what, advice, featureLevel } = workOf(text)
+  const marker = await readMarker(dataDir)
+  if (marker === undefined) return
+  const { what, advice, featureLevel } = marker
   if (what === except) return
   if (featureLevel !== undefined) {
     if (featureLevel <= FEATURE_LEVEL) return
@@ -74,13 +76,36 @@ export async function checkFinished(dataDir: string, except?: string): Promise<v
   throw new StartError('FOLDER_EMPTY', `data folder ${dataDir}: ${what} was interrupted there; ${advice}`)
 }
 
-/** Parses the file that marks a data folder as unfinished. An unparsable one also blocks startup. */
-function workOf(text: string): UnfinishedWork & Partial<LevelMark> {
+/**
+ * @returns undefined if the folder has no marker
+ * @throws StartError STORAGE_DAMAGED
+ */
+async function readMarker(dataDir: string): Promise<Marker | undefined> {
+  const path = join(dataDir, UNFINISHED_FILE)
+  const text = await readIfExists(path)
+  if (text === undefined) return undefined
+  const marker = parseMarker(text)
+  if (marker !== undefined) return marker
+  const remedy = 'If a node has last run in this folder, delete the file, and start the same version again'
+  throw new StartError('STORAGE_DAMAGED', `${path} is damaged. It holds the feature level, and no records. ${remedy}`)
+}
+
+/**
+ * The file is replaced atomically, so no interruption explains invalid content. It has no checksum, but a level mark
+ * states its level twice.
+ *
+ * @returns undefined if the text is damaged
+ */
+function parseMarker(text: string): Marker | undefined {
+  let parsed: unknown
   try {
-    const { what, advice, ...rest } = JSON.parse(text) as Partial<LevelMark>
-    if (what !== undefined && advice !== undefined) return { what, advice, ...rest }
+    parsed = JSON.parse(text)
   } catch {
-    // A marker file with invalid JSON, like one with missing fields, is reported as an interrupted restore or recovery.
+    return undefined
   }
-  return { what: 'a restore or a recovery', advice: 'run it again, or use another folder' }
+  const { what, advice, featureLevel }: Partial<Record<keyof LevelMark, unknown>> = parsed ?? {}
+  if (typeof what !== 'string' || typeof advice !== 'string') return undefined
+  if (featureLevel === undefined) return what === GOING_BACK ? undefined : { what, advice }
+  const isConsistent = typeof featureLevel === 'number' && advice.includes(`level ${featureLevel}:`)
+  return isConsistent ? { what, advice, featureLevel } : undefined
 }
