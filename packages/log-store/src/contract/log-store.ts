@@ -288,7 +288,7 @@ export interface LogStore {
   /** @internal Absent in stores without files. */
   readonly peerRecovery?: PeerRecovery
 
-  /** The Raft groups whose dropped logs are still in the trash. Absent in stores without files. */
+  /** The Raft groups whose dropped logs are still in the trash or the journal. Absent in stores without files. */
   trashedGroups?(): Promise<readonly number[]>
   stats(): LogStoreStats
   /** Finishes queued writes, records each log's durable end in the mark file, and closes all files. */

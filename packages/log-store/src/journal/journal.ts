@@ -65,8 +65,6 @@ interface OpenFile {
 }
 
 export class Journal {
-  /** Journal files of the previous process that are kept until the next start. */
-  retainedPaths: readonly string[] = []
   readonly #parts: JournalParts
   readonly #limits: JournalLimits
   readonly #writer: JournalWriter
@@ -106,16 +104,13 @@ export class Journal {
   /**
    * Removes the previous process's journal files, once recovery has written their frames to the segments.
    *
-   * @param damagedGroups Raft groups whose journal files are kept, since those may hold the only copy of their entries
+   * @param retainedPaths the files to keep, since they may hold the only copy of a damaged replica's entries
    */
-  async takeOver(stored: StoredJournal, damagedGroups: readonly number[]): Promise<void> {
+  async takeOver(stored: StoredJournal, retainedPaths: readonly string[]): Promise<void> {
     this.#lastFile = stored.lastFile
     this.#parts.mark.journalRecord = stored.lastRecord
-    const needed = new Set(
-      stored.unattributedLoss > 0 ? stored.paths : damagedGroups.flatMap(group => stored.pathsOf(group)),
-    )
-    this.retainedPaths = [...needed]
-    if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
+    const paths = [...stored.unfinishedPaths, ...stored.paths]
+    if (paths.length > 0) await this.#remove(paths.filter(path => !retainedPaths.includes(path)))
     // Sync the removals: after a power cut, a removed journal file could otherwise restore entries that this recovery
     // reported as lost.
     if (stored.hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)

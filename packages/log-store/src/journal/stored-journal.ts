@@ -48,6 +48,8 @@ export interface Redo {
 export class StoredJournal {
   hasFolder = false
   readonly paths: string[] = []
+  /** Copies of journal files whose writing was interrupted. */
+  readonly unfinishedPaths: string[] = []
   /** Unreadable journal positions that a later record proves to have been durable. */
   readonly damage: JournalPosition[] = []
   /** The highest journal file number and record number in use. */
@@ -76,6 +78,7 @@ export class StoredJournal {
     const names = await listIfExists(disk, folder)
     journal.hasFolder = names !== null
     for (const name of names?.toSorted() ?? []) {
+      if (name.endsWith('.new')) journal.unfinishedPaths.push(`${folder}/${name}`)
       const file = parseJournalFileName(name)
       const bytes = file && (await readWhole(disk, `${folder}/${name}`))
       if (file === null || bytes === null) continue
@@ -89,6 +92,14 @@ export class StoredJournal {
   /** The journal files that mention a Raft group. */
   pathsOf(group: number): readonly string[] {
     return [...new Set(this.#claims.get(group)?.map(({ path }) => path))]
+  }
+
+  /** The Raft groups that have readable frames in a journal file. */
+  groupsIn(path: string): ReadonlySet<number> {
+    const groups = new Set<number>()
+    for (const [group, claims] of this.#claims)
+      if (claims.some(found => found.path === path && found.claim.frames.length > 0)) groups.add(group)
+    return groups
   }
 
   redo({ group, replicaId, generation, end }: SegmentsEnd): Redo {
@@ -146,7 +157,11 @@ export class StoredJournal {
   }
 }
 
-function* framesOf({ frames, position }: StoredClaim): Generator<{ readonly frame: Frame; readonly position: number }> {
+/** The frames of a claim, with their positions in the journal file. */
+export function* framesOf({
+  frames,
+  position,
+}: StoredClaim): Generator<{ readonly frame: Frame; readonly position: number }> {
   for (let at = 0; at < frames.length; ) {
     const frame = decodeFrame(frames.subarray(at))
     // After an undecodable frame, the log ends below the index that the journal claims, so recovery marks its end as

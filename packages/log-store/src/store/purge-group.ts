@@ -1,5 +1,6 @@
 import { LogError } from '../contract/log-error.ts'
 import { parseSegmentFileName } from '../files/segment-header.ts'
+import type { RetainedFiles } from '../journal/retained-files.ts'
 import { groupFolder, type StoreContext } from '../log/store-context.ts'
 import { parsePatchFileName } from '../segments/patch-file.ts'
 
@@ -9,6 +10,7 @@ import { parsePatchFileName } from '../segments/patch-file.ts'
  */
 export async function purgeGroup(
   { disk, trash, journal }: StoreContext,
+  retained: RetainedFiles,
   storeFolder: string,
   group: number,
   index: number,
@@ -19,9 +21,7 @@ export async function purgeGroup(
   await trash.purge(group)
   await journal.drain()
   if (left !== undefined) throw new LogError('IO', `${folder}/${left} still has trimmed entries; erase the key again`)
-  const [retained] = journal.retainedPaths
-  if (retained !== undefined)
-    throw new LogError('IO', `${retained} is retained for a damaged replica; restart the node after its repair`)
+  await retained.purge(group)
 }
 
 function firstIndexIn(name: string): number {

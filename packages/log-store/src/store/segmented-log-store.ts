@@ -16,6 +16,7 @@ import type { RetryingDisk } from '../disk/retrying-disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
 import type { Mark } from '../files/mark-file.ts'
 import { CERTAIN, ReplicaState } from '../files/vote-slot.ts'
+import { RetainedFiles } from '../journal/retained-files.ts'
 import { StoredJournal } from '../journal/stored-journal.ts'
 import type { RecoveredGroup } from '../log/log-state.ts'
 import { SegmentedGroupLog } from '../log/segmented-group-log.ts'
@@ -62,6 +63,7 @@ class SegmentedLogStore implements LogStore {
   readonly #context: StoreContext
   readonly #disk: RetryingDisk
   readonly #readFiles: ReadFiles
+  readonly #retained: RetainedFiles
   readonly #groups = new Map<number, SegmentedGroupLog>()
   readonly #refused = new Map<number, LogError>()
   readonly #busy = new Set<number>()
@@ -74,6 +76,7 @@ class SegmentedLogStore implements LogStore {
     this.#context = context
     this.#disk = disk
     this.#readFiles = readFiles
+    this.#retained = new RetainedFiles(context, dir, group => this.#isDamaged(group))
     this.peerRecovery = new StoredPeerRecovery(context, this.#groups)
   }
 
@@ -88,6 +91,7 @@ class SegmentedLogStore implements LogStore {
     }
     shared.disk.waitMs = Number.POSITIVE_INFINITY
     store.#startCheck(options)
+    store.#retained.watch()
     if (options.journal !== undefined) store.allowJournal()
     return store
   }
@@ -132,6 +136,7 @@ class SegmentedLogStore implements LogStore {
     try {
       await this.#context.faults.unlessHalted(this.#dropReplica(group, log))
       this.#refused.delete(group)
+      await this.#context.faults.unlessHalted(this.#retained.drop(group))
     } finally {
       this.#busy.delete(group)
     }
@@ -148,11 +153,12 @@ class SegmentedLogStore implements LogStore {
   async purge(group: number, index: number): Promise<void> {
     this.#assertOpen()
     await this.#groups.get(group)?.idle()
-    await this.#context.faults.unlessHalted(purgeGroup(this.#context, this.#dir, group, index))
+    await this.#context.faults.unlessHalted(purgeGroup(this.#context, this.#retained, this.#dir, group, index))
   }
 
-  trashedGroups(): Promise<readonly number[]> {
-    return this.#context.trash.groups()
+  async trashedGroups(): Promise<readonly number[]> {
+    const journaled = this.#retained.groups.filter(group => !this.#groups.has(group) && !this.#refused.has(group))
+    return [...new Set([...(await this.#context.trash.groups()), ...journaled])]
   }
 
   stats(): LogStoreStats {
@@ -180,6 +186,7 @@ class SegmentedLogStore implements LogStore {
     this.#context.space.stop()
     trash.stop()
     if (this.#check !== null) await faults.orHalted(this.#check.stop())
+    await faults.orHalted(this.#retained.close())
     await this.#context.journal.close()
     const groups = [...this.#groups.values()]
     await faults.orHalted(Promise.all(groups.map(log => log.idle())))
@@ -262,13 +269,13 @@ class SegmentedLogStore implements LogStore {
       const loss = judgeLoss(slot, anyEnd, { lost: undefined, unattributedLoss, damagedWrite })
       if (loss !== undefined) await votes.write(slot.group, loss)
     }
-    const uncertain = this.groups().filter(
-      ({ recovered: { uncertainUntil } }) => uncertainUntil !== undefined && uncertainUntil.isDoubt !== true,
-    )
-    await journal.takeOver(
-      stored,
-      [...this.refused(), ...uncertain].map(({ group }) => group),
-    )
+    await journal.takeOver(stored, this.#retained.retain(stored, [...this.#refused.keys(), ...this.#groups.keys()]))
+  }
+
+  /** Whether a replica is refused, or is known to have lost the end of its log. A doubt does not count. */
+  #isDamaged(group: number): boolean {
+    const end = uncertainEndOf(this.#context.votes.slotOf(group) ?? {})
+    return this.#refused.has(group) || (end !== undefined && end.isDoubt !== true)
   }
 
   async #addRecovered(group: number, recovery: GroupRecovery): Promise<void> {
