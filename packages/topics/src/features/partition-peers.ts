@@ -11,7 +11,7 @@ import type {
 import type { FlowName } from '@millrace/record'
 import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
-import type { KeptRequest } from './compaction/replica/file-source.ts'
+import type { KeptRequest } from './compaction/files/kept-store.ts'
 import type { KeyAnswer, KeyQuery } from './groups/dispatch/moved-keys.ts'
 import type { IdAnswer, IdQuery } from './ids/identified-appends.ts'
 import type { KeyPosition } from './keys/condition-bases.ts'

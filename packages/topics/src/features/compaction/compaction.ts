@@ -9,12 +9,12 @@ import { proposeCommand } from '../../partition/propose-command.ts'
 import type { ClusterTime } from '../../time/cluster-time.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
+import type { KeptRequest } from './files/kept-store.ts'
 import { LocalFoldEngine } from './fold/fold-engine.ts'
 import { ThreadFoldEngine } from './fold/fold-thread.ts'
 import { isPurgeDue, nextFold } from './fold-decision.ts'
 import { type FoldRule, foldMessage } from './fold-state.ts'
 import { Compactor, type CompactorOptions } from './replica/compactor.ts'
-import type { KeptRequest } from './replica/file-source.ts'
 import { Scrubber } from './scrubber.ts'
 
 /** The node-wide dependencies of compaction. */

@@ -27,12 +27,12 @@ const FIELD = { endOffset: 0, endPosition: 8, newestTimestamp: 16 } as const
 /** Reads one kept file. Every asynchronous method may throw {@link DamagedRange}. */
 export class FileReader {
   readonly file: KeptFile
-  readonly #store: KeptStore
+  readonly #store: Pick<KeptStore, 'read'>
   readonly #group: number
   #directory: Buffer | undefined
   #table: KeyTable | undefined
 
-  constructor(store: KeptStore, group: number, file: KeptFile) {
+  constructor(store: Pick<KeptStore, 'read'>, group: number, file: KeptFile) {
     this.file = file
     this.#store = store
     this.#group = group

@@ -18,6 +18,15 @@ export interface KeptStore {
   drop(group: number): Promise<void>
 }
 
+/** A request for a part of another replica's kept files. */
+export interface KeptRequest {
+  readonly group: number
+  /** The file name; an empty name requests the manifest. */
+  readonly file: string
+  readonly position: number
+  readonly length: number
+}
+
 /** Reads a whole kept file in chunks. */
 export async function* chunksOf(
   { bytes }: KeptFile,

@@ -1,12 +1,13 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { RateLimit } from '@millrace/raft-node'
 import { ManualTimers } from '@millrace/raft-node/testing'
-import { Semaphore } from '@millrace/record'
+import { MillraceError, Semaphore } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { foldFrames, framesOf } from '../../../testing/folds.ts'
-import { encodeManifest } from '../files/manifest.ts'
+import { encodeManifest, fileName } from '../files/manifest.ts'
 import { MemoryKeptStore } from '../files/memory-kept-store.ts'
 import { Compactor, type CompactorOptions } from './compactor.ts'
+import { FileSource } from './file-source.ts'
 import { KeptView } from './kept-view.ts'
 
 test('a replica that has lost its files copies them at the rate of its node', async () => {
@@ -62,4 +63,34 @@ test.for([
     await turn()
     expect(kept.records).toBe(count)
   }
+})
+
+/** A replica whose only kept file is intact, has a damaged frame, or is missing. */
+async function replicaWith(damage?: 'frame' | 'missing') {
+  const { store, manifest, frames } = await foldFrames(framesOf([[`a=${'x'.repeat(1_048_570)}`, 'b=1']]))
+  await store.install(5, manifest)
+  const name = fileName(manifest.files[0]!)
+  if (damage === 'frame') store.filesOf(5).get(name)![500]! ^= 1
+  if (damage === 'missing') store.filesOf(5).delete(name)
+  const machine = { fold: manifest, logStartOffset: 0, nextOffset: 2 }
+  const kept = new KeptView(store, { machine, log: { group: 5, base: { nextOffset: 2 } } } as never)
+  return { group: 5, kept, machine, frames, source: new FileSource(kept, store, 5, new ManualTimers()) }
+}
+
+test.for(['frame', 'missing'] as const)('a read of a damaged file is answered from a peer: %s', async damage => {
+  const [replica, intact] = [await replicaWith(damage), await replicaWith()]
+  const sources = [undefined, (await replicaWith('frame')).source, intact.source]
+  let nodes = [0, 1, 2]
+  const readKept: CompactorOptions['peers']['readKept'] = async (node, request) =>
+    (await sources[node]?.answer(request)) ?? Promise.reject(new MillraceError('UNREACHABLE', 'it is down'))
+  new Compactor(replica as never, { nodes: () => nodes, peers: { readKept } } as never)
+  const { kept } = replica
+  const [frame] = await kept.read(0, 1)
+  expect(Buffer.compare(frame!.bytes, intact.frames[0]!.bytes)).toBe(0)
+  expect(kept.damagedFiles).toHaveLength(1)
+  expect(await kept.newest(Buffer.from('b'), 0, 2)).toBe(1)
+  expect(await kept.offsetAtTime(0)).toBe(0)
+
+  nodes = [0, 1]
+  await expect(kept.read(0, 1)).rejects.toMatchObject({ code: 'RANGE_DAMAGED', details: { firstOffset: 0 } })
 })

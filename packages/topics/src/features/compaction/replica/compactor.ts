@@ -76,6 +76,7 @@ export class Compactor {
     this.#replica = replica
     this.#options = options
     this.source = new FileSource(replica.kept, options.store, replica.group, options.clock)
+    replica.kept.peers = { nodes: options.nodes, ask: (node, request) => options.peers.readKept(node, request) }
     replica.machine.beforeSnapshot = (snapshot, stored) => this.#beforeSnapshot(snapshot, stored)
   }
 

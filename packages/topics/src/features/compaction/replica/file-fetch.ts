@@ -1,7 +1,7 @@
 /** Copies kept files from other replicas: before a snapshot, and after damage. */
 
 import { MillraceError } from '@millrace/record'
-import { chunksOf } from '../files/kept-store.ts'
+import { chunksOf, type KeptRequest } from '../files/kept-store.ts'
 import {
   decodeManifest,
   type FoldBounds,
@@ -12,7 +12,6 @@ import {
   satisfies,
   verified,
 } from '../files/manifest.ts'
-import type { KeptRequest } from './file-source.ts'
 
 export interface FetchIo {
   readonly group: number

@@ -9,17 +9,9 @@ import type { KeptBackup } from '../../../backup/group-backup.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { writeArchive } from '../files/archive.ts'
 import { DamagedRange } from '../files/file-reader.ts'
-import { chunksOf, type KeptStore } from '../files/kept-store.ts'
+import { chunksOf, type KeptRequest, type KeptStore } from '../files/kept-store.ts'
 import { encodeManifest, fileName, KeptDamage, type KeptFile } from '../files/manifest.ts'
 import type { KeptView } from './kept-view.ts'
-
-export interface KeptRequest {
-  readonly group: number
-  /** The file name; an empty name requests the manifest. */
-  readonly file: string
-  readonly position: number
-  readonly length: number
-}
 
 export class FileSource {
   readonly #view: KeptView

@@ -1,17 +1,20 @@
 /**
  * Reads the kept files of one replica. A replica that has not built the newest fold serves its older files and its
- * longer log. A read restarts if a fold replaces the files meanwhile.
+ * longer log. A read restarts if a fold replaces the files meanwhile. A client's read that meets damage is answered
+ * from another replica's copy of the file.
  */
 
 import type { GroupLog, SegmentExtent } from '@millrace/log-store'
 import { type Frame, firstWhere, MillraceError } from '@millrace/record'
 import type { KeptRecords } from '../../../partition/kept-records.ts'
 import type { KeptKeys } from '../../keys/kept-keys.ts'
+import type { KeyTable } from '../../keys/key-table.ts'
 import type { PartitionMachine } from '../../partition-machine.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
 import type { KeptStore } from '../files/kept-store.ts'
 import { fileName, type KeptFile, keptBytes, type Manifest, NO_FILES, neededLogEnd } from '../files/manifest.ts'
+import { type PeerFiles, readFromPeers } from './peer-files.ts'
 
 export interface KeptPartition {
   readonly topic: string
@@ -27,6 +30,8 @@ export class KeptView implements KeptRecords, KeptKeys {
   settled: Manifest = NO_FILES
   /** The kept files that wait for a repair. */
   readonly damaged: WeakSet<KeptFile> = new WeakSet()
+  /** The other replicas' copies of the kept files. Set by the replica's compactor. */
+  peers: PeerFiles | undefined
   readonly #store: KeptStore
   readonly #partition: KeptPartition
   readonly #readers = new WeakMap<KeptFile, FileReader>()
@@ -128,21 +133,22 @@ export class KeptView implements KeptRecords, KeptKeys {
   }
 
   read(offset: number, bytesMax: number): Promise<readonly Frame[]> {
-    return this.#serve(() => this.frames(offset, Math.min(bytesMax, COMPACTION_LIMITS.readBytes)))
+    const bytes = Math.min(bytesMax, COMPACTION_LIMITS.readBytes)
+    return this.#serve(() => this.#readAnyCopy(this.#fileWith(offset), reader => reader.frames(offset, bytes)))
   }
 
   offsetAtTime(timeMs: number): Promise<number> {
     return this.#serve(async () => {
       const file = this.manifest.files.find(({ ages }) => ages.at(-1)![1] >= timeMs)
-      return file === undefined ? this.endOffset : await this.#reader(file).offsetAtTime(timeMs)
+      return file === undefined ? this.endOffset : await this.#readAnyCopy(file, reader => reader.offsetAtTime(timeMs))
     })
   }
 
   /** The highest offset in [from, below) whose key hash matches, or −1. Throws like {@link read}. */
   newest(key: Uint8Array, from: number, below: number): Promise<number> {
     return this.#serve(async () => {
-      for (const reader of this.#readersIn(from, below).toReversed()) {
-        const offset = (await reader.search(key, (table, hash) => table.newest(hash, from, below))) ?? -1
+      for (const file of this.#filesIn(from, below).toReversed()) {
+        const offset = (await this.#search(file, key, (table, hash) => table.newest(hash, from, below))) ?? -1
         if (offset >= 0) return offset
       }
       return -1
@@ -153,10 +159,10 @@ export class KeptView implements KeptRecords, KeptKeys {
   oldest(key: Uint8Array, from: number, below: number, max: number): Promise<readonly number[]> {
     return this.#serve(async () => {
       const found: number[] = []
-      for (const reader of this.#readersIn(from, below)) {
+      for (const file of this.#filesIn(from, below)) {
         const left = max - found.length
         if (left === 0) break
-        found.push(...((await reader.search(key, (table, hash) => table.oldest(hash, from, below, left))) ?? []))
+        found.push(...((await this.#search(file, key, (table, hash) => table.oldest(hash, from, below, left))) ?? []))
       }
       return found
     })
@@ -200,10 +206,7 @@ export class KeptView implements KeptRecords, KeptKeys {
    * @throws DamagedRange
    */
   async frames(offset: number, bytesMax: number): Promise<readonly Frame[]> {
-    const { files } = this.manifest
-    const file = files[firstWhere(0, files.length, at => files[at]!.end > offset)]
-    if (file === undefined || offset < file.first) throw this.#behind(`has no kept file with offset ${offset}`)
-    return await this.#reader(file).frames(offset, bytesMax)
+    return await this.#reader(this.#fileWith(offset)).frames(offset, bytesMax)
   }
 
   /** @throws MillraceError REPLICA_BEHIND unless the files and the log together hold the applied records */
@@ -237,8 +240,36 @@ export class KeptView implements KeptRecords, KeptKeys {
     }
   }
 
-  #readersIn(from: number, below: number): readonly FileReader[] {
-    return this.manifest.files.filter(({ first, end }) => end > from && first < below).map(file => this.#reader(file))
+  #search<T>(
+    file: KeptFile,
+    key: Uint8Array,
+    search: (table: KeyTable, hash: number) => Promise<T>,
+  ): Promise<T | undefined> {
+    return this.#readAnyCopy(file, reader => reader.search(key, search))
+  }
+
+  /** @throws DamagedRange if neither the local file nor a peer's copy can be read */
+  async #readAnyCopy<T>(file: KeptFile, read: (reader: FileReader) => Promise<T>): Promise<T> {
+    try {
+      return await read(this.#reader(file))
+    } catch (error) {
+      // A fold may have deleted the file meanwhile, which is no damage.
+      if (!(error instanceof DamagedRange) || this.peers === undefined || !this.manifest.files.includes(file))
+        throw error
+      this.damaged.add(file)
+      return await readFromPeers(this.peers, this.#partition.log.group, error, read)
+    }
+  }
+
+  #fileWith(offset: number): KeptFile {
+    const { files } = this.manifest
+    const file = files[firstWhere(0, files.length, at => files[at]!.end > offset)]
+    if (file === undefined || offset < file.first) throw this.#behind(`has no kept file with offset ${offset}`)
+    return file
+  }
+
+  #filesIn(from: number, below: number): readonly KeptFile[] {
+    return this.manifest.files.filter(({ first, end }) => end > from && first < below)
   }
 
   #reader(file: KeptFile): FileReader {
