@@ -218,6 +218,7 @@ test('millrace/broker, and with it millrace/testing', async () => {
     initJoiningNode: () => brokerEntry.initJoiningNode(config, WRONG),
     initOrJoin: () => brokerEntry.initOrJoin(config, WRONG),
     serveNode: () => brokerEntry.serveNode(config, WRONG),
+    acceptLoss: () => brokerEntry.acceptLoss(config, WRONG),
     recoverNode: () => brokerEntry.recoverNode(config, WRONG),
   }
   const ofTexts = 'formatAddress parseAddress formatDuration parseDuration formatSize parseSize nearestName'

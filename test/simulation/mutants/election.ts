@@ -122,8 +122,8 @@ export const ELECTION: readonly Mutant[] = [
     edits: [
       {
         file: 'raft-core/group/election.ts',
-        from: 's.send({ type, to: m.from, term: m.term, granted: true })',
-        to: 's.send({ type, to: m.from, granted: true })',
+        from: 's.send({ type, to: m.from, term: m.term, ...grantFor(s, end) })',
+        to: 's.send({ type, to: m.from, ...grantFor(s, end) })',
       },
     ],
   },

@@ -1,6 +1,6 @@
 import type { UnfitCause } from '@millrace/log-store'
 
-/** A replica has forgotten a promise, or has another history than its Raft group. It must not run under its id again. */
+/** @internal A replica has forgotten a promise, or has forked. It must not run under its id again. */
 export class UnfitError extends Error {
   override readonly name = 'UnfitError'
   readonly unfit: UnfitCause

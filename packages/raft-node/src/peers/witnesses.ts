@@ -7,8 +7,9 @@ import type { Clock } from '../base/clock.ts'
 import type { NodeEvent } from '../base/node-event.ts'
 import type { Greeting, Transport } from './transport.ts'
 
-/** Lets the peers witness a node's data folder. Needs a transport that carries greetings. */
+/** @internal Lets the peers witness a node's data folder. Needs a transport that carries greetings. */
 export interface WitnessOptions {
+  /** The numbers that the data folder stores. */
   readonly numbers: WitnessNumbers
   /**
    * Whether this process has already worked with a majority. A witness that it meets only then may be on the wrong side of

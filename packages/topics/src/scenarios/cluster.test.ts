@@ -45,6 +45,9 @@ function converged(): boolean {
 
 describe('leaders', () => {
   test('of new partitions need no election, however many are created at once', async () => {
+    // A node leads a first term only in Raft groups that are newer than its first contact with the catalogue.
+    await until(() => cluster.catalogueLeader())
+    await Promise.all(cluster.ids.map(id => cluster.topics(id).waitCatalogue()))
     await createTopic('orders', 60)
     const asked = cluster.events.filter(({ group = 0, message }) => group > 0 && /candidate/i.test(message))
     expect(asked).toEqual([])

@@ -6,7 +6,13 @@ test('reports a clock that differs from other nodes, until it is correct', () =>
   let clockDoubt: string | undefined = 'is off by 86400 s from the clocks of the cluster'
   const retention = () => ({ trims: 0, recordsTrimmed: 0, isClockInDoubt: clockDoubt !== undefined, clockDoubt })
   const context = {
-    topics: { retention, replicas: () => [], memory: { level: 'free' }, schedules: { progress: () => [] } },
+    topics: {
+      retention,
+      replicas: () => [],
+      asideFolders: [],
+      memory: { level: 'free' },
+      schedules: { progress: () => [] },
+    },
     failedReplicas: () => [],
     members: { nodes: () => [] },
   } as unknown as BrokerContext
@@ -23,6 +29,7 @@ test('reports a certificate that ends soon', () => {
     topics: {
       retention: () => ({ isClockInDoubt: false }),
       replicas: () => [],
+      asideFolders: [],
       memory: { level: 'free' },
       schedules: { progress: () => [] },
     },
@@ -39,6 +46,7 @@ test('reports a disk that hangs, and not one that is slow', () => {
       topics: {
         retention: () => ({}),
         replicas: () => [],
+        asideFolders: [],
         memory: { level: 'free' },
         schedules: { progress: () => [] },
       },
@@ -56,6 +64,7 @@ test('reports records that are late, and why', () => {
       topics: {
         retention: () => ({ isClockInDoubt: false }),
         replicas: () => [],
+        asideFolders: [],
         memory: { level: 'free' },
         schedules: {
           progress: () => [

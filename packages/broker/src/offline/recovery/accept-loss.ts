@@ -28,18 +28,19 @@ export interface AcceptedLoss {
  * @throws StartError FOLDER_EMPTY if no node has served on the folder, FOLDER_IN_USE
  */
 export async function acceptLoss(
-  { dataDir, storage: limits, snapshots }: Pick<NodeConfig, 'dataDir' | 'storage' | 'snapshots'>,
+  config: Pick<NodeConfig, 'dataDir' | 'storage' | 'snapshots'>,
   options: AcceptOptions,
 ): Promise<AcceptedLoss> {
   checkOptions('acceptLoss()', options, ['olderFolder', 'lostWrites'])
+  const { dataDir } = config
   if ((await foundingOf(dataDir)).state !== 'founded')
     throw new StartError('FOLDER_EMPTY', `data folder ${dataDir}: no node has ever served on it`)
   const { onFatal } = new OfflineLogWriter()
   const log = pino({ level: 'silent' })
   const folder = await lockStorage({
     dataDir,
-    storage: limits,
-    snapshotsRetained: snapshots.retained,
+    storage: config.storage,
+    snapshotsRetained: config.snapshots.retained,
     expected: {},
     onFatal,
     log,

@@ -199,6 +199,8 @@ test('hello and welcome are decoded as they were encoded, and refusals name the 
     incarnation: BIG,
     protocol: 2,
     holdsFeatureLevel: true,
+    told: 0,
+    heard: 0,
   })
   expect(levelIn(hello!)).toEqual(self.level)
   const refusals: [Partial<PeerHello>, string][] = [
