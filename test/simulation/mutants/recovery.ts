@@ -18,6 +18,11 @@ export const RECOVERY: readonly Mutant[] = [
     edits: [{ file: 'raft-node/peers/witnesses.ts', from: '2 * missing.length >= nodes.length', to: 'false' }],
   },
   {
+    name: 'accepted-folder-repeats-its-terms',
+    description: 'an accepted older folder may vote again in a term that it has forgotten',
+    edits: [{ file: 'log-store/recovery/recovery-table.ts', from: 'term + FORGOTTEN_TERMS', to: 'term' }],
+  },
+  {
     name: 'forked-acknowledgements-count',
     description: 'a follower with another history stays a member, and stores nothing',
     row: 'only the forked node is rebuilt, with a lower term',

@@ -25,6 +25,8 @@ export class NodeDisk {
   slowness = 1
   /** Whether a bit has flipped since a store was last opened. */
   hasFlip = false
+  /** Whether the files were put back from a snapshot, and no operator has accepted them yet. */
+  isOlder = false
   /** The disk is full until this time. */
   fullUntilUs = 0
   readonly #world: World
@@ -61,6 +63,17 @@ export class NodeDisk {
     this.#failsNextSync = false
     this.#files.faults.tears = ending === 'powerLostTearing'
     this.#files = ending === 'killed' ? this.#files.kill() : this.#files.losePower()
+  }
+
+  /** @returns a function that puts the files back as they are now. No process may use the disk then */
+  snapshot(): () => void {
+    const { hasFlip } = this
+    const files = this.#files.clone()
+    return () => {
+      this.#files = files
+      this.hasFlip = hasFlip
+      this.isOlder = true
+    }
   }
 
   /** No operation completes before `untilUs`. */

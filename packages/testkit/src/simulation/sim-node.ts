@@ -88,7 +88,7 @@ export class SimNode {
     this.#reconciling = Promise.resolve()
     note(this.#world, STARTED, this.id)
     const process = this.#process
-    this.#openStore(process).catch((error: unknown) => this.#reportError(process, error))
+    this.#start(process).catch((error: unknown) => this.#reportError(process, error))
     this.#scheduleTick(process)
   }
 
@@ -201,9 +201,30 @@ export class SimNode {
     for (const replica of this.replicas.values()) if (replica.isRunning) replica.tick()
   }
 
-  async #openStore(process: SimProcess): Promise<void> {
+  async #start(process: SimProcess): Promise<void> {
+    if (this.disk.isOlder) await this.#acceptOlderFolder(process)
+    const store = await this.#openStore(process)
+    store.peerRecovery?.caughtUp()
+    this.#host = await this.#world.hosting?.start(this, process, store)
+    if (!process.isAlive) return
+    this.#store = store
+    this.disk.hasFlip = false
+    note(this.#world, OPENED, this.id, store.groups().length)
+    this.reconcile()
+  }
+
+  /** Does what the peers' accusation and `millrace cluster accept --older-folder` do to a log store. */
+  async #acceptOlderFolder(process: SimProcess): Promise<void> {
+    const store = await this.#openStore(process)
+    await store.peerRecovery?.markUnfit([...this.replicas.keys()], 'olderFolder')
+    await store.peerRecovery?.acceptOlderFolder()
+    await store.close()
+    if (process.isAlive) this.disk.isOlder = false
+  }
+
+  #openStore(process: SimProcess): Promise<LogStore> {
     const { plan, random } = this.#world
-    const store = await openSegmentedLogStore({
+    return openSegmentedLogStore({
       dir: DIR,
       disk: this.disk.attach(process),
       clock: process.clock,
@@ -219,12 +240,6 @@ export class SimNode {
         if (problem instanceof LogError && problem.code === 'DAMAGED') process.after(0, () => this.reconcile())
       },
     })
-    this.#host = await this.#world.hosting?.start(this, process, store)
-    if (!process.isAlive) return
-    this.#store = store
-    this.disk.hasFlip = false
-    note(this.#world, OPENED, this.id, store.groups().length)
-    this.reconcile()
   }
 
   async #reconcile(process: SimProcess, store: LogStore): Promise<void> {

@@ -54,6 +54,8 @@ export class StorageRecord {
   /** Whether a log store has been found to contain this replica. */
   isCreated = false
   #pending: StorageRequest[] = []
+  /** The term that the replica had when its disk was put back. Undefined after the next recovery. */
+  #forgottenTerm: Term | undefined
 
   /** @param ballot term and vote that the replica is created with */
   constructor(base: LogBase, checkpoint: StateImage, ballot: Ballot = { term: base.term, vote: 0 }) {
@@ -73,6 +75,18 @@ export class StorageRecord {
   /** Whether a snapshot is being installed. */
   get installing(): boolean {
     return this.#pending.some(request => request.kind === 'reset')
+  }
+
+  /** @returns a function that makes the record describe the disk as it is now, once that has been put back */
+  snapshot(): () => void {
+    const { term, vote, commit, checkpoint } = this
+    const [{ base, entries }, view, pending] = [this.durable.copy(), this.view.copy(), [...this.#pending]]
+    return () => {
+      this.#forgottenTerm = this.term
+      Object.assign(this, { term, vote, commit, checkpoint, view, isDamaged: true })
+      Object.assign(this.durable, { base, entries })
+      this.#pending = pending
+    }
   }
 
   /** Records a request before it is made. */
@@ -101,6 +115,7 @@ export class StorageRecord {
     const carriedOut = this.#checkLog(log, found)
     this.#checkBallot(found, carriedOut)
     this.#pending = []
+    this.#forgottenTerm = undefined
     this.isCreated = true
     this.isDamaged = false
     this.uncertainUntil = found.uncertainUntil
@@ -158,9 +173,10 @@ export class StorageRecord {
     const { term, vote } = startBallot(found)
     const requested = this.#pending.map(request => (request.kind === 'write' ? request.ballot : undefined))
     const least = requested.slice(0, carriedOut).findLastIndex(ballot => ballot !== undefined)
-    const isExpected =
+    const isKept =
       (least < 0 && term === this.term && vote === this.vote) ||
       requested.slice(Math.max(0, least)).some(ballot => ballot?.term === term && ballot.vote === vote)
+    const isExpected = this.#forgottenTerm === undefined ? isKept : term > this.#forgottenTerm
     invariant(
       isExpected,
       'term and vote survive',

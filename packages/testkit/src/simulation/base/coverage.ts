@@ -32,6 +32,7 @@ export const FAULTS = [
   'lostSegments',
   'liveRot',
   'damagedLastWrite',
+  'olderFolder',
 ] as const
 export type FaultName = (typeof FAULTS)[number]
 

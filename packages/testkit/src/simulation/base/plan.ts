@@ -172,6 +172,7 @@ const DRAWN_SEPARATELY: ReadonlySet<FaultName | OperationName> = new Set([
   'lostSegments',
   'liveRot',
   'damagedLastWrite',
+  'olderFolder',
 ])
 
 /** Enables each name with a probability that the seed chooses: some seeds have few faults, some nearly all. */

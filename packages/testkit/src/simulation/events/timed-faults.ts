@@ -8,6 +8,7 @@ import type { SimGroup } from '../sim-group.ts'
 import type { SimNode } from '../sim-node.ts'
 import type { World } from '../world.ts'
 import { survives } from './damage.ts'
+import { snapshotDisk } from './older-folder.ts'
 
 /** What faults act on. */
 export interface Scene {
@@ -42,6 +43,7 @@ const TIMED: Partial<Record<FaultName, Fault>> = {
   lostSegments,
   liveRot,
   damagedLastWrite,
+  olderFolder,
 }
 
 /** Schedules every fault of the seed until the faults end. */
@@ -272,6 +274,20 @@ function damagedLastWrite(scene: Scene, random: RandomStream): boolean {
   victim.disk.hasRot = true
   node.disk.hasFlip = true
   return true
+}
+
+/** A snapshot of a node's disk is made now, and put back later. */
+function olderFolder(scene: Scene, random: RandomStream): boolean {
+  const { queue, network, coverage, faulty } = scene.world
+  const node = random.pick(scene.nodes)
+  const putBack = snapshotDisk(node)
+  queue.after(duration(scene, random), () => {
+    if (!faulty() || !putBack()) return
+    coverage.hit('olderFolder')
+    network.reset(node.id)
+    queue.after(duration(scene, random), () => node.start())
+  })
+  return false
 }
 
 /** Stops a node and damages the log of one of its replicas, if the group keeps a majority without that replica. */
