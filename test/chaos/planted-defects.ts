@@ -23,7 +23,7 @@ const KNOWN: readonly Row[] = [
   [
     'frames that fit only one end of a hole are accepted for it',
     'contract/frame-sequence.ts',
-    'return isSamePosition(at, part.last) && isPartOf(hole, part)',
+    'return isSameEntry(at, part.last) && isPartOf(hole, part)',
     'return at.index === part.last.index',
   ],
   [

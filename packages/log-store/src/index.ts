@@ -1,4 +1,4 @@
-export { frameMisfit, isSamePosition, positionAfter } from './contract/frame-sequence.ts'
+export { frameMisfit, isSameEntry, positionAfter } from './contract/frame-sequence.ts'
 export { LogDamaged, LogError, type LogErrorCode, REPLACE_NODE_ADVICE } from './contract/log-error.ts'
 export * from './contract/log-position.ts'
 export * from './contract/log-store.ts'

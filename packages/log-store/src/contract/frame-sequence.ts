@@ -19,8 +19,12 @@ export function positionAfter(frame: Frame): LogPosition {
 }
 
 export function isSamePosition(a: LogPosition, b: LogPosition): boolean {
-  const isSameEntry = a.index === b.index && a.term === b.term && a.chain === b.chain
-  return isSameEntry && a.timestamp === b.timestamp && a.nextOffset === b.nextOffset
+  return isSameEntry(a, b) && a.timestamp === b.timestamp
+}
+
+/** Compares positions without their timestamps, which the chain covers: that of a hole's end may be an estimate. */
+export function isSameEntry(a: LogPosition, b: LogPosition): boolean {
+  return a.index === b.index && a.term === b.term && a.chain === b.chain && a.nextOffset === b.nextOffset
 }
 
 /**
@@ -86,7 +90,7 @@ export function repairedRange(
     if (typeof decodeFrame(frame.bytes) === 'string' || frameMisfit(frame, at, group) !== null) return undefined
     at = positionAfter(frame)
   }
-  return isSamePosition(at, part.last) && isPartOf(hole, part) ? part : undefined
+  return isSameEntry(at, part.last) && isPartOf(hole, part) ? part : undefined
 }
 
 export function holeAt(holes: readonly Hole[], index: number): Hole | undefined {
@@ -100,8 +104,8 @@ export function lastUnreadable(holes: readonly Hole[], after: number, upTo: numb
 }
 
 function isPartOf(hole: Hole, { before, last }: Hole): boolean {
-  const startsInside = before.index > hole.before.index || isSamePosition(before, hole.before)
-  return startsInside && (last.index < hole.last.index || isSamePosition(last, hole.last))
+  const startsInside = before.index > hole.before.index || isSameEntry(before, hole.before)
+  return startsInside && (last.index < hole.last.index || isSameEntry(last, hole.last))
 }
 
 /** Records the next frame's term in the run-length encoded list of a log's terms. */

@@ -13,7 +13,8 @@ export interface LogPosition {
 
 /**
  * A range of entries that cannot be read: those after `before`, up to and including `last`. The positions at both ends
- * are known. If their terms differ, the terms of the entries between them are unknown.
+ * are known, except that the timestamp of `last` may be that of the next entry. If their terms differ, the terms of the
+ * entries between them are unknown.
  */
 export interface Hole {
   readonly before: LogPosition

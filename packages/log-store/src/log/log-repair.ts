@@ -107,8 +107,8 @@ export class LogRepair implements LogParts {
   }
 
   /**
-   * The file position in a segment after an entry's frame or, if that frame is unreadable, the position of the next
-   * round.
+   * The file position in a segment after an entry's frame or, if that frame is unreadable, the position at which
+   * reading resumes.
    */
   async endOf(segment: Segment, index: number): Promise<number> {
     const gap = (): SegmentGap | undefined =>

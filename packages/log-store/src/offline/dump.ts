@@ -193,13 +193,13 @@ function shownPath(folder: OfflineFolder, path: string): string {
 }
 
 function typeOfFault(
-  { isTail, gap }: Extract<WalkStep, { readonly kind: 'fault' }>,
+  { isTail, gaps }: Extract<WalkStep, { readonly kind: 'fault' }>,
   limit: number,
   patches: readonly Patch[],
 ): 'incomplete' | 'repaired' | 'damage' {
   if (isTail) return 'incomplete'
-  if (gap === null) return 'damage'
-  return isPatched(patches, gap.before.index + 1, Math.min(gap.last.index, limit)) ? 'repaired' : 'damage'
+  const isWhole = gaps.every(({ before, last }) => isPatched(patches, before.index + 1, Math.min(last.index, limit)))
+  return gaps.length > 0 && isWhole ? 'repaired' : 'damage'
 }
 
 const KIND_NAMES: ReadonlyMap<number, keyof typeof FrameKind> = new Map(

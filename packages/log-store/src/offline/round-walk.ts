@@ -16,9 +16,14 @@ const CHUNK_BYTES = 1_048_576
 export type WalkStep =
   | { readonly kind: 'round'; readonly record: RoundRecord; readonly frames: readonly Frame[] }
   /**
-   * A damaged part of a segment. `gap` holds the entries missing before the next valid round record, if there is one.
+   * A damaged part of a segment. `gaps` hold the entries missing before the next valid round record, if there is one.
    */
-  | { readonly kind: 'fault'; readonly fault: FileFault; readonly isTail: boolean; readonly gap: SegmentGap | null }
+  | {
+      readonly kind: 'fault'
+      readonly fault: FileFault
+      readonly isTail: boolean
+      readonly gaps: readonly SegmentGap[]
+    }
 
 export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncGenerator<WalkStep, void, undefined> {
   const window = new FileWindow(file, CHUNK_BYTES, await file.size())
@@ -33,7 +38,7 @@ export async function* walkRounds(file: DiskFile, header: SegmentHeader): AsyncG
     // No complete round starts here, so this scan only classifies the remaining bytes.
     const { stop, gaps } = await scanSegment(file, at, { untilGap: true })
     if (stop.kind === 'end') return
-    yield { kind: 'fault', fault: faultOf(stop), isTail: stop.kind === 'incomplete', gap: gaps[0] ?? null }
+    yield { kind: 'fault', fault: faultOf(stop), isTail: stop.kind === 'incomplete', gaps }
     if (stop.kind !== 'damaged' || gaps.length === 0) return
     at = headerFrom(header, await readRecord(file, stop.nextRecord))
   }

@@ -109,13 +109,13 @@ function reportGaps(
     const { position, what } = faultOf({ kind: 'incomplete', position: gap.position, detail: gap.detail })
     const first = Math.max(gap.before.index, baseIndex) + 1
     const until = Math.min(gap.last.index, limit)
-    const after = gap.resumeAt === null ? 'nothing valid follows' : `a valid round follows at byte ${gap.resumeAt}`
+    const after = gap.resumeAt === null ? 'nothing valid follows' : `valid data follows at byte ${gap.resumeAt}`
     if (gap.before.index >= limit) {
       findings.note(path, `byte ${position}: ${what}; above entry ${limit}, which a later generation replaced`)
     } else if (gap.last.index <= baseIndex) {
       findings.note(path, `byte ${position}: ${what}; below the log's base ${baseIndex}, nothing of the log is lost`)
     } else if (first > until) {
-      findings.note(path, `byte ${position}: ${what}; between two rounds, nothing of the log is lost`)
+      findings.note(path, `byte ${position}: ${what}; between two frames, nothing of the log is lost`)
     } else if (isPatched(patches, first, until)) {
       findings.repairedBy(path, position, `${what}; entries ${first} to ${until} are in patches`)
     } else {

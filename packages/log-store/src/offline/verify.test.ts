@@ -112,7 +112,7 @@ test('accepts a segment that was written over an older file, and finds damage in
   expect(report.notes.filter(({ file }) => file === newest)).toEqual([])
   await flip(folder, newest, size - 12_000)
   expect(await damageOf(folder)).toEqual([])
-  await flip(folder, newest, 600)
+  await flip(folder, newest, 750)
   expect(await damageOf(folder)).toMatchObject([{ file: newest }])
 })
 

@@ -29,7 +29,10 @@ async function diskWith(roundEnds: readonly number[]): Promise<FaultDisk> {
   return disk
 }
 
-/** Flips one bit of an entry in the oldest file of a kind. @returns a function that restores the file */
+/**
+ * Destroys a round from an entry on, in the oldest file of a kind.
+ * @returns a function that restores the file
+ */
 function damage(disk: FaultDisk, index: number, extension = '.log'): () => void {
   const path = disk
     .files()
@@ -37,7 +40,11 @@ function damage(disk: FaultDisk, index: number, extension = '.log'): () => void 
     .find(file => file.endsWith(extension))!
   const intact = Buffer.from(disk.contentOf(path))
   const bytes = Buffer.from(intact)
-  bytes[bytes.indexOf(frames[index - 2]!.bytes)]! ^= 1
+  for (let at = bytes.indexOf(frames[index - 2]!.bytes), next = index - 2; next < frames.length; next++) {
+    if (intact.indexOf(frames[next]!.bytes) !== at) break
+    bytes[at]! ^= 1
+    at += frames[next]!.bytes.length
+  }
   disk.replace(path, bytes)
   return () => disk.replace(path, intact)
 }

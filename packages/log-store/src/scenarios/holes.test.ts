@@ -51,8 +51,6 @@ type Cost = Range | 'nothing' | 'refused' | 'end'
 interface Range {
   readonly first: number
   readonly last: number
-  /** Only a round record is damaged: a read that the index leads directly to a frame need not notice. */
-  readonly isRecord?: boolean
 }
 
 /** The expected consequence for each byte of the segment files, derived from what was written there. */
@@ -76,9 +74,9 @@ function costsIn(bytes: Uint8Array, next: string | undefined): Cost[] {
     const last = lastIndexOf(record)
     const end = roundEnd(record)
     const isEnd = end >= bytes.length && limit === undefined
-    add(ROUND_RECORD_BYTES, isEnd ? 'end' : { first: record.firstIndex, last, isRecord: true })
+    add(ROUND_RECORD_BYTES, isEnd ? 'end' : 'nothing')
     for (let index = record.firstIndex; index <= last; index++)
-      add(original[index - 2]!.bytes.length, isEnd ? 'end' : { first: index, last })
+      add(original[index - 2]!.bytes.length, isEnd ? 'end' : { first: index, last: index })
     add(end - costs.length, isEnd ? 'end' : 'nothing')
   }
   return costs
@@ -166,7 +164,7 @@ async function expectCost(
   }
   expect(log.recovered.uncertainUntil, where).toBe(undefined)
   expect(log.recovered.last.index, where).toBe(sample.frames.length + 1)
-  if (!isRange(cost) || cost.isRecord !== true || ranges.length > 0) expect(ranges, where).toEqual(expected)
+  expect(ranges, where).toEqual(expected)
   expect(
     log.holes.map(({ before, last }) => [before.index + 1, last.index]),
     where,
@@ -202,25 +200,24 @@ test('finds several holes and reads everything between them', async () => {
   const [path] = segmentsOf(disk)
   const bytes = Uint8Array.from(disk.contentOf(path!))
   const costs = costsOf(disk).get(path!)!
-  const inFrame = (index: number): number =>
-    costs.findIndex(cost => isRange(cost) && cost.isRecord !== true && cost.first === index) + 300
+  const inFrame = (index: number): number => costs.findIndex(cost => isRange(cost) && cost.first === index) + 300
   for (const index of [3, 5]) bytes[inFrame(index)]! ^= 1
   disk.replace(path!, bytes)
   const log = only(await openOn(disk))
   expect(await readEach(log)).toEqual([
     [3, 3],
-    [5, 6],
+    [5, 5],
   ])
   const [first, second] = log.holes
   expect(await log.patch(original.slice(1, 5))).toBe(false)
-  expect(await log.patch(original.slice(3, 5))).toBe(true)
+  expect(await log.patch(original.slice(3, 4))).toBe(true)
   expect(log.holes).toEqual([first])
   // Further damage next to a patch affects only its own entries.
   bytes[inFrame(4)]! ^= 1
   disk.replace(path!, bytes)
   const again = only(await openOn(disk))
   await readEach(again)
-  // This hole is adjacent to the one before, but both are known from their own chains.
+  // This hole is adjacent to the one before, but in another round.
   expect(again.holes).toEqual([first, { before: first!.last, last: second!.before }])
   await patchAll(again)
   expect(await allOf(again)).toEqual(sample.frames)
@@ -268,7 +265,7 @@ test('reads find damage that appears while the log is in use, up to the end of t
   expect(await allOf(log)).toEqual(sample.frames)
   const path = segmentsOf(disk).at(-1)!
   const bytes = disk.contentOf(path)
-  bytes[bytes.length - 600]! ^= 1
+  bytes[Buffer.from(bytes).indexOf(original.at(-1)!.bytes) + 200]! ^= 1
   const damaged = await readEach(log)
   expect(damaged.length).toBe(1)
   expect(damaged[0]![1]).toBe(log.end.index)
@@ -289,7 +286,7 @@ test('the last record proves the hole before it, although its own round was torn
   const costs = costsOf(sample.killed).get(path)!
   const lastRound = costs.indexOf('end')
   const { first, last } = costs.findLast(isRange)!
-  whole[costs.findIndex(cost => isRange(cost) && cost.isRecord !== true && cost.first === first) + 50]! ^= 1
+  whole[costs.findIndex(cost => isRange(cost) && cost.first === first) + 50]! ^= 1
   disk.replace(path, whole.slice(0, lastRound + ROUND_RECORD_BYTES + 50))
   const log = only(await openOn(disk))
   expect(log.end.index).toBe(last)

@@ -5,7 +5,7 @@
  */
 import type { Frame } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { positionAfter } from '../contract/frame-sequence.ts'
+import { isSameEntry, positionAfter } from '../contract/frame-sequence.ts'
 import { LogDamaged } from '../contract/log-error.ts'
 import type { LogPosition } from '../contract/log-position.ts'
 import type { BaseRecord, GroupLog, LogStore } from '../contract/log-store.ts'
@@ -67,7 +67,7 @@ class Run {
         const { before, last } = error.hole
         expect(before.index < index && index <= last.index).toBe(true)
         expect(this.log.holes).toContainEqual(error.hole)
-        expect([before, last]).toMatchObject([this.#at(before.index), this.#at(last.index)])
+        for (const end of [before, last]) expect(isSameEntry(end, this.#at(end.index))).toBe(true)
         this.counts.holes++
       }
     }

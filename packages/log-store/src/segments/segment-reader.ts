@@ -67,7 +67,11 @@ export class SegmentReader {
       found.push(frame)
       return bytes < bytesMax ? 'continue' : 'stop'
     }
-    const idleAt = this.#idleWalks.findIndex(walk => walk.segment === segment && walk.nextIndex === from)
+    // A cursor that waits in front of a damaged round record cannot get past it.
+    const followsGap = segment.gaps.some(gap => gap.last.index === from - 1)
+    const idleAt = followsGap
+      ? -1
+      : this.#idleWalks.findIndex(walk => walk.segment === segment && walk.nextIndex === from)
     const [idle] = idleAt < 0 ? [] : this.#idleWalks.splice(idleAt, 1)
     const last = Math.min(to - 1, segment.limit)
     if (idle !== undefined) await this.#files.read(segment.path, file => idle.run(file, last, visit))

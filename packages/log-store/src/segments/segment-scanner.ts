@@ -1,7 +1,7 @@
 /**
  * Reads a segment from front to back and verifies every record and every frame. Where no complete round starts, it
- * searches for a valid record further on. Everything missing before that is a gap, and the scan continues there. This
- * module only reports what it finds; recovery-table.ts decides what that means.
+ * searches for a valid record further on. The frames before that which are not intact are gaps, and the scan continues
+ * there. This module only reports what it finds; recovery-table.ts decides what that means.
  */
 import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES, type Frame, FrameKind, frameBytes } from '@millrace/record'
 import { frameMisfit, positionAfter } from '../contract/frame-sequence.ts'
@@ -18,6 +18,7 @@ import {
   roundEnd,
 } from '../files/round-record.ts'
 import { isRecordOf, type SegmentHeader } from '../files/segment-header.ts'
+import { type IntactFrame, intactFramesIn } from './intact-frames.ts'
 import { type DamagedWrite, damagedWriteAt } from './last-write.ts'
 import type { SegmentGap } from './segment.ts'
 import { SegmentIndex } from './segment-index.ts'
@@ -101,7 +102,7 @@ export interface ScanOptions {
    * count as unreadable.
    */
   readonly sealedBy?: LogPosition
-  /** Ends the scan after the first unreadable range. The result's `stop` gives the position at which to resume. */
+  /** Ends the scan after the first damaged rounds. The result's `stop` gives the position at which to resume. */
   readonly untilGap?: boolean
   /** Bytes of the segment file that are read and verified at a time. Default 1 MiB. */
   readonly chunkBytes?: number
@@ -150,7 +151,7 @@ export async function scanSegment(
     if (fault === null) continue
     const stop = await scanner.classify(fault)
     const continues = stop.kind === 'damaged' && (await scanner.skipDamage(stop)) && options.untilGap !== true
-    if (!continues) return scanner.result(stop)
+    if (!continues) return await scanner.result(stop)
   }
 }
 
@@ -159,6 +160,8 @@ interface BrokenRound {
   readonly record: RoundRecord
   readonly frames: readonly Frame[]
 }
+
+type Damage = Pick<SegmentGap, 'position' | 'detail'>
 
 class SegmentScanner {
   readonly #size: number
@@ -241,27 +244,33 @@ class SegmentScanner {
 
   /**
    * Skips damage by resuming at a later round record, if that is consistent with the entries read so far. The skipped
-   * range becomes a gap.
+   * entries that are not intact become gaps.
    */
   async skipDamage({ position, detail, nextRecord }: DamagedStop): Promise<boolean> {
     const record = decodeRoundRecord(await this.#window.load(nextRecord, ROUND_RECORD_BYTES))
     if (typeof record === 'string' || nextRecord === position || !this.#mayFollow(record)) return false
     const last = positionBefore(record)
-    this.#takeBroken(last)
     if (!leadsTo(this.#last, last)) return false
-    const mayMissOne = this.#last.index < Math.min(record.configurationIndex, last.index)
-    if (mayMissOne) this.#unreadConfiguration = Math.min(record.configurationIndex, last.index)
-    this.#gap(last, { position, detail, resumeAt: nextRecord })
+    const known = this.#gaps.length
+    const rest = await this.#takeIntact(last, nextRecord, { position, detail })
+    const isJoined = this.#last.index === last.index && alignToSector(this.#framesEnd) === nextRecord
+    if (!isJoined || this.#gaps.length === known) {
+      this.#gap(last, { ...rest, resumeAt: nextRecord })
+      this.#framesEnd = nextRecord
+    }
+    for (const gap of this.#gaps.slice(known)) {
+      const suspect = Math.min(record.configurationIndex, gap.last.index)
+      if (gap.before.index < suspect) this.#unreadConfiguration = suspect
+    }
     this.#newest = record
     this.#position = nextRecord
-    this.#framesEnd = nextRecord
     this.#lastRound = null
     this.#number = record.number - 1
     return true
   }
 
-  result(stop: ScanStop): SegmentScan {
-    if (stop.kind !== 'damaged') this.#seal(stop)
+  async result(stop: ScanStop): Promise<SegmentScan> {
+    if (stop.kind !== 'damaged') await this.#seal(stop)
     return {
       stop,
       end: this.#position,
@@ -280,13 +289,12 @@ class SegmentScanner {
   }
 
   /** Records the entries missing at the end of a sealed segment as an unreadable range. */
-  #seal(stop: Exclude<ScanStop, DamagedStop>): void {
+  async #seal(stop: Exclude<ScanStop, DamagedStop>): Promise<void> {
     const { sealedBy } = this.#options
     if (sealedBy === undefined || this.#last.index >= sealedBy.index) return
-    this.#takeBroken(sealedBy)
-    if (this.#last.index >= sealedBy.index) return
     const detail = stop.kind === 'end' ? 'it ends there' : stop.detail
-    this.#gap(sealedBy, { position: stop.position, detail, resumeAt: null })
+    const rest = await this.#takeIntact(sealedBy, this.#size, { position: stop.position, detail })
+    if (this.#last.index < sealedBy.index) this.#gap(sealedBy, { ...rest, resumeAt: null })
   }
 
   #gap(last: LogPosition, found: Pick<SegmentGap, 'position' | 'detail' | 'resumeAt'>): void {
@@ -295,15 +303,49 @@ class SegmentScanner {
   }
 
   /**
-   * Keeps the valid frames of an incomplete round if they are consistent with `last`, a position that the log is known
-   * to have reached.
+   * Keeps the intact frames between the current round and file position `end`, and records the gaps before them.
+   *
+   * @param last a position that the log is known to have reached by `end`
+   * @returns the damage at which a gap after these frames would start
    */
-  #takeBroken(last: LogPosition): void {
-    if (this.#broken === null) return
-    const { record, frames } = this.#broken
-    const kept = frames.filter(frame => frame.header.index <= last.index)
-    const end = kept.at(-1)
-    if (end !== undefined && leadsTo(positionAfter(end), last)) this.#framesEnd = this.#takeFrames(record, kept)
+  async #takeIntact(last: LogPosition, end: number, first: Damage): Promise<Damage> {
+    let damage: Damage | undefined = first
+    let next = this.#broken === null ? this.#position : this.#position + ROUND_RECORD_BYTES
+    const further = (): Damage => ({ position: next, detail: 'further damage' })
+    for (const { frame, position, roundPosition, before } of await this.#intactFrames(last, end)) {
+      if (position !== next) {
+        this.#gap(before, { ...(damage ?? further()), resumeAt: position })
+        damage = undefined
+      }
+      next = this.#takeFrame(frame, position, roundPosition)
+      this.#framesEnd = next
+    }
+    return damage ?? further()
+  }
+
+  /** The intact frames of the current round and of later ones without a valid record; none if they contradict `last`. */
+  async #intactFrames(last: LogPosition, end: number): Promise<readonly IntactFrame[]> {
+    const { group } = this.#header
+    const record = this.#broken?.record
+    let found: readonly IntactFrame[] = []
+    const reached = (): LogPosition => (found.length === 0 ? this.#last : positionAfter(found.at(-1)!.frame))
+    if (record !== undefined) {
+      found = await intactFramesIn(this.#window, {
+        group,
+        position: record.position,
+        end: record.position + ROUND_RECORD_BYTES + record.framesLength,
+        before: this.#last,
+        last: { index: lastIndexOf(record), chain: record.chainAfter },
+        isEndExact: true,
+      })
+    }
+    if (record === undefined || lastIndexOf(record) < last.index) {
+      const position = record === undefined ? this.#position : roundEnd(record)
+      const part = { group, position, end, before: reached(), last, isEndExact: false }
+      found = found.concat(await intactFramesIn(this.#window, part))
+    }
+    found = found.filter(({ frame }) => frame.header.index <= last.index)
+    return leadsTo(reached(), last) ? found : []
   }
 
   /** Whether a round record found after damage is consistent with the rounds read so far. */
@@ -371,7 +413,8 @@ class SegmentScanner {
   #take(record: RoundRecord, frames: readonly Frame[]): void {
     const before = this.#last
     const framesEndBefore = this.#framesEnd
-    this.#framesEnd = this.#takeFrames(record, frames)
+    this.#framesEnd = record.position + ROUND_RECORD_BYTES
+    for (const frame of frames) this.#framesEnd = this.#takeFrame(frame, this.#framesEnd, record.position)
     this.#lastRound = { record, frames, before, framesEndBefore }
     this.#newest = record
     this.#position = roundEnd(record)
@@ -380,19 +423,15 @@ class SegmentScanner {
   }
 
   /**
-   * Indexes a round's frames and advances the scan.
-   * @returns the file position after the last frame
+   * Indexes a frame and advances the scan.
+   * @returns the file position after it
    */
-  #takeFrames(record: RoundRecord, frames: readonly Frame[]): number {
-    let position = record.position + ROUND_RECORD_BYTES
-    this.#frames += frames.length
-    for (const frame of frames) {
-      this.#index.offer(frame, position, this.#last.chain, record.position)
-      if (frame.header.kind === FrameKind.configuration) this.#configurations.push(copyOf(frame))
-      this.#reach(positionAfter(frame))
-      position += frame.bytes.length
-    }
-    return position
+  #takeFrame(frame: Frame, position: number, roundPosition: number): number {
+    this.#frames++
+    this.#index.offer(frame, position, this.#last.chain, roundPosition)
+    if (frame.header.kind === FrameKind.configuration) this.#configurations.push(copyOf(frame))
+    this.#reach(positionAfter(frame))
+    return position + frame.bytes.length
   }
 }
 

@@ -5,13 +5,13 @@ import { segmentFileName } from '../files/segment-header.ts'
 import type { IndexOwner, SegmentIndex } from './segment-index.ts'
 
 /**
- * Entries that a segment has lost: those after `before`, up to and including `last`. There are none if only bytes
- * between two rounds are damaged.
+ * Entries that a segment has lost: those after `before`, up to and including `last`. There are none if only a round
+ * record or padding is damaged.
  */
 export interface SegmentGap {
   readonly before: LogPosition
   readonly last: LogPosition
-  /** File position of the first round after the damage; null if there is none in this segment. */
+  /** File position of the first frame or round after the damage; null if there is none in this segment. */
   readonly resumeAt: number | null
   /** Where the damage starts, and what is wrong there. */
   readonly position: number

@@ -9,7 +9,7 @@ import {
   frameMisfit,
   type GroupLog,
   type Hole,
-  isSamePosition,
+  isSameEntry,
   type LogPosition,
   positionAfter,
 } from '@millrace/log-store'
@@ -133,7 +133,7 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
       at = positionAfter(frame)
     }
   }
-  return isSamePosition(at, hole.last) ? { frames, ends: [...ends, hole.last] } : 'differs'
+  return isSameEntry(at, hole.last) ? { frames, ends: [...ends, hole.last] } : 'differs'
 }
 
 async function patch(
@@ -143,7 +143,7 @@ async function patch(
   part: Hole,
 ): Promise<boolean> {
   // The frames were verified against the hole's last entry. If that was replaced since, they may not belong to the log.
-  const stillThere = log.holes.some(({ last }) => isSamePosition(last, hole.last))
+  const stillThere = log.holes.some(({ last }) => isSameEntry(last, hole.last))
   if (!stillThere || !(await log.patch(frames, part.last, part.before))) return false
   patched(frames, part.before)
   return true

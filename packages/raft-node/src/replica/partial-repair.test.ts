@@ -48,7 +48,10 @@ async function preparedCluster(frames = twoTerms(), options: TestClusterOptions 
       .storedLog.holes.map(({ before, last }) => `${before.index + 1}-${last.index}`)
       .join()
 
-  /** Writes rounds that end at the given indexes, each committing its predecessor, and starts the node. */
+  /**
+   * Writes rounds that end at the given indexes, each committing its predecessor, and starts the node. Damage extends
+   * from each entry in `damaged` to the end of its round.
+   */
   async function start(node: number, roundEnds: readonly number[], { damaged = [5], commitMax = 20 } = {}) {
     const store = await openStore(node)
     const log = await store.create(GROUP, { replicaId: node + 10, base })
@@ -62,7 +65,9 @@ async function preparedCluster(frames = twoTerms(), options: TestClusterOptions 
       await new Promise<void>(done => log.write(write, done))
     }
     await store.close()
-    await damageEntries(dirOf(node), GROUP, damaged)
+    const restOfRound = (first: number): number[] =>
+      Array.from({ length: roundEnds.find(end => end >= first)! - first + 1 }, (_, at) => first + at)
+    await damageEntries(dirOf(node), GROUP, damaged.flatMap(restOfRound))
     await c.startNode(node)
     return replica(node)
   }

@@ -6,7 +6,7 @@ import { decodeFrameHeader, frameBytes } from '@millrace/record'
 const ALIGNMENT = 8
 
 /**
- * Flips one bit in the payload of each of these entries, in the segment that has it.
+ * Flips one bit in the payload of each of these entries, or before an empty one, in the segment that has it.
  *
  * @throws Error where no segment has one of them
  */
@@ -20,7 +20,7 @@ export async function damageEntries(dir: string, group: number, indexes: readonl
     for (let at = 0; at + frameBytes(0) <= bytes.length; at += ALIGNMENT) {
       const header = decodeFrameHeader(bytes, at)
       if (typeof header === 'string' || header.group !== group || !left.delete(header.index)) continue
-      await flip(path, at + frameBytes(0), bytes)
+      await flip(path, at + frameBytes(0) - (header.payloadLength === 0 ? 1 : 0), bytes)
     }
   }
   if (left.size > 0) throw new Error(`no segment in ${folder} has the entries ${[...left].join(', ')}`)

@@ -214,6 +214,17 @@ export function chainOf(bytes: Uint8Array, previousChain: number): number {
   return crc32Between(bytes, 0, 92, previousChain)
 }
 
+/** The chain value that the frame at `bytes[0]` must follow to have the chain value `chain`. */
+export function chainBefore(bytes: Uint8Array, chain: number): number {
+  let state = ~chain
+  // Runs CRC-32 backwards, bit by bit.
+  for (let at = 91; at >= 0; at--) {
+    for (let bit = 0; bit < 8; bit++) state = state < 0 ? ((state ^ 0xedb8_8320) << 1) | 1 : state << 1
+    state ^= bytes[at]!
+  }
+  return ~state >>> 0
+}
+
 /** The payload, as a view of the frame. */
 export function framePayload(frame: Frame): Uint8Array {
   return frame.bytes.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + frame.header.payloadLength)
