@@ -89,6 +89,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} damaged ranges in the logs of {{ $labels.instance }} are not repaired'
+      - alert: MillraceJobsHeld
+        expr: millrace_held_partitions > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $value }} partitions on {{ $labels.instance }} hold their jobs after a lost range'
+          description: '`millrace cluster status` names them. Seek or cancel what was done, then run `millrace cluster lost-range TOPIC PARTITION --resume`.'
       - alert: MillraceCompactionFailing
         expr: millrace_compaction_failing > 0
         for: 15m

@@ -8,10 +8,19 @@ export type { NodeTiming } from './base/timing.ts'
 export type { InboundLimits } from './consensus/inbound-credit.ts'
 export { type Fsm, type FsmSnapshot, openFsm } from './fsm.ts'
 export { decodeGroupConfiguration, encodeGroupConfiguration } from './group/configuration-codec.ts'
+export { abandonedError, givenUpAtOf } from './group/filler-frames.ts'
 export { birthGroup, type GroupFounding, type GroupJoining, joinGroup } from './group/group-founding.ts'
 export * from './group/group-handle.ts'
 export { GroupMembers, type MemberChangeOptions } from './group/group-members.ts'
 export { BIRTH_INDEX, BIRTH_TERM, birthBallot, birthRecord, type GroupBirth } from './group/initial-record.ts'
+export {
+  type AbandonedRange,
+  abandonedRangeMessage,
+  abandonedRangeOf,
+  type Losses,
+  lossesAfter,
+  NO_LOSSES,
+} from './group/losses.ts'
 export { encodeLostRange, isGivenUp } from './group/lost-range.ts'
 export * from './group/machine-snapshots.ts'
 export * from './group/state-machine.ts'

@@ -38,16 +38,21 @@ export class LogError extends Error {
 export class LogDamaged extends LogError {
   readonly group: number
   readonly hole: Hole
+  /** Whether an operator has abandoned the entries, and the log has fillers in their place instead of a hole. */
+  readonly isAbandoned: boolean
 
-  constructor(group: number, hole: Hole) {
+  constructor(group: number, hole: Hole, isAbandoned = false) {
     const first = hole.before.index + 1
     super(
       'DAMAGED',
-      `group ${group}: entries ${first} to ${hole.last.index} are damaged on this disk. Nothing was changed; other replicas may have them`,
+      isAbandoned
+        ? `group ${group}: entry ${first} was damaged on all replicas, and is abandoned`
+        : `group ${group}: entries ${first} to ${hole.last.index} are damaged on this disk. Nothing was changed; other replicas may have them`,
     )
     this.name = 'LogDamaged'
     this.group = group
     this.hole = hole
+    this.isAbandoned = isAbandoned
   }
 
   static override [Symbol.hasInstance](value: unknown): boolean {

@@ -14,7 +14,7 @@ interface TermPoint {
 }
 
 export class TermRuns {
-  readonly #points: TermPoint[] = []
+  #points: TermPoint[] = []
 
   /** Records the Raft term of the entry at `index`. */
   add(index: number, term: number): void {
@@ -37,6 +37,8 @@ export class TermRuns {
   }
 
   addPatch({ source }: Patch): void {
+    // Fillers may have other terms than the entries that they replace, which an index file still names.
+    this.#points = this.#points.filter(({ index }) => index <= source.header.base.index || index > source.limit)
     this.add(source.header.base.index, source.header.base.term)
     for (const entry of source.index?.entries ?? []) if (entry.index <= source.limit) this.add(entry.index, entry.term)
   }

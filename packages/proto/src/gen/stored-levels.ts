@@ -2,6 +2,16 @@
 
 /** The feature level of each field and enum value that is stored, by the name of its type. */
 export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  'millrace.v1alpha1.AbandonedRange': {
+    first: 21,
+    last: 21,
+    first_offset: 21,
+    next_offset: 21,
+    given_up_at: 21,
+    skipped_replicas: 21,
+    cluster_id: 21,
+    holds: 21,
+  },
   'millrace.v1alpha1.AcknowledgedJob': {
     group: 16,
     fence: 16,
@@ -618,6 +628,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     log_start_offset: 1,
     next_offset: 1,
     forgotten_at: 1,
+    abandoned: 21,
+    is_held: 21,
   },
   'millrace.v1alpha1.Permission': {
     PERMISSION_UNSPECIFIED: 4,

@@ -93,6 +93,8 @@ export interface GivenUp extends LostRange {
   readonly firstOffset: number
   /** Why the entry cannot be applied. Absent if the entries are unreadable instead. */
   readonly reason?: string
+  /** Set if the state machine's jobs are held afterwards. */
+  readonly holds?: true
 }
 
 /** A committed entry that a replica cannot apply. The replica continues to vote and store entries. */
@@ -136,6 +138,8 @@ export interface GroupStatus {
   readonly isInDoubt?: true
   /** Set if the replica was closed normally, so that `halted` does not indicate a failure. */
   readonly isClosed?: true
+  /** Set while the state machine's jobs wait for an operator, after entries were abandoned. */
+  readonly isHeld?: true
   /** The entry that blocks apply, if any. */
   readonly applyFailure?: ApplyFailure
   readonly followers: readonly {
@@ -159,7 +163,9 @@ export interface GroupStatus {
  * Notified of the kind of change; the details are in `status()`. An `applyFailure` is also reported as `halted`. Called
  * from the turn loop, and must not throw.
  */
-export type GroupObserver = (event: { readonly type: 'leader' | 'configuration' | 'halted' | 'closed' }) => void
+export type GroupObserver = (event: {
+  readonly type: 'leader' | 'configuration' | 'losses' | 'halted' | 'closed'
+}) => void
 
 /** The node of a confirmed leader, and its term. */
 export interface ConfirmedLeader {
@@ -250,7 +256,7 @@ export interface GroupHandle {
    * @param without permanently lost nodes, which are not asked for the entries or a later state
    * @param accept false for a dry run, which only returns the range
    * @param includesApplied if apply is not blocked, selects the first damaged range that was already applied. Default
-   * false
+   * false; always true for a partition from feature level 21 on
    * @throws MillraceError NOT_LEADER; INVALID_ARGUMENT if there is nothing to abandon; REPLICA_BEHIND naming a node
    * that may still have the entries; LEADERSHIP_LOST if the outcome is unknown
    */

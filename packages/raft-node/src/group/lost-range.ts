@@ -22,20 +22,22 @@ export interface Obstacle {
   readonly reason?: string
 }
 
-const BYTES = 24
+/** Length of the range at the start of a `lostRange` payload. */
+export const LOST_RANGE_BYTES = 24
 const READ_BYTES = 1024 * 1024
 
 /** Encodes a range of entries that count as applied although they were lost. */
 export function encodeLostRange({ first, last, nextOffset }: LostRange): Uint8Array {
-  const bytes = new Uint8Array(BYTES)
+  const bytes = new Uint8Array(LOST_RANGE_BYTES)
   const view = new DataView(bytes.buffer)
   for (const [i, value] of [first, last, nextOffset].entries()) view.setBigUint64(8 * i, BigInt(value), true)
   return bytes
 }
 
-/** @throws Error if the payload has the wrong length */
+/** @throws Error if the payload is too short */
 export function decodeLostRange(payload: Uint8Array): LostRange {
-  if (payload.length !== BYTES) throw new Error(`a lost range of ${payload.length} bytes, it has ${BYTES}`)
+  if (payload.length < LOST_RANGE_BYTES)
+    throw new Error(`a lost range of ${payload.length} bytes, it has ${LOST_RANGE_BYTES}`)
   const view = new DataView(payload.buffer, payload.byteOffset)
   const [first, last, nextOffset] = [0, 8, 16].map(at => Number(view.getBigUint64(at, true))) as [
     number,
@@ -111,7 +113,7 @@ function isSameRange(a: Obstacle, b: Obstacle | undefined): boolean {
 }
 
 /** Abandoned ranges need not match a hole exactly: damage differs between replicas, and a repair may shorten it. */
-function covers(ranges: readonly LostRange[], obstacle: Obstacle): boolean {
+export function covers(ranges: readonly LostRange[], obstacle: Obstacle): boolean {
   let next = obstacle.before.index + 1
   for (const { first, last } of ranges.toSorted((a, b) => a.first - b.first)) {
     if (first <= next) next = Math.max(next, last + 1)

@@ -3,6 +3,7 @@
  * in log order, never concurrently.
  */
 import type { Frame, FrameBody } from '@millrace/record'
+import type { Losses } from './losses.ts'
 import type { AppliedPosition, MachineSnapshots } from './machine-snapshots.ts'
 
 /**
@@ -39,6 +40,14 @@ export interface StateMachine {
    * `last`. If absent, the state machine cannot tolerate missing entries, and none are ever abandoned.
    */
   passLost?(last: AppliedPosition & { readonly nextOffset: number }, givenUpAt: number): void
+
+  /**
+   * The ranges that the applied `lostRange` entries have abandoned. If present, the replica closes their holes with
+   * `filler` frames, which `apply` must treat like `passLost`.
+   *
+   * @internal
+   */
+  readonly losses?: Losses
 
   /**
    * Classifies an entry while the disk is nearly full. By default record sets are `data`, and all other entries

@@ -114,6 +114,7 @@ class RaftHost implements RaftNode, TransportHandler {
       })
     const services: HostServices = {
       nodeId: options.nodeId,
+      clusterId: options.transport.clusterId ?? '',
       clock,
       leaseClock: new LeaseClock(clock, leaseMsOf(timing)),
       entryTime: () => ({

@@ -118,6 +118,8 @@ export interface TransportHandler {
 
 /** Carries Raft messages and snapshots between nodes. */
 export interface Transport {
+  /** The cluster whose nodes it connects, if it tells clusters apart. */
+  readonly clusterId?: string
   /** Starts the transport, which passes everything that it receives to `handler`. */
   start(handler: TransportHandler): Promise<void>
   /**

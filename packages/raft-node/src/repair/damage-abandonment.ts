@@ -5,11 +5,12 @@
  * is asked again for the entries, and for a state that covers them. Entries are skipped only if a committed `lostRange`
  * entry abandons them.
  */
-import type { GroupLog } from '@millrace/log-store'
+import type { GroupLog, Hole } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import type { GivenUp } from '../group/group-handle.ts'
+import { abandonedAt, encodeAbandonment, type Losses } from '../group/losses.ts'
 import { AbandonmentSearch, encodeLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
@@ -44,6 +45,11 @@ export interface DamageAbandonmentOptions {
   /** Whether the current configuration may be in an unreadable log range. */
   readonly hidesConfiguration: () => boolean
   readonly peers: () => readonly PeerReplica[]
+  readonly clusterId: string
+  /** Undefined if the state machine or the feature level does not allow fillers. */
+  readonly losses: () => Losses | undefined
+  /** Whether the log has an abandoned hole that is about to be filled. */
+  readonly isFilling: () => boolean
   /** Asks a peer for any committed entry of the damaged range. */
   readonly requestFrames: (peer: PeerReplica, obstacle: Obstacle) => Promise<FrameAnswer['status']>
   readonly requestState: (peer: PeerReplica, least: LogIndex) => Promise<StateAnswer>
@@ -76,7 +82,7 @@ export class DamageAbandonment {
       const givenUpAt = await this.#search.find(obstacle, Math.min(commit(), log.durable.index))
       // While the log was being read, the entries that blocked apply may have been repaired or covered by a peer's
       // state.
-      const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() === obstacle.before.index
+      const isSame = obstacleNow()?.last.index === obstacle.last.index && applied() < obstacle.last.index
       if (givenUpAt !== undefined && isSame) skip(obstacle, givenUpAt)
     } finally {
       this.#searching = false
@@ -92,41 +98,50 @@ export class DamageAbandonment {
    */
   async examine(without: readonly number[], includesApplied = false): Promise<GivenUp> {
     const { obstacle: obstacleNow, leads, peers } = this.#options
+    const losses = this.#options.losses()
     if (!leads()) throw new MillraceError('NOT_LEADER', 'only the leader can give up entries')
-    const obstacle = obstacleNow() ?? (includesApplied ? await this.#appliedHole() : undefined)
+    const blocking = obstacleNow()
+    const obstacle = blocking ?? (includesApplied || losses !== undefined ? await this.#appliedHole(losses) : undefined)
     if (obstacle === undefined) {
       throw new MillraceError(
         'INVALID_ARGUMENT',
-        'no damaged or failing entry blocks the leader: there is nothing to give up. Damaged records that block nothing can be trimmed',
+        losses === undefined
+          ? 'no damaged or failing entry blocks the leader: there is nothing to give up. Damaged records that block nothing can be trimmed'
+          : 'no damaged or failing entry is known to the leader: there is nothing to give up',
       )
     }
     const applied = this.#options.applied()
     for (const peer of peers()) if (!without.includes(peer.node)) await this.#ask(peer, obstacle, applied)
     const { before, last, reason } = obstacle
     const [firstOffset, nextOffset] = [before.nextOffset, last.nextOffset]
+    const holds = losses !== undefined && reason === undefined && (blocking !== undefined || losses.isHeld)
     return {
       first: before.index + 1,
       last: last.index,
       firstOffset,
       nextOffset,
       ...(reason !== undefined && { reason }),
+      ...(holds && { holds }),
     }
   }
 
   /**
-   * Abandons the blocking entries. Resolves when that is committed and this replica has skipped them.
+   * Abandons the blocking entries. Resolves when that is committed, and this replica has skipped and filled them.
    *
    * @throws the errors of {@link examine}; MillraceError LEADERSHIP_LOST if the outcome is unknown
    */
   async abandon(without: readonly number[], includesApplied = false): Promise<GivenUp> {
+    const { propose, applied, obstacle, losses, isFilling, clock, timeoutMs } = this.#options
+    const mayFill = losses() !== undefined
     const range = await this.examine(without, includesApplied)
-    const { propose, applied, obstacle, clock, timeoutMs } = this.#options
-    const proposed = propose(encodeLostRange(range))
+    const proposed = propose(
+      mayFill && range.reason === undefined ? this.#encode(range, without) : encodeLostRange(range),
+    )
     if (typeof proposed === 'string') throw new MillraceError('NOT_LEADER', proposed)
     const deadlineMs = clock.monotonicMs() + timeoutMs
     // Wait until the entry that abandons the range is applied. If further damage blocks that, wait only until the range
     // is skipped.
-    while (applied() < (obstacle() === undefined ? proposed : range.last)) {
+    while (applied() < (obstacle() === undefined ? proposed : range.last) || isFilling()) {
       await new Promise<void>(resolve => void clock.setTimer(POLL_MS, resolve))
       await this.skipIfAbandoned()
       if (clock.monotonicMs() > deadlineMs) {
@@ -137,11 +152,22 @@ export class DamageAbandonment {
     return range
   }
 
-  /** The first unreadable range of applied entries that has not been abandoned yet. */
-  async #appliedHole(): Promise<Obstacle | undefined> {
+  #encode(range: GivenUp, without: readonly number[]): Uint8Array {
+    const { peers, clusterId } = this.#options
+    const skippedReplicas = peers().flatMap(({ replica, node }) => (without.includes(node) ? replica : []))
+    return encodeAbandonment({ ...range, skippedReplicas, clusterId, holds: range.holds === true })
+  }
+
+  /**
+   * The first unreadable range of applied entries that has not been abandoned yet. With `losses`, an abandonment from
+   * before feature level 21 does not count, because it leaves the hole open.
+   */
+  async #appliedHole(losses: Losses | undefined): Promise<Obstacle | undefined> {
     const { log, applied } = this.#options
     const to = Math.min(applied(), log.end.index)
-    for (const hole of [...log.holes]) if (hole.last.index <= to && !(await isGivenUp(log, hole, to))) return hole
+    const isAbandoned = async (hole: Hole): Promise<boolean> =>
+      losses === undefined ? await isGivenUp(log, hole, to) : abandonedAt(losses, hole) !== undefined
+    for (const hole of [...log.holes]) if (hole.last.index <= to && !(await isAbandoned(hole))) return hole
     return undefined
   }
 

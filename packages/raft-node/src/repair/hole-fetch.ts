@@ -14,7 +14,7 @@ import {
   positionAfter,
 } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
-import type { Frame } from '@millrace/record'
+import { type Frame, FrameKind } from '@millrace/record'
 import {
   committedUpTo,
   FETCH_CHUNK_BYTES_MAX,
@@ -92,8 +92,12 @@ export async function fetchCommittedParts(
     // send uncommitted entries as committed ones.
     const before = answer.before ?? (isSourceLeader ? at : undefined)
     if (before === undefined || (before.index > at.index && featureLevel < INNER_PATCH_LEVEL)) return
-    at = positionAfter(answer.frames.at(-1)!)
-    if (!(await patch(options, hole, answer.frames, { before, last: at }))) return
+    // A peer's fillers need not fit the bounds of this hole, so they are left out. This replica makes its own.
+    const isFiller = answer.frames[0]!.header.kind === FrameKind.filler
+    const otherAt = answer.frames.findIndex(({ header }) => (header.kind === FrameKind.filler) !== isFiller)
+    const frames = otherAt < 0 ? answer.frames : answer.frames.slice(0, otherAt)
+    at = positionAfter(frames.at(-1)!)
+    if (!isFiller && !(await patch(options, hole, frames, { before, last: at }))) return
   }
 }
 

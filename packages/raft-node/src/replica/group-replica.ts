@@ -294,6 +294,7 @@ export class GroupReplica {
       const { clock, timing } = this.services
       const nowMs = clock.monotonicMs()
       this.gate.check()
+      this.state.followLosses()
       const ticks = this.stepper.stepInbox()
       this.#campaignIfDue()
       const ask = (context: number): StepResult => this.stepper.step({ type: 'readIndex', context })
@@ -317,6 +318,7 @@ export class GroupReplica {
       const batch = this.applier.applyNext()
       if (batch === 'failed') this.applyHalt.begin()
       if (batch === 'failed' || batch === undefined) return
+      this.state.followLosses()
       for (const frame of batch.configurations) {
         this.configurationCommitted(decodeGroupConfiguration(framePayload(frame)), frame.header.index)
       }

@@ -3,13 +3,15 @@
  *
  * Needs no leader: every connected replica is tried in turn. If none can help, they are retried with exponential
  * backoff, and immediately when a node reconnects. The log is changed only by patches, which restore its original
- * entries.
+ * entries, or put fillers in the place of abandoned ones.
  */
-import type { GroupLog, Hole, LogPosition } from '@millrace/log-store'
+import { type GroupLog, type Hole, type LogPosition, positionAfter } from '@millrace/log-store'
 import type { HoleRange, LogIndex, ReplicaId } from '@millrace/raft-core'
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { fillerFrames } from '../group/filler-frames.ts'
 import type { GroupDamage } from '../group/group-handle.ts'
+import { abandonedAt } from '../group/losses.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
 import type { PeerReplica } from '../repair/damage-abandonment.ts'
 import { type FetchEnd, fetchCommittedParts, fetchHole, type HoleFetchOptions } from '../repair/hole-fetch.ts'
@@ -24,6 +26,8 @@ const BUSY_MS = 50
 const BUSY_ANSWERS_MAX = 20
 /** Maximum reads waiting for a repair. Further ones fail immediately. */
 const REPAIR_WAITERS_MAX = 4_096
+/** Maximum fillers in one patch, which is about 2 MiB. */
+const FILLERS_MAX = 16_384
 
 interface Waiter {
   readonly index: LogIndex
@@ -59,6 +63,10 @@ export class HoleRepair {
 
   get isNeeded(): boolean {
     return this.#holes.length > 0
+  }
+
+  get isFilling(): boolean {
+    return !this.#closed && this.#nextToFill() !== undefined
   }
 
   /** Repair progress. Undefined if the log has no damage and nothing was repaired. */
@@ -186,10 +194,14 @@ export class HoleRepair {
   }
 
   /**
-   * Asks every peer for every hole, and then for the committed parts of the holes that no peer could supply whole.
-   * @returns whether any entry was repaired
+   * Fills the abandoned holes. Asks every peer for every other hole, and then for the committed parts of the holes that
+   * no peer could supply whole.
+   *
+   * @returns whether another round is worth starting at once
    */
   async #round(): Promise<boolean> {
+    const { losses } = this.#replica.state
+    await this.#fill()
     const repairedBefore = this.#framesRepaired
     const { storedLog, peers, stepper, services } = this.#replica
     const commonHoles: Hole[] = []
@@ -201,11 +213,38 @@ export class HoleRepair {
         await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, repair))
       }
     }
-    if (this.#framesRepaired > repairedBefore) return true
+    if (this.#framesRepaired > repairedBefore || losses !== this.#replica.state.losses) return true
     // Fail the reads of holes that every peer has too, so that their callers do not time out.
     const unrepairable = rangesOf({ holes: commonHoles })
     for (const waiter of this.#waiters) if (covers(unrepairable, waiter.index)) waiter.settle(false)
     return false
+  }
+
+  async #fill(): Promise<void> {
+    const { storedLog, stepper, group } = this.#replica
+    for (let next = this.#nextToFill(); next !== undefined && !this.#closed; next = this.#nextToFill()) {
+      const { before } = next.hole
+      const frames = fillerFrames(group, next.hole, next.givenUpAt, FILLERS_MAX)
+      const last = positionAfter(frames.at(-1)!)
+      if (!(await storedLog.patch(frames, last)) || this.#closed) return
+      stepper.filled(frames, before.term)
+      this.#updateHoles()
+      this.#replica.report('warn', `${textOf({ before, last })} are abandoned, and replaced by fillers`)
+    }
+  }
+
+  /** The first abandoned hole that can be filled. One that may hold the configuration in force must stay visible. */
+  #nextToFill(): { readonly hole: Hole; readonly givenUpAt: LogIndex } | undefined {
+    const { storedLog, stepper, state, configurationIndex } = this.#replica
+    if (state.losses.ranges.length === 0) return undefined
+    const { commit, hidesConfiguration } = stepper.status()
+    if (hidesConfiguration) return undefined
+    for (const hole of storedLog.holes) {
+      const givenUpAt = abandonedAt(state.losses, hole)
+      const hasConfiguration = hole.before.index < configurationIndex && configurationIndex <= hole.last.index
+      if (givenUpAt !== undefined && hole.last.index <= commit && !hasConfiguration) return { hole, givenUpAt }
+    }
+    return undefined
   }
 
   /**

@@ -20,6 +20,7 @@ import type { SnapshotSends } from '../snapshots/snapshot-sends.ts'
 
 export interface HostServices {
   readonly nodeId: number
+  readonly clusterId: string
   readonly clock: Clock
   readonly leaseClock: LeaseClock
   /** The timestamp and feature level for a leader's new entries. */

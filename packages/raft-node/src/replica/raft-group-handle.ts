@@ -70,6 +70,7 @@ export class RaftGroupHandle implements GroupHandle {
       ...(core.uncertainUntil !== undefined && { hasLostEnd: true }),
       ...(core.uncertainUntil?.isDoubt === true && { isInDoubt: true }),
       ...(replica.isClosed && { isClosed: true }),
+      ...(replica.state.losses.isHeld && { isHeld: true }),
       ...(applyFailure && { applyFailure }),
       ...(damage && { damage }),
       ...(state && { state }),

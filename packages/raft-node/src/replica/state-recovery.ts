@@ -10,12 +10,15 @@ import {
   type SnapshotStore,
 } from '@millrace/log-store'
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
+import { PartitionStateSchema, storedLevel } from '@millrace/proto'
 import type { HoleRange, LogIndex } from '@millrace/raft-core'
 import { FrameKind, frameBytes } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { plainBody } from '../group/entry-frame.ts'
+import { type Losses, NO_LOSSES } from '../group/losses.ts'
 import type { Obstacle } from '../group/lost-range.ts'
 import type { StateMachine } from '../group/state-machine.ts'
+import { UnfitError } from '../group/unfit-error.ts'
 import { committedUpTo } from '../peers/frame-calls.ts'
 import { DamageAbandonment } from '../repair/damage-abandonment.ts'
 import { contentOf } from '../snapshots/snapshot-content.ts'
@@ -25,6 +28,7 @@ import { StateServer } from './state-server.ts'
 
 /** How long an operator's request to abandon entries waits for the commit. */
 const ABANDON_MS = 20_000
+const FILLER_LEVEL = storedLevel(PartitionStateSchema.field.abandoned)
 
 export class StateRecovery {
   readonly fetch: StateFetch
@@ -35,6 +39,7 @@ export class StateRecovery {
   /** Buffers a peer's state in memory until it is restored. */
   readonly #held = new HeldSnapshots()
   #unrepairable: readonly HoleRange[] = []
+  #losses = NO_LOSSES
 
   constructor(replica: GroupReplica, machine: StateMachine) {
     const { group, replicaId, services, storedLog, stepper, applier, leadership } = replica
@@ -52,6 +57,9 @@ export class StateRecovery {
       leads: () => leadership.role === 'leader',
       hidesConfiguration: () => stepper.status().hidesConfiguration,
       peers: () => replica.peers,
+      clusterId: services.clusterId,
+      losses: () => (services.featureLevel() < FILLER_LEVEL ? undefined : machine.losses),
+      isFilling: () => replica.repair.isFilling,
       requestFrames: async (peer, { before, last }) => {
         const range = { first: before.index + 1, last: committedUpTo(last.index), bytesMax: 1 }
         const answer = await services.fetchFrames(peer.node, { group, from: replicaId, to: peer.replica, ...range })
@@ -68,6 +76,31 @@ export class StateRecovery {
   /** Fetches a peer's state if the local one is missing at startup. */
   start(): void {
     this.fetch.fetchIfNeeded()
+  }
+
+  /** The state machine's losses, as last seen by {@link followLosses}. */
+  get losses(): Losses {
+    return this.#losses
+  }
+
+  /**
+   * Acts on a change of the state machine's losses, whether by an entry, a snapshot or a checkpoint.
+   * @throws UnfitError if entries were abandoned without asking this replica
+   */
+  followLosses(): void {
+    const { losses = NO_LOSSES } = this.#machine
+    if (losses === this.#losses) return
+    this.#losses = losses
+    const { replicaId, services, repair, observers } = this.#replica
+    const skipping = losses.ranges.find(
+      ({ skippedReplicas, clusterId }) => clusterId === services.clusterId && skippedReplicas.includes(replicaId),
+    )
+    if (skipping !== undefined) {
+      const range = `entries ${skipping.first} to ${skipping.last}`
+      throw new UnfitError('forked', `${range} were abandoned without this replica, which may still have them`)
+    }
+    repair.repairIfNeeded()
+    observers.notify({ type: 'losses' })
   }
 
   /** Called when no reachable replica can supply these damaged entries. */
@@ -179,7 +212,10 @@ export class StateRecovery {
       }
     }
     const { commit } = stepper.status()
-    return storedLog.holes.find(({ before, last }) => before.index === applier.applied && last.index <= commit)
+    const { applied } = applier
+    return storedLog.holes.find(
+      ({ before, last }) => before.index <= applied && applied < last.index && last.index <= commit,
+    )
   }
 
   #propose(payload: Uint8Array): LogIndex | string {

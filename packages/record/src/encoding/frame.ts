@@ -17,8 +17,8 @@ export const FRAME_MAGIC = 0x3146_4c4d
 export const FRAME_VERSION = 1
 
 /**
- * The kind of an entry. Only `records` uses offsets. An unknown kind stops the group, because this version is too old
- * for it.
+ * The kind of an entry. Only `records` and `filler` use offsets. An unknown kind stops the group, because this version
+ * is too old for it.
  */
 export const FrameKind = {
   /** The empty entry at the start of a leader's term. */
@@ -37,6 +37,10 @@ export const FrameKind = {
   cursor: 7,
   /** Begins a segment on every replica, so that a trim up to it removes all bytes of earlier entries. */
   purge: 8,
+  /** Stands in for an abandoned entry, and takes the offsets of abandoned records. */
+  filler: 9,
+  /** Ends the hold on a partition's jobs that a `lostRange` entry began. */
+  resume: 10,
 } as const
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 
@@ -56,7 +60,7 @@ export interface FrameHeader {
   readonly codec: FrameCodec
   readonly flags: number
   readonly payloadLength: number
-  /** Number of offsets that this frame uses. Only frames of kind `records` use any. */
+  /** Number of offsets that this frame uses. Only frames of kind `records` or `filler` use any. */
   readonly recordCount: number
   /**
    * The cluster's feature level when the entry was created, which determines how it is applied. Levels below 8 are
@@ -209,6 +213,14 @@ export function sealFrame(body: FrameBody, at: FramePosition): Frame {
   return { header, bytes }
 }
 
+/** Builds a frame with the chain value `chain`, by choosing its `sequence`. */
+export function sealFrameWithChain(body: FrameBody, at: FramePosition, chain: number): Frame {
+  const { bytes } = sealFrame({ ...body, sequence: 0 }, at)
+  // CRC-32 adds each four bytes to its state, so the sequence is the difference between the state reached and needed.
+  const sequence = (crc32Between(bytes, 0, 84, at.previousChain) ^ crc32Before(bytes, 84, 92, chain)) >>> 0
+  return sealFrame({ ...body, sequence }, at)
+}
+
 /** The chain value of the frame at `bytes[0]` if it follows `previousChain`. */
 export function chainOf(bytes: Uint8Array, previousChain: number): number {
   return crc32Between(bytes, 0, 92, previousChain)
@@ -216,9 +228,13 @@ export function chainOf(bytes: Uint8Array, previousChain: number): number {
 
 /** The chain value that the frame at `bytes[0]` must follow to have the chain value `chain`. */
 export function chainBefore(bytes: Uint8Array, chain: number): number {
-  let state = ~chain
-  // Runs CRC-32 backwards, bit by bit.
-  for (let at = 91; at >= 0; at--) {
+  return crc32Before(bytes, 0, 92, chain)
+}
+
+/** Runs CRC-32 backwards: the value from which the bytes [start, end) lead to `crc`. */
+function crc32Before(bytes: Uint8Array, start: number, end: number, crc: number): number {
+  let state = ~crc
+  for (let at = end - 1; at >= start; at--) {
     for (let bit = 0; bit < 8; bit++) state = state < 0 ? ((state ^ 0xedb8_8320) << 1) | 1 : state << 1
     state ^= bytes[at]!
   }

@@ -19,6 +19,8 @@ const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, Entry
   // Consumers must be able to drain a full disk. The leader accepts no results meanwhile.
   [FrameKind.cursor]: 'control',
   [FrameKind.purge]: 'control',
+  [FrameKind.filler]: 'control',
+  [FrameKind.resume]: 'control',
 }
 
 const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], undefined | 'results'>, EntryContent>> = {

@@ -15,8 +15,11 @@ export function readError(
   if (error instanceof LogDamaged) {
     const { before, last } = error.hole
     const [firstOffset, nextOffset] = [before.nextOffset, last.nextOffset]
-    const records = `they hold the records from offset ${firstOffset} to before ${nextOffset}, where reading can continue`
-    const message = `${topic}/${partition}: ${error.message}, which are asked for them; ${records}`
+    const records = `the records from offset ${firstOffset} to before ${nextOffset}, where reading can continue`
+    const what = error.isAbandoned
+      ? 'an operator has abandoned'
+      : `${error.message}, which are asked for them; they hold`
+    const message = `${topic}/${partition}: ${what} ${records}`
     return new MillraceError('RANGE_DAMAGED', message, {
       cause: error,
       details: { topic, partition, firstOffset, nextOffset },

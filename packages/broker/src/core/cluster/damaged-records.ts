@@ -22,7 +22,7 @@ function rangesOf({ topic, partition, handle }: StartedGroup): readonly string[]
   const { voters, learners } = handle.status().configuration
   const advice =
     voters.length + learners.length > 1
-      ? 'They are fetched from other replicas: start the nodes that are down. If no replica has them, this lasts until they are trimmed: see docs/operate/backup.md'
+      ? 'They are fetched from other replicas: start the nodes that are down. If no replica has them, this lasts until they are abandoned or trimmed: see docs/operate/backup.md'
       : 'There is no other replica to repair them from, and all other records are served; a backup may have them (millrace backup restore)'
   return holes.map(({ before, last }) => {
     const [first, next] = [before.nextOffset, last.nextOffset]

@@ -21,6 +21,7 @@ const SOURCES: readonly ProblemSource[] = [
   forkedFiles,
   doubts,
   unreadableRecords,
+  heldJobs,
   stuckDisk,
   fullMemory,
   outOfTouch,
@@ -72,6 +73,14 @@ function doubts({ topics }: BrokerContext): readonly NodeProblem[] {
 
 function unreadableRecords({ topics }: BrokerContext): readonly NodeProblem[] {
   return damagedRecords(topics).map(message => ({ code: 'RECORDS_DAMAGED', message }))
+}
+
+function heldJobs({ topics }: BrokerContext): readonly NodeProblem[] {
+  return topics.replicas().flatMap(({ topic, partition, handle }) => {
+    if (!handle.leading || handle.status().isHeld !== true) return []
+    const message = `the jobs, scheduled records and flows of ${topic}/${partition} are held, because they may repeat after its lost range: seek or cancel what was done, then run millrace cluster lost-range ${topic} ${partition} --resume`
+    return [{ code: 'JOBS_HELD', message }]
+  })
 }
 
 /** Duration after which an unfinished disk write is reported. Shorter stalls are normal on a busy machine. */

@@ -1,27 +1,54 @@
-/** Abandons a partition's damaged records, or the entry at which it halted. Runs on the partition's leader. */
-import type { ClusterService } from '@millrace/proto'
+/**
+ * Abandons a partition's damaged records or the entry at which it halted, or resumes the jobs that were held for that.
+ * Runs on the partition's leader.
+ */
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { ClusterService, HeldJobsSchema } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { Run } from '../cluster/node-call.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 
 export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async (context, request, call) => {
-  const { topic, partition, without, acceptDataLoss } = request
+  const { topic, partition, without, acceptDataLoss, resume } = request
+  if (resume && (acceptDataLoss || without.length > 0))
+    throw new MillraceError('INVALID_ARGUMENT', 'resume abandons nothing: omit accept_data_loss and without')
   const info = await findTopic(context, topic, 0n, partition)
   checkPartition(info, partition)
   const { topics, directory, nodeId, log } = context
   const replica = topics.replicas().find(entry => entry.topic === topic && entry.partition === partition)
   // Test the Raft role instead of `leading`, which is false while a leader waits for the repair of damaged entries.
-  if (replica?.handle.status().role === 'leader') {
-    // Damage to entries applied long ago also matters if a key index or scheduled records must be read from them.
-    const hasSchedules = (topics.partition(topic, partition)?.scheduled ?? 0) > 0
+  const local = replica?.handle.status().role === 'leader' ? topics.partition(topic, partition) : undefined
+  if (replica !== undefined && local !== undefined) {
+    if (resume) {
+      const held = heldJobs(local, info.id)
+      if (!(await local.resumeJobs())) return {}
+      log.warn({ topic, partition }, 'jobs were resumed on request of an operator')
+      return { held }
+    }
+    // Below feature level 21, damage to applied entries matters only if a key index or scheduled records need them.
+    const hasSchedules = local.scheduled > 0
     const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true || hasSchedules)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')
     const entries = { first: BigInt(first), last: BigInt(last) }
-    return { firstOffset: BigInt(firstOffset), nextOffset: BigInt(nextOffset), entries, haltReason: reason }
+    const held = range.holds && { held: heldJobs(local, info.id) }
+    return { firstOffset: BigInt(firstOffset), nextOffset: BigInt(nextOffset), entries, haltReason: reason, ...held }
   }
   const leaderNode = replica?.handle.leaderNode ?? topics.leaderOf(topic, partition)
   const refusal = notLeader(directory, { what: `${topic}/${partition}`, leaderNode, term: replica?.handle.term ?? 0 })
   if (call.forwarded || leaderNode === nodeId || refusal.code !== 'NOT_LEADER') throw refusal
   return call.pass(leaderNode, request)
+}
+
+function heldJobs(
+  { groups, scheduled, waitingFlows }: Partition,
+  topicId: number,
+): MessageInitShape<typeof HeldJobsSchema> {
+  return {
+    groups: groups.positions(topicId).map(({ name, offset }) => ({ name, offset: BigInt(offset) })),
+    scheduledRecords: BigInt(scheduled),
+    waitingFlows: BigInt(waitingFlows),
+  }
 }

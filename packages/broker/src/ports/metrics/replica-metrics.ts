@@ -46,6 +46,11 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
     all => sum(all, ({ status }) => status.damage?.entriesMissing ?? 0),
   ],
   [
+    'millrace_held_partitions',
+    'Partitions led here whose jobs wait for `cluster lost-range --resume`.',
+    all => sum(all, ({ leading, status }) => Number(leading && status.isHeld === true)),
+  ],
+  [
     'millrace_log_bytes',
     'Bytes of the logs here; what is in the trash is not counted.',
     all => sum(all, ({ bytes }) => bytes),

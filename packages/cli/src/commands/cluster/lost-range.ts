@@ -2,7 +2,7 @@
  * `millrace cluster lost-range`: abandons records that no replica can read, or skips an entry that none can apply. The
  * output is deliberately alarming.
  */
-import { ClusterService, type GiveUpRangeResponse } from '@millrace/proto'
+import { ClusterService, type GiveUpRangeResponse, type HeldJobs } from '@millrace/proto'
 import { Command, Option } from 'commander'
 import { change } from '../../cluster/node-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption, parseNode } from '../../options/common-options.ts'
@@ -15,6 +15,7 @@ interface LostRangeFlags extends ClusterFlags {
   readonly json?: boolean
   readonly without: readonly number[]
   readonly acceptDataLoss?: boolean
+  readonly resume?: boolean
 }
 
 /** Timeout for abandoning entries: enough for the leader to query every replica and commit the decision. */
@@ -34,8 +35,27 @@ export function lostRangeCommand(terminal: Terminal): Command {
           .default([], 'none'),
       )
       .option('--accept-data-loss', 'abandon the data; without this, only show what would be lost')
+      .addOption(
+        new Option('--resume', 'let the jobs, scheduled records and flows that were held continue').conflicts([
+          'acceptDataLoss',
+          'without',
+        ]),
+      )
       .addOption(jsonOption()),
-  ).action((topic: string, partition: number, flags: LostRangeFlags) => lostRange(terminal, topic, partition, flags))
+  ).action((topic: string, partition: number, flags: LostRangeFlags) =>
+    (flags.resume === true ? resume : lostRange)(terminal, topic, partition, flags),
+  )
+}
+
+async function resume(terminal: Terminal, topic: string, partition: number, flags: LostRangeFlags): Promise<void> {
+  const request = { topic, partition, resume: true }
+  const { held } = await change(clusterOf(flags), ClusterService.method.giveUpRange, request, TIMEOUT_MS)
+  const resumed = held !== undefined
+  if (flags.json === true) terminal.print(JSON.stringify({ topic, partition, resumed }))
+  else
+    terminal.print(
+      `${topic}/${partition}: ${resumed ? 'jobs, scheduled records and flows continue' : 'nothing is held'}`,
+    )
 }
 
 async function lostRange(terminal: Terminal, topic: string, partition: number, flags: LostRangeFlags): Promise<void> {
@@ -46,17 +66,41 @@ async function lostRange(terminal: Terminal, topic: string, partition: number, f
     terminal.print(JSON.stringify({ topic, partition, ...jsonOf(given), givenUp: acceptDataLoss }))
   else if (given.haltReason !== '') printEntry(terminal, `${topic}/${partition}`, given, acceptDataLoss)
   else printRange(terminal, `${topic}/${partition}`, given, acceptDataLoss)
+  if (flags.json !== true && given.held !== undefined) printHeld(terminal, topic, partition, given.held, acceptDataLoss)
   if (!acceptDataLoss) throw refusal(topic, partition, without, given)
 }
 
-function jsonOf({ firstOffset, nextOffset, entries, haltReason }: GiveUpRangeResponse): object {
+function jsonOf({ firstOffset, nextOffset, entries, haltReason, held }: GiveUpRangeResponse): object {
   return {
     firstOffset: Number(firstOffset),
     nextOffset: Number(nextOffset),
     firstEntry: Number(entries?.first ?? 0n),
     lastEntry: Number(entries?.last ?? 0n),
     ...(haltReason !== '' && { haltReason }),
+    ...(held !== undefined && {
+      held: {
+        groups: held.groups.map(({ name, offset }) => ({ name, offset: Number(offset) })),
+        scheduledRecords: Number(held.scheduledRecords),
+        waitingFlows: Number(held.waitingFlows),
+      },
+    }),
   }
+}
+
+function printHeld(terminal: Terminal, topic: string, partition: number, held: HeldJobs, isGivenUp: boolean): void {
+  const what = `The partition's jobs, scheduled records and flows ${isGivenUp ? 'are' : 'will be'} held, because work may repeat.`
+  terminal.print(terminal.paint('red', what))
+  for (const { name, offset } of held.groups) {
+    const seek = `millrace groups seek ${topic} ${name} --partition ${partition} --to OFFSET`
+    terminal.print(`  Group ${name} returns to offset ${offset}. To skip jobs that were done: ${seek}`)
+  }
+  if (held.scheduledRecords > 0n)
+    terminal.print(
+      `  ${held.scheduledRecords} scheduled records may have been released or cancelled: millrace schedules list ${topic}`,
+    )
+  if (held.waitingFlows > 0n)
+    terminal.print(`  ${held.waitingFlows} waiting flows may have ended: millrace flows list ${topic}`)
+  terminal.print(`Seek or cancel what was done, then run millrace cluster lost-range ${topic} ${partition} --resume`)
 }
 
 function printRange(terminal: Terminal, name: string, given: GiveUpRangeResponse, isGivenUp: boolean): void {
@@ -87,6 +131,7 @@ const WHAT_IS_LOST = [
   'Record ids are forgotten too, so a repeated id is stored again. If the range blocks the partition, all later schedules,',
   'cancellations and releases of scheduled records are undone: check them afterwards with millrace schedules list.',
   'Consumer groups then repeat the later jobs and their results, and waiting flows may need millrace flows finish.',
+  'Otherwise they restart at their first unsettled record, and repeat the jobs after it.',
   'There may be more ranges. Once one is abandoned, keys and streams may be unavailable until all are.',
 ]
 

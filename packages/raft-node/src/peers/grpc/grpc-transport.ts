@@ -114,6 +114,7 @@ interface Peer extends CalledPeer {
 }
 
 class PeerTransport implements GrpcTransport {
+  readonly clusterId: string
   readonly #options: GrpcTransportOptions
   readonly #security: CheckedSecurity | undefined
   readonly #self: PeerIdentity
@@ -134,6 +135,7 @@ class PeerTransport implements GrpcTransport {
     const randomInt = options.randomInt ?? systemRandomInt
     const incarnation = options.incarnation ?? 1 + randomInt(Number.MAX_SAFE_INTEGER - 1)
     const { clusterId, nodeId, level = { known: FEATURE_LEVEL, holds: false } } = options
+    this.clusterId = clusterId
     this.#self = { clusterId, nodeId, incarnation, level }
     this.#server = new PeerServer({
       self: this.#self,

@@ -11,7 +11,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/cluster.proto.
  */
 export const file_millrace_v1alpha1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJhChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCCKCAQoTR2l2ZVVwUmFuZ2VSZXNwb25zZRIUCgxmaXJzdF9vZmZzZXQYASABKAQSEwoLbmV4dF9vZmZzZXQYAiABKAQSKwoHZW50cmllcxgDIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0hvbGUSEwoLaGFsdF9yZWFzb24YBCABKAkiMQoQQWRtaXROb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNEg8KB3JlcGxhY2UYAiABKAgiEwoRQWRtaXROb2RlUmVzcG9uc2UiogEKEkpvaW5DbHVzdGVyUmVxdWVzdBIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRISCgpjbGllbnRfdXJsGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCRISCgpjbHVzdGVyX2lkGAUgASgJEhwKD3JlcGxhY2VkX2ZvbGRlchgGIAEoCUgAiAEBQhIKEF9yZXBsYWNlZF9mb2xkZXIiXwoTSm9pbkNsdXN0ZXJSZXNwb25zZRIZChFjYXRhbG9ndWVfcmVwbGljYRgBIAEoDRItCgVub2RlcxgCIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkNsdXN0ZXJOb2RlImcKE1JlbmV3UmVwbGljYVJlcXVlc3QSDAoEbm9kZRgBIAEoDRISCgpjbHVzdGVyX2lkGAIgASgJEg4KBmZvbGRlchgDIAEoCRINCgVncm91cBgEIAEoBBIPCgdyZXBsaWNhGAUgASgNImYKFFJlbmV3UmVwbGljYVJlc3BvbnNlEg8KB3JlcGxpY2EYASABKA0SDgoGaXNfbmV3GAIgASgIEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiIQoRUmVtb3ZlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDSIUChJSZW1vdmVOb2RlUmVzcG9uc2UiLgoQRHJhaW5Ob2RlUmVxdWVzdBIMCgRub2RlGAEgASgNEgwKBHVuZG8YAiABKAgiEwoRRHJhaW5Ob2RlUmVzcG9uc2UicAoTQW5ub3VuY2VTdG9wUmVxdWVzdBIMCgRub2RlGAEgASgNEisKBXN0YWdlGAIgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlEg4KBnJlYXNvbhgDIAEoCRIOCgZyZW5ld3MYBCABKAgiFgoUQW5ub3VuY2VTdG9wUmVzcG9uc2UikQEKEVVwZGF0ZU5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SFwoKY2xpZW50X3VybBgCIAEoCUgAiAEBEhkKDHBlZXJfYWRkcmVzcxgDIAEoCUgBiAEBEhEKBHJhY2sYBCABKAlIAogBAUINCgtfY2xpZW50X3VybEIPCg1fcGVlcl9hZGRyZXNzQgcKBV9yYWNrIhQKElVwZGF0ZU5vZGVSZXNwb25zZSIoChVCYWxhbmNlQ2x1c3RlclJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCCJHChZCYWxhbmNlQ2x1c3RlclJlc3BvbnNlEi0KBW1vdmVzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYU1vdmUiUwoLUmVwbGljYU1vdmUSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEhEKCWZyb21fbm9kZRgDIAEoDRIPCgd0b19ub2RlGAQgASgNIhgKFkRlc2NyaWJlTWVtYmVyc1JlcXVlc3QidwoXRGVzY3JpYmVNZW1iZXJzUmVzcG9uc2USLAoFbm9kZXMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5NZW1iZXJOb2RlEi4KBmdyb3VwcxgCIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlckdyb3VwIloKCk1lbWJlck5vZGUSDAoEbm9kZRgBIAEoDRIOCgZhZG1pdHMYAiABKAgSDwoHcmVtb3ZlZBgDIAEoCBIPCgdkcmFpbmVkGAQgASgIEgwKBHJhY2sYBSABKAkicgoLTWVtYmVyR3JvdXASDQoFZ3JvdXAYASABKAQSDQoFdG9waWMYAiABKAkSEQoJcGFydGl0aW9uGAMgASgNEjIKCHJlcGxpY2FzGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyUmVwbGljYSIuCg1NZW1iZXJSZXBsaWNhEg8KB3JlcGxpY2EYASABKA0SDAoEbm9kZRgCIAEoDSI2ChJCYWNrVXBHcm91cFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSEQoJd2l0aF9rZXB0GAIgASgIIn8KE0JhY2tVcEdyb3VwUmVzcG9uc2USLQoEaGVhZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cEhlYWRIABIPCgVzdGF0ZRgCIAEoDEgAEhAKBmZyYW1lcxgDIAEoDEgAEg4KBGtlcHQYBCABKAxIAEIGCgRwYXJ0IocCCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAcSEAoIaGFzX2tlcHQYCSABKAgiZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCL9AQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNEhUKDWthZmthX2FkZHJlc3MYCSABKAkSGQoRb3JpZ2luX2NsdXN0ZXJfaWQYCiABKAkidAoLQ2x1c3Rlck5vZGUSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIRCglyZWFjaGFibGUYBCABKAgSGgoSdW5yZWFjaGFibGVfcmVhc29uGAUgASgJIjAKEU5vZGVTdGF0dXNSZXF1ZXN0EgwKBG5vZGUYASABKA0SDQoFYnJpZWYYAiABKAgi+AMKEk5vZGVTdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRISCgpzdGFydGVkX2F0GAQgASgDEjIKCHJlcGxpY2FzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYVN0YXR1cxIrCgRkaXNrGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGlza1N0YXR1cxIwCgdyZWZ1c2VkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVmdXNlZEdyb3VwEhgKEHJlY29yZHNfYXBwZW5kZWQYCCABKAQSFgoOcmVzaWRlbnRfYnl0ZXMYCSABKAQSMAoIcHJvYmxlbXMYCiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRI3CgtzdG9yZWRfZGF0YRgLIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZERhdGFDaGVjaxI1CgpzdG9wX3N0YWdlGAwgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlSACIAQESDgoGY29tbWl0GA0gASgJEhUKDWxldmVsX2hlbGRfYnkYDiADKA1CDQoLX3N0b3Bfc3RhZ2UiLAoLTm9kZVByb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJImgKD1N0b3JlZERhdGFDaGVjaxIVCg1ieXRlc19jaGVja2VkGAEgASgEEhMKC2J5dGVzX3RvdGFsGAIgASgEEhgKEGxhc3Rfcm91bmRfZW5kZWQYAyABKAMSDwoHZGFtYWdlZBgEIAEoBCL2AwoNUmVwbGljYVN0YXR1cxINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDAoEcm9sZRgEIAEoCRITCgtsZWFkZXJfbm9kZRgFIAEoDRIMCgR0ZXJtGAYgASgEEg4KBmNvbW1pdBgHIAEoBBIPCgdhcHBsaWVkGAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSFgoOaGlnaF93YXRlcm1hcmsYCiABKAQSNAoJZm9sbG93ZXJzGAsgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuRm9sbG93ZXJTdGF0dXMSNgoJcmVjZWl2aW5nGAwgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGA0gASgNEiwKBmRhbWFnZRgOIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0RhbWFnZRItCgVzdGF0ZRgPIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0YXRlUmVwYWlyEiAKE21lbWJlcnNfZmluYWxfdXBfdG8YECABKA1IAIgBARIOCgZoYWx0ZWQYESABKAgSEAoIbG9zdF9lbmQYEiABKAhCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCLMAQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgSDwoHc3RhbGxlZBgJIAEoCCJFChBTbmFwc2hvdFRyYW5zZmVyEg0KBWluZGV4GAEgASgEEg0KBWJ5dGVzGAIgASgEEhMKC2J5dGVzX3RvdGFsGAMgASgEIosBCgpEaXNrU3RhdHVzEhIKCmZyZWVfYnl0ZXMYASABKAQSEgoKdXNlZF9ieXRlcxgCIAEoBBIOCgZmc3luY3MYAyABKAQSFQoNZnN5bmNfbXNfbWVhbhgEIAEoARIXCg9hY2NlcHRzX2FwcGVuZHMYBSABKAgSFQoNcmVzZXJ2ZV9ieXRlcxgGIAEoBCItCgxSZWZ1c2VkR3JvdXASDQoFZ3JvdXAYASABKAQSDgoGcmVhc29uGAIgASgJIk4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3RvX25vZGUYAyABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqVwoJU3RvcFN0YWdlEhoKFlNUT1BfU1RBR0VfVU5TUEVDSUZJRUQQABIWChJTVE9QX1NUQUdFX1dBSVRJTkcQARIWChJTVE9QX1NUQUdFX0xFQVZJTkcQAjL5DAoOQ2x1c3RlclNlcnZpY2USbgoPRGVzY3JpYmVDbHVzdGVyEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlIgTg4BhlEl8KCk5vZGVTdGF0dXMSJC5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXNwb25zZSIE4OAYBRJ3ChJUcmFuc2ZlckxlYWRlcnNoaXASLC5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiBODgGAYSXAoJQWRtaXROb2RlEiMubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlc3BvbnNlIgTg4BgGEmIKC0pvaW5DbHVzdGVyEiUubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXNwb25zZSIE4OAYZxJlCgxSZW5ld1JlcGxpY2ESJi5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuUmVuZXdSZXBsaWNhUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJZCghSZWFkS2VwdBIiLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVxdWVzdBojLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVzcG9uc2UiBODgGGZCJFoibWlsbHJhY2UvdjFhbHBoYTE7bWlsbHJhY2V2MWFscGhhMWIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIjYKEkJhY2tVcEdyb3VwUmVxdWVzdBINCgVncm91cBgBIAEoBBIRCgl3aXRoX2tlcHQYAiABKAgifwoTQmFja1VwR3JvdXBSZXNwb25zZRItCgRoZWFkGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwSGVhZEgAEg8KBXN0YXRlGAIgASgMSAASEAoGZnJhbWVzGAMgASgMSAASDgoEa2VwdBgEIAEoDEgAQgYKBHBhcnQihwIKCkJhY2t1cEhlYWQSEgoKY2x1c3Rlcl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEg0KBWdyb3VwGAMgASgEEi8KBGJhc2UYBCABKAsyIS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBQb3NpdGlvbhIaChJiYXNlX2NvbmZpZ3VyYXRpb24YBSABKAwSIAoYYmFzZV9jb25maWd1cmF0aW9uX2luZGV4GAYgASgEEjAKBXBvaW50GAcgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SEgoKc3RhdGVfaGFzaBgIIAEoBxIQCghoYXNfa2VwdBgJIAEoCCJkCg5CYWNrdXBQb3NpdGlvbhINCgVpbmRleBgBIAEoBBIMCgR0ZXJtGAIgASgEEg0KBWNoYWluGAMgASgHEhEKCXRpbWVzdGFtcBgEIAEoAxITCgtuZXh0X29mZnNldBgFIAEoBCIYChZEZXNjcmliZUNsdXN0ZXJSZXF1ZXN0Iv0BChdEZXNjcmliZUNsdXN0ZXJSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEgwKBG5vZGUYAiABKA0SLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZRIUCgxwcm90b2NvbF9taW4YBCABKA0SFAoMcHJvdG9jb2xfbWF4GAUgASgNEg8KB3ZlcnNpb24YBiABKAkSCwoDbm93GAcgASgDEhUKDWZlYXR1cmVfbGV2ZWwYCCABKA0SFQoNa2Fma2FfYWRkcmVzcxgJIAEoCRIZChFvcmlnaW5fY2x1c3Rlcl9pZBgKIAEoCSJ0CgtDbHVzdGVyTm9kZRIMCgRub2RlGAEgASgNEhIKCmNsaWVudF91cmwYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEhEKCXJlYWNoYWJsZRgEIAEoCBIaChJ1bnJlYWNoYWJsZV9yZWFzb24YBSABKAkiMAoRTm9kZVN0YXR1c1JlcXVlc3QSDAoEbm9kZRgBIAEoDRINCgVicmllZhgCIAEoCCL4AwoSTm9kZVN0YXR1c1Jlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoKY2x1c3Rlcl9pZBgCIAEoCRIPCgd2ZXJzaW9uGAMgASgJEhIKCnN0YXJ0ZWRfYXQYBCABKAMSMgoIcmVwbGljYXMYBSADKAsyIC5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhU3RhdHVzEisKBGRpc2sYBiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EaXNrU3RhdHVzEjAKB3JlZnVzZWQYByADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWZ1c2VkR3JvdXASGAoQcmVjb3Jkc19hcHBlbmRlZBgIIAEoBBIWCg5yZXNpZGVudF9ieXRlcxgJIAEoBBIwCghwcm9ibGVtcxgKIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVQcm9ibGVtEjcKC3N0b3JlZF9kYXRhGAsgASgLMiIubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVkRGF0YUNoZWNrEjUKCnN0b3Bfc3RhZ2UYDCABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2VIAIgBARIOCgZjb21taXQYDSABKAkSFQoNbGV2ZWxfaGVsZF9ieRgOIAMoDUINCgtfc3RvcF9zdGFnZSIsCgtOb2RlUHJvYmxlbRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiaAoPU3RvcmVkRGF0YUNoZWNrEhUKDWJ5dGVzX2NoZWNrZWQYASABKAQSEwoLYnl0ZXNfdG90YWwYAiABKAQSGAoQbGFzdF9yb3VuZF9lbmRlZBgDIAEoAxIPCgdkYW1hZ2VkGAQgASgEIvYDCg1SZXBsaWNhU3RhdHVzEg0KBWdyb3VwGAEgASgEEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIMCgRyb2xlGAQgASgJEhMKC2xlYWRlcl9ub2RlGAUgASgNEgwKBHRlcm0YBiABKAQSDgoGY29tbWl0GAcgASgEEg8KB2FwcGxpZWQYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgKIAEoBBI0Cglmb2xsb3dlcnMYCyADKAsyIS5taWxscmFjZS52MWFscGhhMS5Gb2xsb3dlclN0YXR1cxI2CglyZWNlaXZpbmcYDCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TbmFwc2hvdFRyYW5zZmVyEg8KB3JlcGxpY2EYDSABKA0SLAoGZGFtYWdlGA4gASgLMhwubWlsbHJhY2UudjFhbHBoYTEuTG9nRGFtYWdlEi0KBXN0YXRlGA8gASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RhdGVSZXBhaXISIAoTbWVtYmVyc19maW5hbF91cF90bxgQIAEoDUgAiAEBEg4KBmhhbHRlZBgRIAEoCBIQCghsb3N0X2VuZBgSIAEoCEIWChRfbWVtYmVyc19maW5hbF91cF90byJUCgtTdGF0ZVJlcGFpchIPCgdtaXNzaW5nGAEgASgIEg0KBWxlYXN0GAIgASgEEhAKCHJlc3RvcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIn4KCUxvZ0RhbWFnZRIpCgVob2xlcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0hvbGUSFwoPZW50cmllc19taXNzaW5nGAIgASgEEhgKEGVudHJpZXNfcmVwYWlyZWQYAyABKAQSEwoLbGFzdF9zb3VyY2UYBCABKA0iJgoHTG9nSG9sZRINCgVmaXJzdBgBIAEoBBIMCgRsYXN0GAIgASgEIswBCg5Gb2xsb3dlclN0YXR1cxIMCgRub2RlGAEgASgNEg0KBW1hdGNoGAIgASgEEg0KBXN0YXRlGAMgASgJEgsKA2xhZxgEIAEoBBIXCg9yZWNlbnRseV9hY3RpdmUYBSABKAgSNQoIc25hcHNob3QYBiABKAsyIy5taWxscmFjZS52MWFscGhhMS5TbmFwc2hvdFRyYW5zZmVyEg8KB3JlcGxpY2EYByABKA0SDwoHbGVhcm5lchgIIAEoCBIPCgdzdGFsbGVkGAkgASgIIkUKEFNuYXBzaG90VHJhbnNmZXISDQoFaW5kZXgYASABKAQSDQoFYnl0ZXMYAiABKAQSEwoLYnl0ZXNfdG90YWwYAyABKAQiiwEKCkRpc2tTdGF0dXMSEgoKZnJlZV9ieXRlcxgBIAEoBBISCgp1c2VkX2J5dGVzGAIgASgEEg4KBmZzeW5jcxgDIAEoBBIVCg1mc3luY19tc19tZWFuGAQgASgBEhcKD2FjY2VwdHNfYXBwZW5kcxgFIAEoCBIVCg1yZXNlcnZlX2J5dGVzGAYgASgEIi0KDFJlZnVzZWRHcm91cBINCgVncm91cBgBIAEoBBIOCgZyZWFzb24YAiABKAkiTgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDwoHdG9fbm9kZRgDIAEoDSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSpXCglTdG9wU3RhZ2USGgoWU1RPUF9TVEFHRV9VTlNQRUNJRklFRBAAEhYKElNUT1BfU1RBR0VfV0FJVElORxABEhYKElNUT1BfU1RBR0VfTEVBVklORxACMvkMCg5DbHVzdGVyU2VydmljZRJuCg9EZXNjcmliZUNsdXN0ZXISKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUNsdXN0ZXJSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2UiBODgGGUSXwoKTm9kZVN0YXR1cxIkLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuTm9kZVN0YXR1c1Jlc3BvbnNlIgTg4BgFEncKElRyYW5zZmVyTGVhZGVyc2hpcBIsLm1pbGxyYWNlLnYxYWxwaGExLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaLS5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSIE4OAYBhJcCglBZG1pdE5vZGUSIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVzcG9uc2UiBODgGAYSYgoLSm9pbkNsdXN0ZXISJS5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlc3BvbnNlIgTg4BhnEmUKDFJlbmV3UmVwbGljYRImLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3UmVwbGljYVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXNwb25zZSIE4OAYZxJfCgpSZW1vdmVOb2RlEiQubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZW1vdmVOb2RlUmVzcG9uc2UiBODgGAYSXAoJRHJhaW5Ob2RlEiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlc3BvbnNlIgTg4BgGEmUKDEFubm91bmNlU3RvcBImLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlU3RvcFJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXNwb25zZSIE4OAYBhJfCgpVcGRhdGVOb2RlEiQubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlUmVzcG9uc2UiBODgGAYSawoOQmFsYW5jZUNsdXN0ZXISKC5taWxscmFjZS52MWFscGhhMS5CYWxhbmNlQ2x1c3RlclJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5CYWxhbmNlQ2x1c3RlclJlc3BvbnNlIgTg4BgGEmsKDlVwZ3JhZGVDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuVXBncmFkZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuVXBncmFkZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJuCg9EZXNjcmliZU1lbWJlcnMSKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU1lbWJlcnNSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVzcG9uc2UiBODgGAUSYgoLR2l2ZVVwUmFuZ2USJS5taWxscmFjZS52MWFscGhhMS5HaXZlVXBSYW5nZVJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5HaXZlVXBSYW5nZVJlc3BvbnNlIgTg4BgGEmQKC0JhY2tVcEdyb3VwEiUubWlsbHJhY2UudjFhbHBoYTEuQmFja1VwR3JvdXBSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuQmFja1VwR3JvdXBSZXNwb25zZSIE4OAYBjABElkKCFJlYWRLZXB0EiIubWlsbHJhY2UudjFhbHBoYTEuUmVhZEtlcHRSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuUmVhZEtlcHRSZXNwb25zZSIE4OAYZkIkWiJtaWxscmFjZS92MWFscGhhMTttaWxscmFjZXYxYWxwaGExYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.ReadKeptRequest
@@ -172,6 +172,13 @@ export type GiveUpRangeRequest = Message<"millrace.v1alpha1.GiveUpRangeRequest">
    * @generated from field: bool accept_data_loss = 4;
    */
   acceptDataLoss: boolean;
+
+  /**
+   * Abandons nothing, and ends the hold on the partition's jobs.
+   *
+   * @generated from field: bool resume = 5;
+   */
+  resume: boolean;
 };
 
 /**
@@ -180,6 +187,59 @@ export type GiveUpRangeRequest = Message<"millrace.v1alpha1.GiveUpRangeRequest">
  */
 export const GiveUpRangeRequestSchema: GenMessage<GiveUpRangeRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 5);
+
+/**
+ * The work of a partition that may repeat after a range that blocked it was abandoned.
+ *
+ * @generated from message millrace.v1alpha1.HeldJobs
+ */
+export type HeldJobs = Message<"millrace.v1alpha1.HeldJobs"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.HeldJobs.Group groups = 1;
+   */
+  groups: HeldJobs_Group[];
+
+  /**
+   * @generated from field: uint64 scheduled_records = 2;
+   */
+  scheduledRecords: bigint;
+
+  /**
+   * @generated from field: uint64 waiting_flows = 3;
+   */
+  waitingFlows: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.HeldJobs.
+ * Use `create(HeldJobsSchema)` to create a new message.
+ */
+export const HeldJobsSchema: GenMessage<HeldJobs> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 6);
+
+/**
+ * @generated from message millrace.v1alpha1.HeldJobs.Group
+ */
+export type HeldJobs_Group = Message<"millrace.v1alpha1.HeldJobs.Group"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The consumer group continues at this offset.
+   *
+   * @generated from field: uint64 offset = 2;
+   */
+  offset: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.HeldJobs.Group.
+ * Use `create(HeldJobs_GroupSchema)` to create a new message.
+ */
+export const HeldJobs_GroupSchema: GenMessage<HeldJobs_Group> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 6, 0);
 
 /**
  * @generated from message millrace.v1alpha1.GiveUpRangeResponse
@@ -210,6 +270,13 @@ export type GiveUpRangeResponse = Message<"millrace.v1alpha1.GiveUpRangeResponse
    * @generated from field: string halt_reason = 4;
    */
   haltReason: string;
+
+  /**
+   * Set if the partition's jobs are held, or would be. With `resume`: if they were held.
+   *
+   * @generated from field: millrace.v1alpha1.HeldJobs held = 5;
+   */
+  held?: HeldJobs | undefined;
 };
 
 /**
@@ -217,7 +284,7 @@ export type GiveUpRangeResponse = Message<"millrace.v1alpha1.GiveUpRangeResponse
  * Use `create(GiveUpRangeResponseSchema)` to create a new message.
  */
 export const GiveUpRangeResponseSchema: GenMessage<GiveUpRangeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 6);
+  messageDesc(file_millrace_v1alpha1_cluster, 7);
 
 /**
  * @generated from message millrace.v1alpha1.AdmitNodeRequest
@@ -239,7 +306,7 @@ export type AdmitNodeRequest = Message<"millrace.v1alpha1.AdmitNodeRequest"> & {
  * Use `create(AdmitNodeRequestSchema)` to create a new message.
  */
 export const AdmitNodeRequestSchema: GenMessage<AdmitNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 7);
+  messageDesc(file_millrace_v1alpha1_cluster, 8);
 
 /**
  * @generated from message millrace.v1alpha1.AdmitNodeResponse
@@ -252,7 +319,7 @@ export type AdmitNodeResponse = Message<"millrace.v1alpha1.AdmitNodeResponse"> &
  * Use `create(AdmitNodeResponseSchema)` to create a new message.
  */
 export const AdmitNodeResponseSchema: GenMessage<AdmitNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 8);
+  messageDesc(file_millrace_v1alpha1_cluster, 9);
 
 /**
  * @generated from message millrace.v1alpha1.JoinClusterRequest
@@ -299,7 +366,7 @@ export type JoinClusterRequest = Message<"millrace.v1alpha1.JoinClusterRequest">
  * Use `create(JoinClusterRequestSchema)` to create a new message.
  */
 export const JoinClusterRequestSchema: GenMessage<JoinClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 9);
+  messageDesc(file_millrace_v1alpha1_cluster, 10);
 
 /**
  * @generated from message millrace.v1alpha1.JoinClusterResponse
@@ -323,7 +390,7 @@ export type JoinClusterResponse = Message<"millrace.v1alpha1.JoinClusterResponse
  * Use `create(JoinClusterResponseSchema)` to create a new message.
  */
 export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 10);
+  messageDesc(file_millrace_v1alpha1_cluster, 11);
 
 /**
  * @generated from message millrace.v1alpha1.RenewReplicaRequest
@@ -364,7 +431,7 @@ export type RenewReplicaRequest = Message<"millrace.v1alpha1.RenewReplicaRequest
  * Use `create(RenewReplicaRequestSchema)` to create a new message.
  */
 export const RenewReplicaRequestSchema: GenMessage<RenewReplicaRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 11);
+  messageDesc(file_millrace_v1alpha1_cluster, 12);
 
 /**
  * @generated from message millrace.v1alpha1.RenewReplicaResponse
@@ -395,7 +462,7 @@ export type RenewReplicaResponse = Message<"millrace.v1alpha1.RenewReplicaRespon
  * Use `create(RenewReplicaResponseSchema)` to create a new message.
  */
 export const RenewReplicaResponseSchema: GenMessage<RenewReplicaResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 12);
+  messageDesc(file_millrace_v1alpha1_cluster, 13);
 
 /**
  * @generated from message millrace.v1alpha1.RemoveNodeRequest
@@ -412,7 +479,7 @@ export type RemoveNodeRequest = Message<"millrace.v1alpha1.RemoveNodeRequest"> &
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 13);
+  messageDesc(file_millrace_v1alpha1_cluster, 14);
 
 /**
  * @generated from message millrace.v1alpha1.RemoveNodeResponse
@@ -425,7 +492,7 @@ export type RemoveNodeResponse = Message<"millrace.v1alpha1.RemoveNodeResponse">
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 14);
+  messageDesc(file_millrace_v1alpha1_cluster, 15);
 
 /**
  * @generated from message millrace.v1alpha1.DrainNodeRequest
@@ -449,7 +516,7 @@ export type DrainNodeRequest = Message<"millrace.v1alpha1.DrainNodeRequest"> & {
  * Use `create(DrainNodeRequestSchema)` to create a new message.
  */
 export const DrainNodeRequestSchema: GenMessage<DrainNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 15);
+  messageDesc(file_millrace_v1alpha1_cluster, 16);
 
 /**
  * @generated from message millrace.v1alpha1.DrainNodeResponse
@@ -462,7 +529,7 @@ export type DrainNodeResponse = Message<"millrace.v1alpha1.DrainNodeResponse"> &
  * Use `create(DrainNodeResponseSchema)` to create a new message.
  */
 export const DrainNodeResponseSchema: GenMessage<DrainNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 16);
+  messageDesc(file_millrace_v1alpha1_cluster, 17);
 
 /**
  * @generated from message millrace.v1alpha1.AnnounceStopRequest
@@ -500,7 +567,7 @@ export type AnnounceStopRequest = Message<"millrace.v1alpha1.AnnounceStopRequest
  * Use `create(AnnounceStopRequestSchema)` to create a new message.
  */
 export const AnnounceStopRequestSchema: GenMessage<AnnounceStopRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 17);
+  messageDesc(file_millrace_v1alpha1_cluster, 18);
 
 /**
  * @generated from message millrace.v1alpha1.AnnounceStopResponse
@@ -513,7 +580,7 @@ export type AnnounceStopResponse = Message<"millrace.v1alpha1.AnnounceStopRespon
  * Use `create(AnnounceStopResponseSchema)` to create a new message.
  */
 export const AnnounceStopResponseSchema: GenMessage<AnnounceStopResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 18);
+  messageDesc(file_millrace_v1alpha1_cluster, 19);
 
 /**
  * Changes a node's settings. Absent fields stay unchanged.
@@ -549,7 +616,7 @@ export type UpdateNodeRequest = Message<"millrace.v1alpha1.UpdateNodeRequest"> &
  * Use `create(UpdateNodeRequestSchema)` to create a new message.
  */
 export const UpdateNodeRequestSchema: GenMessage<UpdateNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 19);
+  messageDesc(file_millrace_v1alpha1_cluster, 20);
 
 /**
  * @generated from message millrace.v1alpha1.UpdateNodeResponse
@@ -562,7 +629,7 @@ export type UpdateNodeResponse = Message<"millrace.v1alpha1.UpdateNodeResponse">
  * Use `create(UpdateNodeResponseSchema)` to create a new message.
  */
 export const UpdateNodeResponseSchema: GenMessage<UpdateNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 20);
+  messageDesc(file_millrace_v1alpha1_cluster, 21);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterRequest
@@ -579,7 +646,7 @@ export type BalanceClusterRequest = Message<"millrace.v1alpha1.BalanceClusterReq
  * Use `create(BalanceClusterRequestSchema)` to create a new message.
  */
 export const BalanceClusterRequestSchema: GenMessage<BalanceClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 21);
+  messageDesc(file_millrace_v1alpha1_cluster, 22);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterResponse
@@ -596,7 +663,7 @@ export type BalanceClusterResponse = Message<"millrace.v1alpha1.BalanceClusterRe
  * Use `create(BalanceClusterResponseSchema)` to create a new message.
  */
 export const BalanceClusterResponseSchema: GenMessage<BalanceClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 22);
+  messageDesc(file_millrace_v1alpha1_cluster, 23);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaMove
@@ -628,7 +695,7 @@ export type ReplicaMove = Message<"millrace.v1alpha1.ReplicaMove"> & {
  * Use `create(ReplicaMoveSchema)` to create a new message.
  */
 export const ReplicaMoveSchema: GenMessage<ReplicaMove> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 23);
+  messageDesc(file_millrace_v1alpha1_cluster, 24);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersRequest
@@ -641,7 +708,7 @@ export type DescribeMembersRequest = Message<"millrace.v1alpha1.DescribeMembersR
  * Use `create(DescribeMembersRequestSchema)` to create a new message.
  */
 export const DescribeMembersRequestSchema: GenMessage<DescribeMembersRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 24);
+  messageDesc(file_millrace_v1alpha1_cluster, 25);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersResponse
@@ -665,7 +732,7 @@ export type DescribeMembersResponse = Message<"millrace.v1alpha1.DescribeMembers
  * Use `create(DescribeMembersResponseSchema)` to create a new message.
  */
 export const DescribeMembersResponseSchema: GenMessage<DescribeMembersResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 25);
+  messageDesc(file_millrace_v1alpha1_cluster, 26);
 
 /**
  * @generated from message millrace.v1alpha1.MemberNode
@@ -704,7 +771,7 @@ export type MemberNode = Message<"millrace.v1alpha1.MemberNode"> & {
  * Use `create(MemberNodeSchema)` to create a new message.
  */
 export const MemberNodeSchema: GenMessage<MemberNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 26);
+  messageDesc(file_millrace_v1alpha1_cluster, 27);
 
 /**
  * @generated from message millrace.v1alpha1.MemberGroup
@@ -738,7 +805,7 @@ export type MemberGroup = Message<"millrace.v1alpha1.MemberGroup"> & {
  * Use `create(MemberGroupSchema)` to create a new message.
  */
 export const MemberGroupSchema: GenMessage<MemberGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 27);
+  messageDesc(file_millrace_v1alpha1_cluster, 28);
 
 /**
  * @generated from message millrace.v1alpha1.MemberReplica
@@ -760,7 +827,7 @@ export type MemberReplica = Message<"millrace.v1alpha1.MemberReplica"> & {
  * Use `create(MemberReplicaSchema)` to create a new message.
  */
 export const MemberReplicaSchema: GenMessage<MemberReplica> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 28);
+  messageDesc(file_millrace_v1alpha1_cluster, 29);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupRequest
@@ -786,7 +853,7 @@ export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest">
  * Use `create(BackUpGroupRequestSchema)` to create a new message.
  */
 export const BackUpGroupRequestSchema: GenMessage<BackUpGroupRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 29);
+  messageDesc(file_millrace_v1alpha1_cluster, 30);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupResponse
@@ -833,7 +900,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
  * Use `create(BackUpGroupResponseSchema)` to create a new message.
  */
 export const BackUpGroupResponseSchema: GenMessage<BackUpGroupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 30);
+  messageDesc(file_millrace_v1alpha1_cluster, 31);
 
 /**
  * @generated from message millrace.v1alpha1.BackupHead
@@ -894,7 +961,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 31);
+  messageDesc(file_millrace_v1alpha1_cluster, 32);
 
 /**
  * A log's position after an entry.
@@ -933,7 +1000,7 @@ export type BackupPosition = Message<"millrace.v1alpha1.BackupPosition"> & {
  * Use `create(BackupPositionSchema)` to create a new message.
  */
 export const BackupPositionSchema: GenMessage<BackupPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 32);
+  messageDesc(file_millrace_v1alpha1_cluster, 33);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterRequest
@@ -946,7 +1013,7 @@ export type DescribeClusterRequest = Message<"millrace.v1alpha1.DescribeClusterR
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 33);
+  messageDesc(file_millrace_v1alpha1_cluster, 34);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterResponse
@@ -1019,7 +1086,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 34);
+  messageDesc(file_millrace_v1alpha1_cluster, 35);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterNode
@@ -1060,7 +1127,7 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 35);
+  messageDesc(file_millrace_v1alpha1_cluster, 36);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusRequest
@@ -1087,7 +1154,7 @@ export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> &
  * Use `create(NodeStatusRequestSchema)` to create a new message.
  */
 export const NodeStatusRequestSchema: GenMessage<NodeStatusRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 36);
+  messageDesc(file_millrace_v1alpha1_cluster, 37);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusResponse
@@ -1179,7 +1246,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
  * Use `create(NodeStatusResponseSchema)` to create a new message.
  */
 export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 37);
+  messageDesc(file_millrace_v1alpha1_cluster, 38);
 
 /**
  * @generated from message millrace.v1alpha1.NodeProblem
@@ -1205,7 +1272,7 @@ export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
  * Use `create(NodeProblemSchema)` to create a new message.
  */
 export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 38);
+  messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
  * Progress of the background scrub, which finds damaged segments before their records are needed.
@@ -1245,7 +1312,7 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
  * Use `create(StoredDataCheckSchema)` to create a new message.
  */
 export const StoredDataCheckSchema: GenMessage<StoredDataCheck> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 39);
+  messageDesc(file_millrace_v1alpha1_cluster, 40);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaStatus
@@ -1368,7 +1435,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
  * Use `create(ReplicaStatusSchema)` to create a new message.
  */
 export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 40);
+  messageDesc(file_millrace_v1alpha1_cluster, 41);
 
 /**
  * Progress of restoring a replica's lost state from another replica.
@@ -1408,7 +1475,7 @@ export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
  * Use `create(StateRepairSchema)` to create a new message.
  */
 export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 41);
+  messageDesc(file_millrace_v1alpha1_cluster, 42);
 
 /**
  * The unreadable ranges of a log, and the progress of their repair from other replicas.
@@ -1448,7 +1515,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
  * Use `create(LogDamageSchema)` to create a new message.
  */
 export const LogDamageSchema: GenMessage<LogDamage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 42);
+  messageDesc(file_millrace_v1alpha1_cluster, 43);
 
 /**
  * Entries [first, last], by Raft index.
@@ -1472,7 +1539,7 @@ export type LogHole = Message<"millrace.v1alpha1.LogHole"> & {
  * Use `create(LogHoleSchema)` to create a new message.
  */
 export const LogHoleSchema: GenMessage<LogHole> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 43);
+  messageDesc(file_millrace_v1alpha1_cluster, 44);
 
 /**
  * @generated from message millrace.v1alpha1.FollowerStatus
@@ -1539,7 +1606,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
  * Use `create(FollowerStatusSchema)` to create a new message.
  */
 export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 44);
+  messageDesc(file_millrace_v1alpha1_cluster, 45);
 
 /**
  * @generated from message millrace.v1alpha1.SnapshotTransfer
@@ -1570,7 +1637,7 @@ export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
  * Use `create(SnapshotTransferSchema)` to create a new message.
  */
 export const SnapshotTransferSchema: GenMessage<SnapshotTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 45);
+  messageDesc(file_millrace_v1alpha1_cluster, 46);
 
 /**
  * @generated from message millrace.v1alpha1.DiskStatus
@@ -1614,7 +1681,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
  * Use `create(DiskStatusSchema)` to create a new message.
  */
 export const DiskStatusSchema: GenMessage<DiskStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 46);
+  messageDesc(file_millrace_v1alpha1_cluster, 47);
 
 /**
  * @generated from message millrace.v1alpha1.RefusedGroup
@@ -1636,7 +1703,7 @@ export type RefusedGroup = Message<"millrace.v1alpha1.RefusedGroup"> & {
  * Use `create(RefusedGroupSchema)` to create a new message.
  */
 export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 47);
+  messageDesc(file_millrace_v1alpha1_cluster, 48);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipRequest
@@ -1667,7 +1734,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 48);
+  messageDesc(file_millrace_v1alpha1_cluster, 49);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipResponse
@@ -1680,7 +1747,7 @@ export type TransferLeadershipResponse = Message<"millrace.v1alpha1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 49);
+  messageDesc(file_millrace_v1alpha1_cluster, 50);
 
 /**
  * @generated from enum millrace.v1alpha1.StopStage
@@ -1858,8 +1925,7 @@ export const ClusterService: GenService<{
     output: typeof DescribeMembersResponseSchema;
   },
   /**
-   * Permanently abandons unapplied records that are damaged on every replica. Until then, the partition accepts no
-   * appends.
+   * Permanently abandons records that are damaged on every replica, or resumes the jobs that were held for that.
    *
    * @generated from rpc millrace.v1alpha1.ClusterService.GiveUpRange
    */

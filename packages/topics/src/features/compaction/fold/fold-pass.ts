@@ -195,8 +195,8 @@ async function scan(plan: FoldPlan, engine: FoldEngine, io: FoldIo): Promise<Sca
       if (offset >= latestBelow) movedBytes += frames.reduce((sum, { bytes }) => sum + bytes.length, 0)
       offset = nextOffset
     } catch (error) {
-      if (!(error instanceof LogDamaged) || !covers(error.hole, offset) || !(await io.isGivenUp(error.hole)))
-        throw error
+      if (!(error instanceof LogDamaged) || !covers(error.hole, offset)) throw error
+      if (!error.isAbandoned && !(await io.isGivenUp(error.hole))) throw error
       const holeEnd = Math.min(end, error.hole.last.nextOffset)
       holes.push([offset, holeEnd])
       offset = holeEnd

@@ -52,6 +52,8 @@ export class PartitionGroups {
     this.#catalogue = catalogue
     this.#options = options
     this.kafkaFetches = new KafkaFetches(replica)
+    // Start the host after a loss of entries, so that it reopens the interrupted consumer groups.
+    replica.handle.observe(() => replica.machine.losses.ranges.length > 0 && this.catalogueChanged())
   }
 
   /** The host starts at its first use, so that appends to partitions without groups do not pay for it. */
@@ -75,6 +77,11 @@ export class PartitionGroups {
   doneBefore(topicId: number): number | undefined {
     const offsets = this.#ofTopic(topicId).map(group => this.#firstUnsettled(group))
     return offsets.length === 0 ? undefined : Math.min(...offsets)
+  }
+
+  /** The first unsettled offset of each consumer group of the topic. */
+  positions(topicId: number): readonly { readonly name: string; readonly offset: number }[] {
+    return this.#ofTopic(topicId).map(group => ({ name: group.name, offset: this.#firstUnsettled(group) }))
   }
 
   /** The groups of the topic that have not done all records below `offset`, with the number of those records. */

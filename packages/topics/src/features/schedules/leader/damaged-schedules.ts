@@ -1,4 +1,4 @@
-/** Handles scheduled records whose content is in a hole of the log. */
+/** Handles scheduled records whose content is in a hole of the log, or was replaced by a filler. */
 import { LogDamaged } from '@millrace/log-store'
 import { isGivenUp } from '@millrace/raft-node'
 import { blockingDamage } from '../../../partition/log-errors.ts'
@@ -18,17 +18,19 @@ const checkedDamage = new WeakMap<ScheduleTable, string>()
 /** The row numbers of the scheduled records whose log entries are unreadable, and which an operator has abandoned. */
 export async function abandonedRows({ handle: { log }, machine }: Replica): Promise<readonly number[]> {
   const { waiting } = machine.schedules
-  const { forgottenAt } = machine
+  const { forgottenAt, losses } = machine
   const holes = log.holes.filter(({ last }) => last.index < forgottenAt)
-  if (holes.length === 0) return []
+  if (holes.length + losses.ranges.length === 0) return []
   const damage = [forgottenAt, ...holes.flatMap(({ before, last }) => [before.index, last.index])].join()
   if (checkedDamage.get(waiting) === damage) return []
   const rowsOfHoles = holes.map((): number[] => [])
+  const filled: number[] = []
   waiting.rows.each(number => {
     const { index } = waiting.get(number)
-    rowsOfHoles[holes.findIndex(({ before, last }) => before.index < index && index <= last.index)]?.push(number)
+    if (losses.ranges.some(({ first, last }) => first <= index && index <= last)) filled.push(number)
+    else rowsOfHoles[holes.findIndex(({ before, last }) => before.index < index && index <= last.index)]?.push(number)
   })
-  const abandoned: number[][] = []
+  const abandoned = filled.length === 0 ? [] : [filled]
   for (const [at, rows] of rowsOfHoles.entries())
     if (rows.length > 0 && (await isGivenUp(log, holes[at]!, forgottenAt))) abandoned.push(rows)
   if (abandoned.length === 0) checkedDamage.set(waiting, damage)

@@ -54,7 +54,8 @@ export class FlowEnder {
    * @returns the delay until the next call is needed, unless an event comes first
    */
   work(): number {
-    const { tables, options } = this.#term
+    const { tables, options, replica } = this.#term
+    if (replica.machine.losses.isHeld) return Number.POSITIVE_INFINITY
     const { firstExpiryMs } = tables.flows
     const hasExpired = firstExpiryMs + FORGET_DELAY_MS <= options.timeMs()
     if (!this.#isEnding && (this.#due.size > 0 || hasExpired || this.#mayCancel)) void this.#endDue(hasExpired)
