@@ -312,7 +312,8 @@ test('damage at the entry before a truncation stops that group and no other', as
   const [kept] = await log.read(3, 4, 1)
   await written(log, {})
   const path = disk.files().find(name => name.includes('/2/') && name.endsWith('.log'))!
-  disk.contentOf(path)[512 + 192 + kept!.bytes.length + 300]! ^= 1
+  // The next one too, since the last entry of a hole is known.
+  for (const frames of [1, 2]) disk.contentOf(path)[512 + 192 + frames * kept!.bytes.length + 300]! ^= 1
   log.write({ frames: new TestLog(2, positionAfter(kept!)).append(1, { term: 9 }), commit: 1 }, () =>
     expect.unreachable(),
   )

@@ -40,6 +40,8 @@ test.each([alterGroup, deleteGroup])('$name answers when every node knows of the
   }
   const consumers = { find: () => group, assertSupported: () => undefined, alter: changed, delete: changed }
   Object.defineProperty(leader!.topics, 'consumers', { value: consumers })
+  // Otherwise the node's own attempts after its start would call the replacement too.
+  await expect.poll(() => other!.topics.hasCaughtUp).toBe(true)
   other!.topics.waitCatalogue = async () => {
     await new Promise(resolve => setImmediate(resolve))
     events.push('caught up')
