@@ -25,6 +25,7 @@ import { COMMANDS, type Command, CommandRunner, commandsIn, DEV_PORTS, select } 
 
 /** Prefixes of command ids, by the test that runs them. */
 const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
+  'test/world/recovery.ts': ['operate/failures.md#When no majority is fit'],
   // With stand-ins for ssh, scp, npm and systemd.
   'test/end-to-end/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes'],
   // These three run only where environment variables provide an engine, a cluster or machines.

@@ -139,6 +139,11 @@ function callsOf(own: string): Calls {
       { node: 9, clusterId: 'another' },
       isSecure ? 'permission_denied' : 'invalid_argument',
     ],
+    [
+      'ClusterService/RenewReplica',
+      { node: 9, clusterId: 'another' },
+      isSecure ? 'permission_denied' : 'invalid_argument',
+    ],
     ['ClusterService/GiveUpRange', { topic: 'kept', partition: 1 }, 'invalid_argument'],
     ['ClusterService/TransferLeadership', { topic: 'kept', partition: 1 }],
     ['AccessService/CreateIdentity', { identity, tokenHash: Buffer.alloc(32, own).toString('base64') }],
