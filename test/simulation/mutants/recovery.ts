@@ -30,9 +30,11 @@ export const RECOVERY: readonly Mutant[] = [
   },
   {
     name: 'either-side-of-a-fork-gives-up',
-    description: 'a follower halts as soon as any leader reports a fork',
+    description: 'the replica that finds a fork takes its own log for the wrong one',
     row: 'only the forked node is rebuilt, with a higher term',
-    edits: [{ file: FORKS, from: "if (fork === 'outvoted')", to: 'if (fork !== undefined)' }],
+    edits: [
+      { file: FORKS, from: "this.#replica.report('error', message)", to: "this.#replica.halt(message, 'forked')" },
+    ],
   },
   {
     name: 'damaged-last-write-is-dropped',
