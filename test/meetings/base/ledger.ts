@@ -65,8 +65,10 @@ export class Ledger {
       const names = [...new Set(ofKey.map(({ name }) => name))]
       return names.slice(1).flatMap((name, at) => {
         const [write, before] = [this.#writes.get(name), names[at]!]
-        const isOlder = write?.outcome === 'acknowledged' && write.toMs < this.spanOf(before).fromMs
-        return isOlder ? [finding('reordered', `${name} came after ${before}`, write)] : []
+        const later = this.spanOf(before)
+        if (write?.outcome !== 'acknowledged' || write.toMs >= later.fromMs) return []
+        // The cause may lie anywhere between the two writes.
+        return [finding('reordered', `${name} came after ${before}`, { fromMs: write.fromMs, toMs: later.toMs })]
       })
     })
   }
