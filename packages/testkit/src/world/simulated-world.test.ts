@@ -22,6 +22,12 @@ test('a seed decides times, random numbers and the digest', async () => {
   expect(other.filter(value => first.includes(value))).toEqual([])
 })
 
+test('a simulated process does not see the real process id', async () => {
+  const realPid = process.pid
+  expect(await new SimulatedWorld(1).run(async () => process.pid)).not.toBe(realPid)
+  expect(process.pid).toBe(realPid)
+})
+
 test('a computation takes time, and delays the timers of its own process only', async () => {
   const world = new SimulatedWorld(1)
   const fired: string[] = []

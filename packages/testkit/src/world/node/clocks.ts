@@ -70,5 +70,8 @@ replace(v8, 'getHeapStatistics', ({ env }) => {
 // A histogram that is never enabled sets no real timer.
 const idleHistogram = Object.assign(perfHooks.createHistogram(), { enable() {}, disable() {} })
 replace(perfHooks, 'monitorEventLoopDelay', () => idleHistogram)
+// A worker sends its process id in its name, so the number of digits can move a window update. No real process has this one.
+const realPid = process.pid
+Object.defineProperty(process, 'pid', { get: () => (currentProcess() === undefined ? realPid : 9_999_999) })
 const realEnv = process.env
 Object.defineProperty(process, 'env', { get: () => currentProcess()?.env ?? realEnv })
