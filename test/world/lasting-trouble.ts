@@ -136,7 +136,9 @@ export const LASTING_TROUBLES: Readonly<Record<string, (world: SimulatedWorld) =
       await proxy.close()
       await visitor.close()
     })
-    await assertLevelUsage(world)
+    // Each visitor leaves two idle cursors of the log behind, whose buffers take an hour to reach their limit of 16 MiB.
+    // The heap rises and falls by 400 KiB, in cycles that are longer than a window.
+    await assertLevelUsage(world, { withBuffers: false, apart: 3 })
     assert.deepEqual(Object.keys(visits), ['ok'])
   },
 }

@@ -36,14 +36,14 @@ let calls = 0
 subscribe('http2.client.stream.created', () => calls++)
 
 /** Without compiled code, which grows for as long as V8 optimises. */
-async function aliveKiB(): Promise<number> {
+async function aliveKiB(withBuffers: boolean): Promise<number> {
   await collectGarbage()
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name))
   const heapBytes = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0)
-  return Math.round((heapBytes + process.memoryUsage().arrayBuffers) / 1_024)
+  return Math.round((heapBytes + (withBuffers ? process.memoryUsage().arrayBuffers : 0)) / 1_024)
 }
 
-async function measureWindow(world: SimulatedWorld): Promise<Usage> {
+async function measureWindow(world: SimulatedWorld, withBuffers: boolean): Promise<Usage> {
   const before = { connections: world.ports.dialled(), calls, logLines: world.logLines }
   let resources = Number.POSITIVE_INFINITY
   let timers = Number.POSITIVE_INFINITY
@@ -52,7 +52,7 @@ async function measureWindow(world: SimulatedWorld): Promise<Usage> {
     await sleep(1_000)
     resources = Math.min(resources, world.usage.resources)
     timers = Math.min(timers, world.usage.timers)
-    if (second % WEIGH_SECONDS === 0) memoryKiB.push(await world.hold('weigh', aliveKiB))
+    if (second % WEIGH_SECONDS === 0) memoryKiB.push(await world.hold('weigh', () => aliveKiB(withBuffers)))
   }
   return {
     connections: world.ports.dialled() - before.connections,
@@ -64,11 +64,15 @@ async function measureWindow(world: SimulatedWorld): Promise<Usage> {
   }
 }
 
-/** Lets the trouble last, and compares the last window with the first. */
-export async function assertLevelUsage(world: SimulatedWorld): Promise<void> {
+/**
+ * Lets the trouble last, and compares the last window with the first.
+ *
+ * @param options.apart the distance of the windows whose memory is compared. The run takes that many times as long
+ */
+export async function assertLevelUsage(world: SimulatedWorld, { withBuffers = true, apart = 1 } = {}): Promise<void> {
   await sleep(WARM_UP_MS)
   const windows: Usage[] = []
-  while (windows.length < WINDOWS) windows.push(await measureWindow(world))
+  while (windows.length < WINDOWS * apart) windows.push(await measureWindow(world, withBuffers))
   const first = windows[0]!
   const last = windows.at(-1)!
   const all = windows.map(window => JSON.stringify(window)).join('\n')
@@ -79,16 +83,16 @@ export async function assertLevelUsage(world: SimulatedWorld): Promise<void> {
   // Waits between attempts are random.
   for (const count of ['connections', 'calls'] as const)
     assertAtMost(count, last[count], 1.1 * first[count] + 2 * SPREAD)
-  assertAtMost('memory', medianStep(windows) / WINDOW_SECONDS, GROWTH_KIB_PER_SECOND_MAX)
+  assertAtMost('memory', medianStep(windows, apart) / (apart * WINDOW_SECONDS), GROWTH_KIB_PER_SECOND_MAX)
 }
 
 /**
- * Compares each measurement with the same one of the window before, because memory rises and falls within a window. A leak shows
+ * Compares each measurement with the same one of an earlier window, because memory rises and falls within a window. A leak shows
  * in each step. V8 frees or allocates megabytes of its own in a few of them.
  */
-function medianStep(windows: readonly Usage[]): number {
+function medianStep(windows: readonly Usage[], apart: number): number {
   const steps = windows
-    .slice(1)
+    .slice(apart)
     .flatMap(({ memoryKiB }, before) => memoryKiB.map((kiB, at) => kiB - windows[before]!.memoryKiB[at]!))
   return steps.toSorted((a, b) => a - b)[Math.floor((steps.length - 1) / 2)]!
 }
