@@ -15,6 +15,7 @@ import type { JoinClusterRequestSchema } from '@millrace/proto'
 import { joinGroup } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
+import { CATALOGUE_GROUP } from '@millrace/topics'
 import type { Logger } from 'pino'
 import type { ClusterNodeConfig, NodeConfig } from '../base/config/node-config.ts'
 import type { NodeTls } from '../base/config/node-tls.ts'
@@ -37,7 +38,6 @@ export interface ClusterJoining {
   readonly signal: AbortSignal | undefined
 }
 
-const CATALOGUE = 0
 const RETRY_MS = 1_000
 const LOG_AGAIN_MS = 30_000
 const ANSWER_TIMEOUT_MS = 12_000
@@ -54,9 +54,9 @@ export async function joinCluster(parts: ClusterJoining): Promise<readonly Clust
   const { catalogueReplica: replica, nodes } = await askCluster(parts, (client, options) =>
     client.joinCluster(joinRequest(parts), options),
   )
-  const existing = logStore.groups().find(({ group }) => group === CATALOGUE)
+  const existing = logStore.groups().find(({ group }) => group === CATALOGUE_GROUP)
   await logStore.peerRecovery?.startFolder(replica)
-  if (existing === undefined) await joinGroup(logStore, { group: CATALOGUE, replica })
+  if (existing === undefined) await joinGroup(logStore, { group: CATALOGUE_GROUP, replica })
   else if (existing.recovered.replicaId !== replica) {
     throw new StartError(
       'STORAGE_DAMAGED',

@@ -6,15 +6,13 @@
  */
 import { randomUUID } from 'node:crypto'
 import { joinGroup } from '@millrace/raft-node'
-import { RECOVERY_LEVEL, type UnfitReplica, unfitReplica } from '@millrace/topics'
+import { CATALOGUE_GROUP, RECOVERY_LEVEL, storedGroups, type UnfitReplica, unfitReplica } from '@millrace/topics'
 import type { ClusterNodeConfig } from '../base/config/node-config.ts'
 import { foundingOf, writeJoining } from '../core/storage/founding.ts'
 import type { Storage } from '../core/storage/node-storage.ts'
 import { NOTES, notesIn, removeNotes } from '../core/storage/notes-file.ts'
 import { markedFeatureLevel } from '../core/storage/unfinished.ts'
 import { askCluster, type ClusterJoining, joinRequest, targetsOf } from './join-cluster.ts'
-
-const CATALOGUE = 0
 
 export interface CatalogueRebuild extends Omit<ClusterJoining, 'identity' | 'joining' | 'logStore'> {
   readonly dataDir: string
@@ -29,9 +27,8 @@ export interface RebuiltCatalogue {
 
 /** Durably marks all replicas as unfit. That of the catalogue is first, since it makes the next start claim a new id. */
 export async function markOlderFolder({ logStore }: Pick<Storage, 'logStore'>): Promise<void> {
-  await logStore.peerRecovery?.markUnfit([CATALOGUE], 'olderFolder')
-  const groups = [...logStore.groups(), ...logStore.refused()].map(({ group }) => group)
-  await logStore.peerRecovery?.markUnfit(groups, 'olderFolder')
+  await logStore.peerRecovery?.markUnfit([CATALOGUE_GROUP], 'olderFolder')
+  await logStore.peerRecovery?.markUnfit(storedGroups(logStore), 'olderFolder')
 }
 
 /**
@@ -44,7 +41,7 @@ export async function rebuildCatalogue(parts: CatalogueRebuild): Promise<Rebuilt
   const founding = await foundingOf(dataDir)
   if (founding.state !== 'founded') return undefined
   const cluster = { ...parts, identity, logStore, joining: founding.joined ?? { folder: '', urls: [] } }
-  const unfit = unfitReplica(logStore, CATALOGUE) ?? interruptedRebuild(storage)
+  const unfit = unfitReplica(logStore, CATALOGUE_GROUP) ?? interruptedRebuild(storage)
   const nextFolder = await notesIn(dataDir, NOTES.nextFolder).load()
   if (nextFolder !== undefined || unfit?.cause === 'olderFolder') {
     const otherwise = 'If no majority is left, stop the node and see millrace cluster accept --older-folder'
@@ -66,8 +63,8 @@ export async function rebuildCatalogue(parts: CatalogueRebuild): Promise<Rebuilt
 
 /** Finds a catalogue that was dropped, and not created again. */
 function interruptedRebuild({ logStore }: Storage): UnfitReplica | undefined {
-  const isStored = [...logStore.groups(), ...logStore.refused()].some(({ group }) => group === CATALOGUE)
-  if (isStored || logStore.peerRecovery?.hasHad(CATALOGUE) !== true) return undefined
+  const isStored = storedGroups(logStore).includes(CATALOGUE_GROUP)
+  if (isStored || logStore.peerRecovery?.hasHad(CATALOGUE_GROUP) !== true) return undefined
   return { cause: 'damaged', reason: 'its rebuild was interrupted' }
 }
 
@@ -112,12 +109,12 @@ async function replaceReplica(
   replica: number,
   { cause }: Pick<UnfitReplica, 'cause'>,
 ): Promise<void> {
-  const old = logStore.peerRecovery?.lastReplica(CATALOGUE) ?? 0
+  const old = logStore.peerRecovery?.lastReplica(CATALOGUE_GROUP) ?? 0
   if (old === replica) return
-  await aside?.add({ group: CATALOGUE, replica: old, isForked: cause === 'forked' })
-  await snapshots.drop(CATALOGUE)
-  await stateStore.drop(CATALOGUE)
+  await aside?.add({ group: CATALOGUE_GROUP, replica: old, isForked: cause === 'forked' })
+  await snapshots.drop(CATALOGUE_GROUP)
+  await stateStore.drop(CATALOGUE_GROUP)
   await stateStore.flush()
-  await logStore.drop(CATALOGUE)
-  await joinGroup(logStore, { group: CATALOGUE, replica })
+  await logStore.drop(CATALOGUE_GROUP)
+  await joinGroup(logStore, { group: CATALOGUE_GROUP, replica })
 }

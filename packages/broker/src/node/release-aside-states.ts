@@ -1,6 +1,7 @@
 /** Deletes the damaged files of the state store once no replica can need them. */
 import type { GroupStatus } from '@millrace/raft-node'
 import { sleep } from '@millrace/record/real-timers'
+import { storedGroups } from '@millrace/topics'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { Storage } from '../core/storage/node-storage.ts'
 
@@ -12,7 +13,7 @@ export async function releaseAsideStates({ asideStates, logStore }: Storage, con
   const { topics, members, readiness, stopping, log } = context
   const logEnds = new Map(logStore.groups().map(({ group, end }) => [group, end.index]))
   const haveStates = (): boolean => {
-    const stored = new Set([...logStore.groups(), ...logStore.refused()].map(({ group }) => group))
+    const stored = new Set(storedGroups(logStore))
     const running = new Map(topics.replicas().map(({ handle }) => [handle.group, handle]))
     return members
       .groups()
