@@ -1,5 +1,5 @@
 // @module-tag slow
-/** What follows when an operator has abandoned a range: held jobs, backups, new replicas and skipped ones. */
+/** Tests held jobs, backups, new replicas and skipped replicas after an operator has abandoned a range. */
 
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

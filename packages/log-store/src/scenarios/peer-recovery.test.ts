@@ -1,4 +1,4 @@
-/** What a store at feature level 21 makes of a damaged last write, and remembers about unfit replicas and witnesses. */
+/** Tests how a store at feature level 21 handles a damaged last write, and persists unfit replicas and witness numbers. */
 import { describe, expect, test, vi } from 'vitest'
 import type { LogStore } from '../contract/log-store.ts'
 import { FaultDisk, ManualClock, openOn, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
