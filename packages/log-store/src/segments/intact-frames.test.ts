@@ -85,7 +85,7 @@ test.each<[string, readonly Flip[], readonly number[]]>([
     ],
     [5, 6, 7],
   ],
-])('damage to %s costs only the frames that nothing vouches for, and a patch repairs them', async (_, flips, lost) => {
+])('damage to %s costs only the frames that cannot be verified, and a patch repairs them', async (_, flips, lost) => {
   const log = await damagedLog(plain, flips)
   expect(await lostIn(log, plain)).toEqual(lost)
   for (const { before, last } of log.holes)

@@ -1,10 +1,14 @@
 import './node/install.ts'
 import crypto from 'node:crypto'
+import { once } from 'node:events'
 import fs from 'node:fs'
+import http from 'node:http'
+import http2 from 'node:http2'
 import net from 'node:net'
+import { text } from 'node:stream/consumers'
 import { scheduler } from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { PowerCut } from './power-cut.ts'
 import { SimulatedWorld } from './simulated-world.ts'
@@ -26,6 +30,37 @@ test('a simulated process does not see the real process id', async () => {
   const realPid = process.pid
   expect(await new SimulatedWorld(1).run(async () => process.pid)).not.toBe(realPid)
   expect(process.pid).toBe(realPid)
+})
+
+describe('the real clock of a loaded machine', () => {
+  const stall = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+
+  test('does not count for the duration of a ping', async () => {
+    const [reportedMs, passedMs] = await new SimulatedWorld(1).run(async () => {
+      http2.createServer().listen(80)
+      const session = http2.connect('http://127.0.0.1:80')
+      await once(session, 'connect')
+      const sentMs = performance.now()
+      const acknowledged = new Promise<number>(resolve => session.ping((_, durationMs) => resolve(durationMs)))
+      stall()
+      return [await acknowledged, performance.now() - sentMs]
+    })
+    expect(reportedMs).toBeCloseTo(passedMs, 0)
+  })
+
+  test('does not expire a request', async () => {
+    const answer = await new SimulatedWorld(1).run(async () => {
+      const limits = { headersTimeout: 20, connectionsCheckingInterval: 1 }
+      http.createServer(limits, (_, response) => response.end()).listen(80)
+      const socket = net.connect(80)
+      socket.write('GET / HTTP/1.0\r\n')
+      await sleep(3).then(stall)
+      await sleep(3)
+      socket.write('\r\n')
+      return await text(socket)
+    })
+    expect(answer).toMatch(/^HTTP\/1.1 200/)
+  })
 })
 
 test('a computation takes time, and delays the timers of its own process only', async () => {

@@ -1,4 +1,4 @@
-/** Which ranges a partition's only replica lets an operator abandon, and what it stores for them. */
+/** Tests which ranges a partition's only replica lets an operator abandon, and what it stores for them. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import type { HostedReplica } from '../features/hosted-replica.ts'

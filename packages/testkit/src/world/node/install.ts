@@ -15,6 +15,7 @@ import './random.ts'
 import { replace } from './replace.ts'
 
 await import('./sockets.ts')
+await import('./http.ts')
 
 replace(childProcess, 'spawn', (parent, _: string, args: string[], { env = parent.env, stdio }: SpawnOptions) => {
   const at = args.findIndex(arg => scripts.has(arg))
