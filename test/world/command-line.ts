@@ -47,13 +47,16 @@ async function simulate(name: string, scenario: Scenario, seed: number, flags: F
     trace: flags.trace === undefined ? undefined : line => traced.push(line),
   })
   const folder = mkdtempSync(join(parentOfFolders(), 'millrace-world-'))
+  const removeFolder = (): void => rmSync(folder, { recursive: true })
+  process.once('exit', removeFolder)
   process.env.TMPDIR = folder
   const before = process.cpuUsage()
   const stopWatching = watchInvariants(broken => world.fail(inspect(broken)))
   const found = await world.run(() => scenario(world)).catch(error => [inspect(error)])
   stopWatching()
   const { user, system } = process.cpuUsage(before)
-  rmSync(folder, { recursive: true })
+  removeFolder()
+  process.off('exit', removeFolder)
   delete process.env.TMPDIR
   if (flags.trace !== undefined) writeFileSync(flags.trace, traced.join('\n'))
 
@@ -91,6 +94,8 @@ function chosenRuns(): Run[] {
 
 /** @returns the exit code */
 export async function main(): Promise<number> {
+  // A run would log this error, which causes the next one.
+  process.stdout.on('error', () => process.exit(1))
   let runs: Run[]
   try {
     runs = chosenRuns()
