@@ -5,9 +5,12 @@ import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { LogService } from '@millrace/proto'
+import pino from 'pino'
 import { expect, test } from 'vitest'
+import { BrokerCounters } from '../../base/support/counters.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { nodeFiles, testAuthority, tlsFlags } from '../../testing/tls-files.ts'
+import { listenHttp } from './http-listener.ts'
 
 test.each(['plain', 'encrypted'])('a live read ends with the %s connection of its client', async kind => {
   const isEncrypted = kind === 'encrypted'
@@ -31,4 +34,27 @@ test.each(['plain', 'encrypted'])('a live read ends with the %s connection of it
   // As when its process is killed and has read everything: no GOAWAY, no RST_STREAM.
   socket.end()
   await expect.poll(() => node.context.counters.readStreams).toBe(0)
+})
+
+test('a request that a paused node reads together with the end of its session is not handled', async () => {
+  const handled: unknown[] = []
+  const listener = await listenHttp({
+    name: 'client',
+    address: { host: '127.0.0.1', port: 0 },
+    tls: undefined,
+    connectionsMax: 10,
+    streamsPerConnectionMax: 10,
+    log: pino({ level: 'silent' }),
+    counters: new BrokerCounters(),
+    handle: ({ url }) => void handled.push(url),
+  })
+  const settings = '000000040000000000'
+  const getRoot = '000006010500000001828684410161'
+  const goAwayWithError = '0000080700000000000000000000000002'
+  const socket = connect(listener.address.port, '127.0.0.1')
+  const frames = Buffer.from(settings + getRoot + goAwayWithError, 'hex')
+  socket.end(Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frames]))
+  await once(socket.resume(), 'close')
+  await listener.close(0)
+  expect(handled).toEqual([])
 })

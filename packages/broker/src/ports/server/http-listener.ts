@@ -155,7 +155,10 @@ function http1Server(options: ListenerOptions, draining: { readonly now: boolean
 
 function http2Server(options: ListenerOptions, sessions: Set<ServerHttp2Session>): Http2Server {
   const { log, handle, streamsPerConnectionMax } = options
-  const server = createHttp2Server(http2Options(streamsPerConnectionMax), handle)
+  const server = createHttp2Server(http2Options(streamsPerConnectionMax), (request, response) => {
+    // A node that was paused may read a request together with its cancellation. Its caller cannot be identified anymore.
+    if (!request.stream.destroyed) handle(request, response)
+  })
   server.on('session', session => {
     tuneSession(session)
     sessions.add(session)
