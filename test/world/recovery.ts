@@ -1,101 +1,19 @@
 /** Schedules in which replicas have forgotten promises. Node A has what the others lack. */
 import assert from 'node:assert/strict'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Client, text } from '@millrace/client'
+import { text } from '@millrace/client'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { filesWith } from '../end-to-end/files-with.ts'
-import { type NodeProcess, runMillrace, startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import type { NodeProcess } from '../end-to-end/testkit.ts'
 import { copyFolder, flipBit, newestSegment, setAside, WITNESSED_MS } from '../meetings/base/folders.ts'
 import { until } from '../meetings/base/stage.ts'
 import { changeSettings } from '../meetings/events/disks.ts'
+import { changeRecord, crash, type Opened, ORDERS, restart, Shop, stop, WAIT_MS } from './shop.ts'
 
 const CATALOGUE = 0
-/** The Raft group of the topic `orders`. */
-const ORDERS = 1
 const HEADER_BYTE = 40
-/** Longer than two elections. */
-const WAIT_MS = 8_000
-
-/** A schedule uses as many nodes as it has asked for. */
-type Opened = [Shop, NodeProcess, NodeProcess, NodeProcess, NodeProcess, NodeProcess]
-
-/** A cluster with the topic `orders`, which has one partition on all nodes and the record `first`. */
-class Shop {
-  readonly cluster: TestCluster
-  readonly client: Client
-
-  /** A new client knows nothing of the records that a restore has taken back. */
-  constructor(cluster: TestCluster) {
-    this.cluster = cluster
-    this.client = cluster.connect()
-  }
-
-  static async open(nodes = 3): Promise<Opened> {
-    const shop = new Shop(await startCluster({ nodes, secure: false }))
-    await shop.client.topics.create('orders', { partitions: 1, replication: nodes, keys: true })
-    await shop.append('first')
-    await sleep(WITNESSED_MS)
-    return [shop, ...shop.cluster.nodes] as Opened
-  }
-
-  async append(value: string, topic = 'orders'): Promise<void> {
-    await this.client.topic(topic, { value: text }).append({ key: value.slice(0, 20), value })
-  }
-
-  /** Appends a record, and waits until the running nodes can witness that. */
-  async witness(value: string): Promise<void> {
-    await this.append(value)
-    await sleep(WITNESSED_MS)
-  }
-
-  async assertValues(expected: readonly string[], topic = 'orders'): Promise<void> {
-    const batches = await Array.fromAsync(this.client.topic(topic, { value: text }).read({ from: 'earliest' }))
-    const values = batches.flatMap(({ records }) => Array.from(records, ({ value }) => value))
-    assert.deepEqual(values, expected)
-  }
-
-  /** Starts these nodes, which must not elect a leader. */
-  async assertWaiting(...nodes: readonly NodeProcess[]): Promise<void> {
-    await Promise.all(nodes.map(node => node.start()))
-    await sleep(WAIT_MS)
-    const { partitions } = await this.cluster.processes.summary()
-    assert.equal(partitions.find(({ topic }) => topic === 'orders')?.leader ?? 0, 0, 'the partition has a leader')
-  }
-
-  async millrace(...args: readonly string[]): Promise<string> {
-    const { exitCode, stdout, stderr } = await runMillrace(args, { env: this.cluster.env })
-    assert.equal(exitCode, 0, stdout + stderr)
-    return stdout
-  }
-
-  async status(): Promise<string> {
-    return (await runMillrace(['cluster', 'status'], { env: this.cluster.env })).stdout
-  }
-
-  /** Starts all nodes, and waits until the cluster is healthy and has no files aside. @returns the nodes that were rebuilt */
-  async heal(): Promise<number[]> {
-    const { nodes, processes } = this.cluster
-    await processes.start()
-    await until('a healthy cluster', async () => (await this.millrace('cluster', 'status')).includes('Healthy'), 500)
-    await until('the removal of old files', () => nodes.every(node => !setAside(node)?.length))
-    return nodes.filter(setAside).map(({ node }) => node)
-  }
-}
-
-const stop = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.stop()))
-const crash = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.crash()))
-const restart = (...nodes: readonly NodeProcess[]) => Promise.all(nodes.map(node => node.restart()))
-
-/** Changes the bytes of a record in the newest segment of `orders`. */
-function changeRecord(node: NodeProcess, value: string, change: (bytes: Buffer, at: number) => void): void {
-  const path = newestSegment(node, ORDERS)!
-  const bytes = readFileSync(path)
-  assert.ok(bytes.includes(value), `${path} lacks the record`)
-  change(bytes, bytes.indexOf(value))
-  writeFileSync(path, bytes)
-}
 
 /** B and C are put back, and serve. A returns with other committed entries in all Raft groups. */
 async function fork(termsOfA: number): Promise<[Shop, NodeProcess]> {
