@@ -464,3 +464,18 @@ tests:
         exp_samples:
           - { labels: '{alertname="MillraceErasureUnread",group="old"}', value: 1 }
           - { labels: '{alertname="MillraceErasureUnread",group="short"}', value: 1 }
+  - interval: 1m
+    name: jobs that stay held alert, and jobs that are resumed soon do not
+    input_series:
+      - { series: 'millrace_held_partitions{job="millrace",instance="a"}', values: '0 2x18 0' }
+      - { series: 'millrace_held_partitions{job="millrace",instance="b"}', values: '1x10 0x9' }
+    alert_rule_test:
+      - { alertname: MillraceJobsHeld, eval_time: 15m, exp_alerts: [] }
+      - alertname: MillraceJobsHeld
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: millrace, instance: a, severity: page }
+            exp_annotations:
+              summary: 2 partitions on a hold their jobs after a lost range
+              description: '`millrace cluster status` names them. Seek or cancel what was done, then run `millrace cluster lost-range TOPIC PARTITION --resume`.'
+      - { alertname: MillraceJobsHeld, eval_time: 20m, exp_alerts: [] }
