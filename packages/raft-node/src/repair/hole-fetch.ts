@@ -22,6 +22,7 @@ import {
   type FrameRefusal,
   type FrameRequest,
 } from '../peers/frame-calls.ts'
+import { type AbandonedEntries, isAbandoned } from './abandoned-entries.ts'
 
 /** Maximum repair bytes held in memory. A longer damaged range is repaired in parts. */
 const REPAIR_PART_BYTES_MAX = 16_777_216
@@ -40,6 +41,8 @@ export interface HoleSource {
 export interface HoleFetchOptions {
   readonly log: GroupLog
   readonly source: HoleSource
+  /** The entries that are not taken from the peer. Default: none. */
+  readonly abandoned?: AbandonedEntries
   /** Called when repaired entries are durable and readable. */
   readonly patched: (frames: readonly Frame[], before: LogPosition) => void
   /** Maximum repair bytes held in memory. Default: {@link REPAIR_PART_BYTES_MAX}. */
@@ -92,12 +95,14 @@ export async function fetchCommittedParts(
     // send uncommitted entries as committed ones.
     const before = answer.before ?? (isSourceLeader ? at : undefined)
     if (before === undefined || (before.index > at.index && featureLevel < INNER_PATCH_LEVEL)) return
-    // A peer's fillers need not fit the bounds of this hole, so they are left out. This replica makes its own.
-    const isFiller = answer.frames[0]!.header.kind === FrameKind.filler
-    const otherAt = answer.frames.findIndex(({ header }) => (header.kind === FrameKind.filler) !== isFiller)
+    // A peer's fillers need not fit the bounds of this hole, so they are left out too. This replica makes its own.
+    const abandoned = (await options.abandoned?.ranges()) ?? []
+    const isLeftOut = (frame: Frame): boolean => frame.header.kind === FrameKind.filler || isAbandoned(frame, abandoned)
+    const leavesOut = isLeftOut(answer.frames[0]!)
+    const otherAt = answer.frames.findIndex(frame => isLeftOut(frame) !== leavesOut)
     const frames = otherAt < 0 ? answer.frames : answer.frames.slice(0, otherAt)
     at = positionAfter(frames.at(-1)!)
-    if (!isFiller && !(await patch(options, hole, frames, { before, last: at }))) return
+    if (!leavesOut && !(await patch(options, hole, frames, { before, last: at }))) return
   }
 }
 
@@ -122,7 +127,7 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
     const bytesMax = Math.min(FETCH_CHUNK_BYTES_MAX, partBytesMax)
     const answer = await source.ask({ first: at.index + 1, last: anchor, bytesMax })
     if (answer.status !== 'frames') return answer.status
-    if (answer.frames.length === 0) return 'absent'
+    if (!(await mayTake(options, answer.frames))) return 'absent'
     for (const frame of answer.frames) {
       if (at.index === hole.last.index) break
       if (frameMisfit(frame, at, log.group) !== null) return 'differs'
@@ -138,6 +143,12 @@ async function follow(options: HoleFetchOptions, hole: Hole, anchor = hole.last)
     }
   }
   return isSameEntry(at, hole.last) ? { frames, ends: [...ends, hole.last] } : 'differs'
+}
+
+/** Whether a peer has sent frames, none of which is abandoned. */
+async function mayTake({ abandoned }: HoleFetchOptions, frames: readonly Frame[]): Promise<boolean> {
+  const ranges = (await abandoned?.ranges()) ?? []
+  return frames.length > 0 && !frames.some(frame => isAbandoned(frame, ranges))
 }
 
 async function patch(

@@ -13,6 +13,7 @@ import { fillerFrames } from '../group/filler-frames.ts'
 import type { GroupDamage } from '../group/group-handle.ts'
 import { abandonedAt } from '../group/losses.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
+import type { AbandonedEntries } from '../repair/abandoned-entries.ts'
 import type { PeerReplica } from '../repair/damage-abandonment.ts'
 import { type FetchEnd, fetchCommittedParts, fetchHole, type HoleFetchOptions } from '../repair/hole-fetch.ts'
 import type { GroupReplica } from './group-replica.ts'
@@ -204,13 +205,15 @@ export class HoleRepair {
     await this.#fill()
     const repairedBefore = this.#framesRepaired
     const { storedLog, peers, stepper, services } = this.#replica
+    const abandoned = this.#replica.state.abandonedEntries()
     const commonHoles: Hole[] = []
-    for (const hole of storedLog.holes) if ((await this.#fetchWhole(hole)) === peers.length) commonHoles.push(hole)
+    for (const hole of storedLog.holes)
+      if ((await this.#fetchWhole(hole, abandoned)) === peers.length) commonHoles.push(hole)
     for (const peer of peers) {
       for (const hole of storedLog.holes) {
         const isSourceLeader = peer.node === this.#replica.leaderNode
         const repair = { commit: stepper.storedCommit, featureLevel: services.featureLevel(), isSourceLeader }
-        await this.#fetch(peer, hole, options => fetchCommittedParts(options, hole, repair))
+        await this.#fetch(peer, hole, options => fetchCommittedParts({ ...options, abandoned }, hole, repair))
       }
     }
     if (this.#framesRepaired > repairedBefore || losses !== this.#replica.state.losses) return true
@@ -251,10 +254,10 @@ export class HoleRepair {
    * Asks the peers in turn for all entries of a hole.
    * @returns the number of peers whose copy was damaged too
    */
-  async #fetchWhole(hole: Hole): Promise<number> {
+  async #fetchWhole(hole: Hole, abandoned: AbandonedEntries): Promise<number> {
     let damagedCopies = 0
     for (const peer of this.#replica.peers) {
-      const end = await this.#fetch(peer, hole, options => fetchHole(options, hole))
+      const end = await this.#fetch(peer, hole, options => fetchHole({ ...options, abandoned }, hole))
       if (end === 'repaired' || end === 'gone') break
       if (end === 'damaged') damagedCopies += 1
       this.#refusals.set(peer.replica, end)

@@ -16,10 +16,11 @@ import { FrameKind, frameBytes } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { plainBody } from '../group/entry-frame.ts'
 import { type Losses, NO_LOSSES } from '../group/losses.ts'
-import type { Obstacle } from '../group/lost-range.ts'
+import type { LostRange, Obstacle } from '../group/lost-range.ts'
 import type { StateMachine } from '../group/state-machine.ts'
 import { UnfitError } from '../group/unfit-error.ts'
 import { committedUpTo } from '../peers/frame-calls.ts'
+import { AbandonedEntries, hasOriginals } from '../repair/abandoned-entries.ts'
 import { DamageAbandonment } from '../repair/damage-abandonment.ts'
 import { contentOf } from '../snapshots/snapshot-content.ts'
 import type { GroupReplica } from './group-replica.ts'
@@ -90,6 +91,7 @@ export class StateRecovery {
   followLosses(): void {
     const { losses = NO_LOSSES } = this.#machine
     if (losses === this.#losses) return
+    const added = losses.ranges.slice(this.#losses.ranges.length)
     this.#losses = losses
     const { replicaId, services, repair, observers } = this.#replica
     const skipping = losses.ranges.find(
@@ -101,6 +103,13 @@ export class StateRecovery {
     }
     repair.repairIfNeeded()
     observers.notify({ type: 'losses' })
+    for (const range of added) void this.#reportOriginals(range)
+  }
+
+  /** Starts a search for the entries that a repair must leave out. */
+  abandonedEntries(): AbandonedEntries {
+    const { storedLog, applier } = this.#replica
+    return new AbandonedEntries(storedLog, this.#machine.losses ?? NO_LOSSES, applier.applied)
   }
 
   /** Called when no reachable replica can supply these damaged entries. */
@@ -178,6 +187,17 @@ export class StateRecovery {
   async close(): Promise<void> {
     this.server.close()
     await this.fetch.close()
+  }
+
+  /**
+   * Reports entries that arrived before the `lostRange` entry that abandons them. The replica keeps running: together
+   * with the skipped ones, it may be a majority, and then none of them could be rebuilt. Never rejects.
+   */
+  async #reportOriginals(range: LostRange): Promise<void> {
+    // A log that is closed, trimmed or failing serves no originals either.
+    if (!(await hasOriginals(this.#replica.storedLog, range).catch(() => false))) return
+    const message = `entries ${range.first} to ${range.last} are abandoned, but this replica can read some, so reads may differ between replicas: replace this node once the cluster is healthy`
+    this.#replica.report('error', message)
   }
 
   async #open(wanted: SnapshotInfo): Promise<SnapshotReader> {
