@@ -4,7 +4,7 @@ import { TestLog, testBase } from '@millrace/log-store/testing'
 import { type Frame, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { fetchCommittedParts } from '../repair/hole-fetch.ts'
-import { fillerFrames, givenUpAtOf } from './filler-frames.ts'
+import { fillerFrames, givenUpAtOf, withWholeRuns } from './filler-frames.ts'
 
 const GROUP = 7
 const source = new TestLog(GROUP, testBase())
@@ -51,4 +51,14 @@ test('a replica whose hole ends among the fillers of a peer still gets the entri
   const repair = { commit: 11, featureLevel: 21, isSourceLeader: true }
   await fetchCommittedParts({ log, source: { ask }, patched: () => undefined }, log.holes[0]!, repair)
   expect(log.holes).toMatchObject([{ before: { index: 4 }, last: { index: 6 } }])
+})
+
+test.each([
+  { first: 2, last: 6, sent: [2, 3] },
+  { first: 4, last: 5, sent: [4, 5, 6, 7, 8] },
+])('an append of entries $first to $last does not end among the fillers', async ({ first, last, sent }) => {
+  const log = await logWithout(4, 8)
+  await fill(log, 100)
+  const frames = await withWholeRuns(log, await log.read(first, last + 1, 1_000_000))
+  expect(frames.map(({ header }) => header.index)).toEqual(sent)
 })

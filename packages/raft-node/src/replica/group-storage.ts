@@ -21,6 +21,7 @@ import type { GroupOpening } from '../consensus/group-opening.ts'
 import type { LogTail } from '../consensus/log-tail.ts'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames, isSealed } from '../group/entry-frame.ts'
+import { endsInFiller, withWholeRuns } from '../group/filler-frames.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 export type Responses = readonly Message<EntryPayload>[]
@@ -130,10 +131,10 @@ export class GroupStorage {
     const log = this.#replica.storedLog
     const bytesMax = Math.max(1, request.bytesMax)
     const cached = log.readCached(request.from, request.to, bytesMax)
-    if (cached !== null) this.#fetched(request, cached)
+    if (cached !== null) this.#read(request, cached)
     else {
       log.read(request.from, request.to, bytesMax).then(
-        frames => this.#fetched(request, frames),
+        frames => this.#read(request, frames),
         (error: unknown) => this.#fetchFailed(request, error),
       )
     }
@@ -211,6 +212,16 @@ export class GroupStorage {
     this.#held = undefined
     while (held.length > 0 && this.#held === undefined) held.shift()!()
     if (this.#held !== undefined) (this.#held as (() => void)[]).push(...held)
+  }
+
+  #read(request: FetchRequest, frames: readonly Frame[]): void {
+    if (request.purpose !== 'send' || !endsInFiller(frames)) this.#fetched(request, frames)
+    else {
+      withWholeRuns(this.#replica.storedLog, frames).then(
+        whole => this.#fetched(request, whole),
+        (error: unknown) => this.#fetchFailed(request, error),
+      )
+    }
   }
 
   #fetched(request: FetchRequest, frames: readonly Frame[]): void {

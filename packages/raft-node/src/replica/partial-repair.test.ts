@@ -3,11 +3,12 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openSegmentedLogStore } from '@millrace/log-store'
+import { openSegmentedLogStore, positionAfter } from '@millrace/log-store'
 import { TestLog } from '@millrace/log-store/testing'
 import { type Frame, FrameKind } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { encodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { fillerFrames } from '../group/filler-frames.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import { damageEntries } from '../testing/damaged-files.ts'
 import { configurationOf, TestCluster, type TestClusterOptions } from '../testing/test-cluster.ts'
@@ -35,8 +36,8 @@ async function preparedCluster(frames = twoTerms(), options: TestClusterOptions 
   const onFatal = (error: Error) => {
     throw error
   }
-  const openStore = (node: number) =>
-    openSegmentedLogStore({ dir: dirOf(node), onFatal, onProblem: () => undefined, diskReserveBytes: 0 })
+  const openStore = (node: number, limits = {}) =>
+    openSegmentedLogStore({ dir: dirOf(node), onFatal, onProblem: () => undefined, diskReserveBytes: 0, ...limits })
   const c = new TestCluster({ ...options, openStore, crashStore: (_node, store) => store.close() })
   onTestFinished(async () => {
     await c.stop()
@@ -50,10 +51,15 @@ async function preparedCluster(frames = twoTerms(), options: TestClusterOptions 
 
   /**
    * Writes rounds that end at the given indexes, each committing its predecessor, and starts the node. Damage extends
-   * from each entry in `damaged` to the end of its round.
+   * from each entry in `damaged` to the end of its round. If it `isAbandoned`, each round has its own segment, and the
+   * holes get fillers.
    */
-  async function start(node: number, roundEnds: readonly number[], { damaged = [5], commitMax = 20 } = {}) {
-    const store = await openStore(node)
+  async function start(
+    node: number,
+    roundEnds: readonly number[],
+    { damaged = [5], commitMax = 20, isAbandoned = false } = {},
+  ) {
+    const store = await openStore(node, isAbandoned ? { segmentBytesMax: 1 } : {})
     const log = await store.create(GROUP, { replicaId: node + 10, base })
     for (const end of roundEnds) {
       const { index } = log.end
@@ -68,8 +74,20 @@ async function preparedCluster(frames = twoTerms(), options: TestClusterOptions 
     const restOfRound = (first: number): number[] =>
       Array.from({ length: roundEnds.find(end => end >= first)! - first + 1 }, (_, at) => first + at)
     await damageEntries(dirOf(node), GROUP, damaged.flatMap(restOfRound))
+    if (isAbandoned) await fill(node, damaged)
     await c.startNode(node)
     return replica(node)
+  }
+
+  async function fill(node: number, damaged: readonly number[]): Promise<void> {
+    const store = await openStore(node)
+    const log = store.groups()[0]!
+    for (const index of damaged) await expect(log.read(index, index + 1, 1)).rejects.toMatchObject({ code: 'DAMAGED' })
+    for (const hole of log.holes) {
+      const fillers = fillerFrames(GROUP, hole, 20, 100)
+      await log.patch(fillers, positionAfter(fillers.at(-1)!))
+    }
+    await store.close()
   }
   return { c, start, replica, holes }
 }
@@ -196,4 +214,26 @@ test.each([
   const reads = [other, common].map(index => repair.whenReadable(index).then(isReadable => ({ index, isReadable })))
   timeouts.mockRestore()
   expect(await Promise.race(reads)).toEqual({ index: common, isReadable: false })
+})
+
+test('a follower catches up from two leaders that have split their fillers differently', async () => {
+  const { c, start, replica } = await preparedCluster()
+  await start(1, [4, 8, 12, 19, 20], { damaged: [5, 9], isAbandoned: true })
+  await start(2, [4, 12, 19, 20], { isAbandoned: true })
+  await until('node 1 leads', () => {
+    if (c.leaderOf() === 2) c.handle(2).transferLeadership(1)
+    return c.leaderOf() === 1
+  })
+  // Node 3 gets only the append with the first filler, and nothing from node 2 until node 1 is gone.
+  c.network.setFilter((from, to, { message }) => {
+    const isLater = message.type === 'append' && message.prevIndex > 4 && message.entries.length > 0
+    return to !== 3 || (from === 1 && !isLater)
+  })
+  await start(3, [4], { damaged: [] })
+  await until('node 3 has fillers', () => replica(3).storedLog.durable.index > 4)
+  await c.kill(1)
+  c.network.setFilter(undefined)
+  const forks = () => c.up.get(3)!.events.filter(({ message }) => message.includes('forked'))
+  await until('node 3 has caught up or forked', () => c.machine(3).lastIndex > 20 || forks().length > 0)
+  expect(forks()).toEqual([])
 })
