@@ -196,6 +196,8 @@ export class GroupApplier {
 
   #checkSeen({ header }: Frame): void {
     if (header.index !== this.#opened.index || header.term === this.#opened.term) return
+    // A filler need not have the term of the entry that it has replaced.
+    if (header.kind === FrameKind.filler) return
     throw new Error(
       `state was built from index ${header.index} of term ${this.#opened.term}, committed is term ${header.term}`,
     )

@@ -1,17 +1,21 @@
 import type { BaseRecord } from '@millrace/log-store'
 import { MemoryLogStore } from '@millrace/log-store/memory'
+import { TestLog, written } from '@millrace/log-store/testing'
 import { type Message, RaftGroup } from '@millrace/raft-core'
 import { type Frame, type FrameBody, FrameKind, sealFrame } from '@millrace/record'
 import { afterEach, expect, test } from 'vitest'
 import { encodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames, plainBody } from '../group/entry-frame.ts'
+import { fillerFrames } from '../group/filler-frames.ts'
 import { joinGroup } from '../group/group-founding.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import type { AppliedPosition } from '../group/machine-snapshots.ts'
 import type { RaftGroupHandle } from '../replica/raft-group-handle.ts'
+import { ListMachine } from '../testing/list-machine.ts'
 import { configurationOf, TestCluster } from '../testing/test-cluster.ts'
 import { until } from '../testing/until.ts'
+import { GroupApplier } from './group-applier.ts'
 import { openGroup, trimmedTo } from './group-opening.ts'
 
 const GROUP = 7
@@ -110,6 +114,22 @@ test('a state proves entries to be committed only where the log holds its last e
   // The state ends at an entry that replaced one in this log, or that lies beyond its end.
   expect(await open({ index: 5, term: TERM + 1 })).toEqual([3, 3])
   expect(await open({ index: 9, term: TERM })).toEqual([3, 3])
+})
+
+test('a state that ends inside an abandoned range need not have the term of its filler', async () => {
+  const { store } = await logWithChanges()
+  const log = store.groups()[0]!
+  const source = new TestLog(GROUP, log.end)
+  await written(log, { frames: [...source.append(2), ...source.append(3, { term: TERM + 1 })], commit: 11 })
+  store.damage(GROUP, 7, 10)
+  const fillers = fillerFrames(GROUP, log.holes[0]!, 11, 100)
+  await log.patch(fillers)
+  const applied = { index: 8, term: TERM }
+  expect((await openGroup(store.reopen().groups()[0]!, applied)).initial.applied).toBe(8)
+
+  const applier = new GroupApplier(new ListMachine({ applied, entries: [] }), 6)
+  applier.add({ entries: entriesOfFrames(fillers), responses: [] })
+  expect(applier.applyNext()).toMatchObject({ frames: fillers.slice(2) })
 })
 
 test('a group is not opened with a state that contradicts its log, or that its log does not continue', async () => {

@@ -16,7 +16,7 @@ import {
   readPosition,
 } from '@millrace/log-store'
 import type { Entry, InitialHole, InitialState, Input, LogIndex, Term } from '@millrace/raft-core'
-import { type Frame, framePayload } from '@millrace/record'
+import { type Frame, FrameKind, framePayload } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames } from '../group/entry-frame.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
@@ -56,7 +56,7 @@ export async function openGroup(
   if (log.end.index !== recovered.last.index || log.end.chain !== recovered.last.chain) {
     throw new Error(`group ${log.group} was written since its log was recovered: reopen the log store first`)
   }
-  const commit = startCommit(log, machineApplied)
+  const commit = await startCommit(log, machineApplied)
   const isStateMissing =
     acceptsPeerState && recovered.base.index > BIRTH_INDEX && machineApplied.index < recovered.base.index
   if (!isStateMissing && machineApplied.index > 0 && machineApplied.index < recovered.base.index) {
@@ -131,18 +131,25 @@ function initialHoles({ holes, recovered }: GroupLog): readonly InitialHole[] {
   }))
 }
 
-function startCommit(log: GroupLog, applied: AppliedPosition): LogIndex {
+async function startCommit(log: GroupLog, applied: AppliedPosition): Promise<LogIndex> {
   const { recovered } = log
   const known = Math.max(recovered.commit, recovered.base.index)
   const term = termAt(log, applied.index)
   if (term === applied.term) return Math.min(recovered.last.index, Math.max(known, applied.index))
-  if (term !== undefined && applied.index <= known) {
+  if (term !== undefined && applied.index <= known && !(await isFillerAt(log, applied.index))) {
     throw new UnfitError(
       'stateDiffers',
       `state has applied index ${applied.index} of term ${applied.term}, the log holds term ${term} there`,
     )
   }
   return known
+}
+
+/** Whether an entry is a filler, whose term need not be that of the entry that it has replaced. */
+async function isFillerAt(log: GroupLog, index: LogIndex): Promise<boolean> {
+  if (index <= log.base.index) return false
+  const read = await readable(log, index, index + 1)
+  return !(read instanceof LogDamaged) && read[0]?.header.kind === FrameKind.filler
 }
 
 /** Term of a log entry or of the log's base. Undefined if the entry is not in the log or its term is unreadable. */
