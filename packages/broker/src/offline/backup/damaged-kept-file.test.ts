@@ -28,3 +28,27 @@ test('a kept file without an intact copy is a problem of the node, until a trim 
   const { groups } = await createBackup({ urls: [url], out: join(temporaryFolder(), 'backup') })
   expect(groups[1]?.kept).toMatchObject({ start: 1, end: 4, records: 2 })
 })
+
+test('a read of a damaged kept file is answered from the one replica that has it', async () => {
+  const cluster = await durableCluster(3)
+  onTestFinished(() => cluster.close())
+  const nodes = await Promise.all([1, 2, 3].map(node => cluster.start(node)))
+  const poll = { interval: 20, timeout: 20_000 }
+  for (const { url } of nodes) await expect.poll(async () => (await fetch(`${url}/readyz`)).status, poll).toBe(200)
+  const { url } = nodes[0]!
+  await fetch(`${url}/v1/topics`, { method: 'POST', body: '{"name":"people","partitions":1,"keys":true}' })
+  for (const key of 'abc')
+    await fetch(`${url}/v1/topics/people/records?key=${key}`, { method: 'POST', body: key.repeat(20_000) })
+  await purgeKey(url, 'people', 'c')
+  const leader = nodes.findIndex(({ context }) => context.topics.partition('people', 0)!.leading)
+  const [path = '', other = ''] = [leader, (leader + 1) % 3].map(
+    at => globSync(join(cluster.configs[at]!.dataDir, 'kept/1/*.kept'))[0],
+  )
+  const intact = readFileSync(path)
+  for (const each of [path, other]) writeFileSync(each, Buffer.from(intact).fill(0, 1_000, 1_001))
+
+  // Only this read can find the damage, so it comes before any repair.
+  const answer = await fetch(`${nodes[leader]!.url}/v1/topics/people/records?from=earliest`)
+  expect([answer.status, (await answer.text()).includes('a'.repeat(20_000))]).toEqual([200, true])
+  await expect.poll(() => readFileSync(path).equals(intact), poll).toBe(true)
+}, 60_000)
