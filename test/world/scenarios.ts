@@ -4,6 +4,7 @@ import { FEATURE_NAMES, WORKLOAD_NAMES } from '../meetings/cells.ts'
 import { meetDrawn } from '../meetings/drawn.ts'
 import { meet, violationsIn } from '../meetings/meeting.ts'
 import { programsIn, TABLE } from '../meetings/table.ts'
+import { DAMAGED_FRAMES } from './damaged-frames.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
 import { RECOVERIES } from './recovery.ts'
 
@@ -34,7 +35,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...Object.entries(LASTING_TROUBLES).map(
     ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
-  ...Object.entries(RECOVERIES).map(
+  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES }).map(
     ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
   ['drawn', drawn],
