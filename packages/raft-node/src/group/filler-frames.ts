@@ -3,7 +3,7 @@
  * indexes and offsets, and end in its chain value, so the entries after it stay valid.
  *
  * Replicas need not agree on the bounds of their holes. Every filler has the term and chain of the hole's last entry, so
- * any of them continues the log, and no leader has given that term to another entry at its index. So only the ends of a
+ * any of them continues the log, and no leader has given that term to another entry at its index. Only the ends of a
  * run of fillers are the same in all logs.
  */
 import { type GroupLog, type Hole, LogDamaged, type LogPosition, positionAfter } from '@millrace/log-store'

@@ -5,7 +5,7 @@
 import { type GroupLog, LogError } from '@millrace/log-store'
 import { MemorySnapshotStores } from '@millrace/log-store/memory'
 import { decodeGroupConfiguration, type GroupConfiguration } from '@millrace/raft-node'
-import { type Frame, framePayload, nextOffsetAfter } from '@millrace/record'
+import { type Frame, FrameKind, framePayload, nextOffsetAfter } from '@millrace/record'
 import { StateStoreError, type StoredState } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
 import {
@@ -145,7 +145,8 @@ export async function checkpointOf(
   if (applied === undefined || applied.index <= log.base.index) return { applied: log.base.index, ahead: false }
   if (applied.index > log.end.index) return { applied: log.base.index, ahead: true }
   const [frame] = await unlessDamaged(log.read(applied.index, applied.index + 1, 1))
-  const ahead = frame !== undefined && frame.header.term !== applied.term
+  // A filler need not have the term of the entry that it has replaced.
+  const ahead = frame !== undefined && frame.header.term !== applied.term && frame.header.kind !== FrameKind.filler
   return { applied: ahead ? log.base.index : applied.index, ahead }
 }
 
