@@ -139,6 +139,21 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await shop.assertValues(['paid'], 'later')
   },
 
+  async 'an interrupted claim of an older folder admits no further folder'() {
+    const [shop, , b] = await Shop.open()
+    const putBack = await copyFolder(b)
+    await shop.witness('second')
+    await b.stop()
+    putBack()
+    await b.start()
+    await until('the claim', () => setAside(b), 1)
+    await b.crash()
+    assert.deepEqual(await shop.heal(), [2])
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }
+    const members = await shop.cluster.fetch('/millrace.v1alpha1.ClusterService/DescribeMembers', request)
+    assert.deepEqual((await members.text()).match(/"admits":true/g), null)
+  },
+
   async 'a folder that is too recent for its witnesses is found by its leader'() {
     const [shop, , b] = await Shop.open()
     const putBack = await copyFolder(b)

@@ -91,7 +91,9 @@ async function claimNewFolder(
     await markOlderFolder(storage)
     await notesIn(dataDir, NOTES.nextFolder).save(folder)
   }
-  const request = { ...joinRequest(cluster), folder, replacedFolder: cluster.joining.folder }
+  // Replacing the folder by itself would leave the node open to the next folder that claims it.
+  const replaces = cluster.joining.folder !== folder && { replacedFolder: cluster.joining.folder }
+  const request = { ...joinRequest(cluster), folder, ...replaces }
   const { catalogueReplica, nodes } = await askCluster(cluster, (client, options) =>
     client.joinCluster(request, options),
   )
