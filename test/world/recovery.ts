@@ -1,6 +1,6 @@
 /** Schedules in which replicas have forgotten promises. Node A has what the others lack. */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { text } from '@millrace/client'
@@ -112,6 +112,25 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     flipBit(newestSegment(b, ORDERS)!, HEADER_BYTE)
     assert.deepEqual(await shop.heal(), [3])
     await shop.assertValues(['first'])
+  },
+
+  async 'rebuilds that wait for the learner of an absent node do not hold up the others'() {
+    const [shop, a, , , d, e] = await Shop.open(5)
+    await shop.client.topics.create('wide', { partitions: 4, replication: 5 })
+    await d.crash()
+    await shop.millrace('cluster', 'replace-node', '4', '--no-wait')
+    rmSync(d.layout.dataDir, { recursive: true })
+    await shop.millrace('init', '--join', a.url, '--config', d.layout.configFile)
+    await d.start()
+    await until('the claim', () => existsSync(join(d.layout.dataDir, `log/groups/${CATALOGUE}`)), 1)
+    await d.crash()
+    await shop.client.topics.create('later', { partitions: 1, replication: 5 })
+    await sleep(WAIT_MS)
+    await e.stop()
+    for (let group = ORDERS; group <= 6; group++)
+      rmSync(join(e.layout.dataDir, `log/groups/${group}`), { recursive: true })
+    await e.start()
+    await until('the rebuild of the later topic', () => existsSync(join(e.layout.dataDir, 'log/groups/6')))
   },
 
   async 'a node without its votes is rebuilt'() {

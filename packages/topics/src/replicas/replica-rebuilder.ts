@@ -108,11 +108,12 @@ export class ReplicaRebuilder {
     if (this.#isStopped) return false
     for (const folder of aside.folders) if (this.#isObsolete(folder, members)) await this.#remove(folder)
     const copying = aside.folders.filter(({ group }) => this.#isCopying(group)).length
-    const due = unfit
-      .filter(group => this.#mayStep(group, members.get(group)))
+    const begun = unfit.filter(group => this.#mayStep(group, members.get(group)))
+    const due = begun
+      .filter(group => !this.#awaitsLearner(group, members.get(group)!))
       .slice(0, Math.max(0, TOPIC_LIMITS.memberChangesMax - copying))
-    await Promise.all(due.map(group => this.#step(group, members.get(group)!)))
-    return due.length > 0 || copying > 0
+    await Promise.all(due.map(group => this.#step(group)))
+    return begun.length > 0 || copying > 0
   }
 
   /** A catalogue that has lost entries in a fork assigns ids again that this folder has used for other replicas. */
@@ -142,19 +143,29 @@ export class ReplicaRebuilder {
     return wasRemoved(this.#idOf(group), members)
   }
 
-  async #step(group: number, members: FinalMembers): Promise<void> {
+  /** The Raft group adds one learner at a time, so this may last as long as another node is down. */
+  #awaitsLearner(group: number, { replicas }: FinalMembers): boolean {
+    const plan = this.#options.wanted()?.plans.get(group)
+    if (plan === undefined || this.#needsId(plan)) return false
+    return (this.#renewed.get(group) ?? 0) > plan.replica || !replicas.has(plan.replica)
+  }
+
+  #needsId({ group, replica }: ReplicaPlan): boolean {
+    // The claim of a new folder id has renewed all replicas of an older folder.
+    const isClaimed =
+      unfitReplica(this.#options.logStore, group)?.cause === 'olderFolder' && this.#idOf(group) < replica
+    return !isClaimed && (this.#renewed.get(group) ?? 0) < replica
+  }
+
+  async #step(group: number): Promise<void> {
     const { logStore, replicas, renew, wanted } = this.#options
     const unfit = unfitReplica(logStore, group)!
     const plan = wanted()?.plans.get(group)
     if (plan === undefined) return void (await replicas.discard(group, () => this.#setAside(group, unfit)))
-    // The claim of a new folder id has renewed all replicas of an older folder.
-    const isClaimed = unfit.cause === 'olderFolder' && this.#idOf(group) < plan.replica
-    const renewed = this.#renewed.get(group) ?? 0
-    if (!isClaimed && renewed < plan.replica) {
+    if (this.#needsId(plan)) {
       const { replica, isNew } = await renew(group, plan.replica)
       if (isNew) this.#renewed.set(group, replica)
-    } else if (renewed <= plan.replica && members.replicas.has(plan.replica)) {
-      if (!(await replicas.discard(group, () => this.#setAside(group, unfit)))) return
+    } else if (await replicas.discard(group, () => this.#setAside(group, unfit))) {
       this.#copied.add(group)
       const message = `${plan.topic}/${plan.partition} is rebuilt from its peers, as replica ${plan.replica}`
       this.#options.log({ level: 'warn', group, message })
