@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path'
 
 export const DATA_FILE = 'data.mdb'
 export const LOCK_FILE = 'lock.mdb'
-/** Holds the new data file during a purge. */
+/** Holds the new data file during a purge, and while a damaged one is replaced. */
 export const COPY_FOLDER = 'copy'
 /** The empty file `dropped-<group>` says that freed LMDB pages may hold entries of that Raft group. */
 export const DROP_MARKER: RegExp = /^dropped-(\d+)$/

@@ -28,17 +28,15 @@ export class AsideStates {
   }
 
   /**
-   * Moves a file here durably. A crash may leave it in both places, but never in neither.
-   * @returns its new path
+   * Durably preserves a file, which may then be replaced.
+   * @returns its path here
    */
-  async take(file: string): Promise<string> {
+  async keep(file: string): Promise<string> {
     const path = this.#freePath()
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
     await linkOrCopy(file, path)
     await nodeDisk.syncFolder(this.#folder)
     await nodeDisk.syncFolder(dirname(this.#folder))
-    await rm(file)
-    await nodeDisk.syncFolder(dirname(file))
     await this.refresh()
     return path
   }

@@ -26,6 +26,14 @@ async function dataFolder(): Promise<{ dataDir: string; file: string }> {
   return { dataDir, file: join(dataDir, 'state/data.mdb') }
 }
 
+/** Overwrites a page of Raft group 2. @returns the file's new content */
+function damagePage(file: string): Buffer {
+  const bytes = readFileSync(file)
+  const page = Math.floor(bytes.indexOf('2-50-') / PAGE_BYTES) * PAGE_BYTES
+  writeFileSync(file, bytes.fill(0xee, page, page + PAGE_BYTES))
+  return bytes
+}
+
 async function open(dataDir: string) {
   const aside = await AsideStates.open(dataDir)
   const warn = vi.fn()
@@ -42,14 +50,24 @@ test('an intact file is used', async () => {
 
 test('a file with a damaged page goes aside unchanged, and only the checkpoint on that page is lost', async () => {
   const { dataDir, file } = await dataFolder()
-  const bytes = readFileSync(file)
-  const page = Math.floor(bytes.indexOf('2-50-') / PAGE_BYTES) * PAGE_BYTES
-  writeFileSync(file, bytes.fill(0xee, page, page + PAGE_BYTES))
+  const bytes = damagePage(file)
   const { store, aside, warn } = await open(dataDir)
   expect(store.load(1)?.entries).toHaveLength(100)
   expect(store.load(2)).toBeUndefined()
   expect(aside.paths.map(path => readFileSync(path).equals(bytes))).toEqual([true])
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`${file} is damaged`))
+})
+
+test('the intact checkpoints survive a start that ends before it has copied them', async () => {
+  const { dataDir, file } = await dataFolder()
+  damagePage(file)
+  vi.mocked(openLmdbStateStore).mockImplementationOnce(() => {
+    throw new Error('killed')
+  })
+  await expect(open(dataDir)).rejects.toThrow('killed')
+  const { store, aside } = await open(dataDir)
+  expect(store.load(1)?.entries).toHaveLength(100)
+  expect(aside.paths).toHaveLength(1)
 })
 
 test('a second damaged file does not replace the first', async () => {

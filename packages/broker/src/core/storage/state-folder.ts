@@ -1,8 +1,9 @@
 /** Opens the state store of a data folder, and replaces its file if that is damaged. */
+import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { retryOutOfFiles } from '@millrace/log-store'
+import { nodeDisk, retryOutOfFiles } from '@millrace/log-store'
 import { openLmdbStateStore, type StateStore, StateStoreError } from '@millrace/topics'
-import { damageOfStateFile, intactStates, STATE_FILE, STATE_FOLDER } from '@millrace/topics/offline'
+import { damageOfStateFile, intactStates, STATE_COPY_FOLDER, STATE_FILE, STATE_FOLDER } from '@millrace/topics/offline'
 import type { Logger } from 'pino'
 import type { AsideStates } from './aside-states.ts'
 
@@ -25,21 +26,28 @@ export async function openStateFolder(
   const opened = await retryOutOfFiles(() => damageOfStateFile(file) ?? openUnlessRefused(folder))
   if (typeof opened !== 'string') return opened
   const states = await retryOutOfFiles(() => intactStates(file))
-  const path = await aside.take(file)
+  const copy = join(folder, STATE_COPY_FOLDER)
+  await writeStates(copy, states)
+  const path = await aside.keep(file)
+  // Replace the file last, so that the next start finds the damage again after a crash.
+  await rename(join(copy, STATE_FILE), file)
+  await nodeDisk.syncFolder(folder)
   log.warn(
     `${file} is damaged (${opened}). It is now ${path}, until every replica has its state again; ${states.size} checkpoints are intact`,
   )
+  return await retryOutOfFiles(() => openLmdbStateStore(folder))
+}
+
+async function writeStates(folder: string, states: ReturnType<typeof intactStates>): Promise<void> {
+  await rm(folder, { recursive: true, force: true })
   const store = await retryOutOfFiles(() => openLmdbStateStore(folder))
   try {
     const commits = Array.from(states, ([group, { applied, entries }]) =>
       store.commit(group, { applied, full: true, puts: entries, deletes: [] }),
     )
     await Promise.all(commits)
-    return store
-  } catch (error) {
+  } finally {
     await store.close()
-    const what = `${String(error)}; remove the cause, move ${path} back to ${file}, and start again`
-    throw new StateStoreError('IO', -1, what, error)
   }
 }
 
