@@ -38,6 +38,8 @@ export interface GroupMessage {
    * `outvoted`, the leader has committed a further entry without the receiver.
    */
   readonly fork?: 'found' | 'outvoted'
+  /** On a request for a vote, the number of voters in the candidate's configuration. */
+  readonly voters?: number
 }
 
 /** The numbers with which two nodes notice that a data folder has gone back. Each is 0 if there is none. */

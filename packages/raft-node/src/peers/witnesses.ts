@@ -89,6 +89,11 @@ export class Witnesses {
     )
   }
 
+  /** Whether this node and those that have greeted are a majority of so many voters, and the rest has stayed silent. */
+  areMajorityOf(voters: number): boolean {
+    return 2 * (this.#met.size + 1) > voters && this.#services.clock.monotonicMs() >= this.#waitsUntilMs
+  }
+
   /** Sends the numbers that have risen. Call once per heartbeat interval. */
   tick(): void {
     if (this.#hasGoneBack) return

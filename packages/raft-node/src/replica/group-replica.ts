@@ -215,7 +215,7 @@ export class GroupReplica {
   /** Queues a peer's message for the next turn. */
   receive(fromNode: number, received: GroupMessage): void {
     const { message, busy, quiet } = received
-    this.gate.check(message)
+    this.gate.check(received)
     if (!this.gate.isOpen) return
     if (busy === true) {
       // Treat a busy follower's refusal as a lost append: the leader probes once per heartbeat until it is accepted.

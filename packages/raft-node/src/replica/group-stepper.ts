@@ -279,7 +279,10 @@ export class GroupStepper {
       const isNew = message.type === 'append' && message.entries.length > 0 && !this.#storage.idle
       if (isNew) services.disks.sent(node, group, message.entries.at(-1)!.index)
       const outgoing = this.forks.outgoing(message as Message<Frame>)
-      if (outgoing !== undefined) services.post(node, quiet === undefined ? outgoing : { ...outgoing, quiet })
+      if (outgoing === undefined) return
+      if (message.type === 'vote' || message.type === 'preVote')
+        services.post(node, { ...outgoing, voters: this.#replica.configuration.voters.length })
+      else services.post(node, quiet === undefined ? outgoing : { ...outgoing, quiet })
     }
   }
 }

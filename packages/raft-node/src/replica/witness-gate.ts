@@ -1,5 +1,6 @@
 /** Keeps a replica from voting, acknowledging and leading until its peers have found that the data folder is current. */
-import type { Message, Term } from '@millrace/raft-core'
+import type { Term } from '@millrace/raft-core'
+import type { GroupMessage } from '../peers/transport.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 /** A leader that is heard for so many election timeouts has passed a quorum check without this replica. */
@@ -20,9 +21,9 @@ export class WitnessGate {
   }
 
   /** @param received a peer's message, which is dropped unless the gate is open afterwards */
-  check(received?: Message): void {
+  check(received?: GroupMessage): void {
     if (this.#isOpen || this.#replica.services.witnesses?.hasGoneBack === true) return
-    this.#isOpen = this.#isWitnessed() || (received?.type === 'heartbeat' && this.#hasLasted(received.term))
+    this.#isOpen = this.#isWitnessed() || (received !== undefined && this.#isWitnessedFor(received))
     if (this.#isOpen) this.#replica.failover.connectivity()
   }
 
@@ -34,6 +35,11 @@ export class WitnessGate {
   }
 
   /** The voters that this replica knows may have left the cluster while it was down, so that they never greet. */
+  #isWitnessedFor({ message, voters }: GroupMessage): boolean {
+    if (voters !== undefined) return this.#replica.services.witnesses?.areMajorityOf(voters) === true
+    return message.type === 'heartbeat' && this.#hasLasted(message.term)
+  }
+
   #hasLasted(term: Term): boolean {
     const { clock, timing } = this.#replica.services
     const nowMs = clock.monotonicMs()

@@ -102,6 +102,7 @@ export function randomMessage(type: ExchangedType, group: number, random: Messag
     if (value !== undefined) message[field] = value
   }
   const made = { group, message: message as unknown as Message<Frame> }
+  if (type === 'vote' && flag(random)) return { ...made, voters: 1 + random.below(7) }
   return type === 'appendResponse' && flag(random) ? { ...made, busy: true } : made
 }
 

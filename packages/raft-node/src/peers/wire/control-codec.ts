@@ -137,11 +137,11 @@ function decodeBeat(reader: WireReader, answer: boolean): QuietBeat {
 
 export function encodeVotes(messages: readonly GroupMessage[]): Buffer {
   const writer = new WireWriter(messages.length * MESSAGE_BYTES)
-  for (const { group, message: m } of messages) {
+  for (const { group, message: m, voters = 0 } of messages) {
     if (m.type !== 'vote' && m.type !== 'preVote') continue
     const preVote = m.type === 'preVote' ? 1 : 0
     const transfer = m.transfer ? 1 : 0
-    writer.uints(VOTES, [group, m.from, m.to, m.term, preVote, m.lastIndex, m.lastTerm, transfer])
+    writer.uints(VOTES, [group, m.from, m.to, m.term, preVote, m.lastIndex, m.lastTerm, transfer, voters])
   }
   return writer.finish()
 }
@@ -151,11 +151,11 @@ export function decodeVotes(bytes: Uint8Array): GroupMessage[] {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field !== VOTES) continue
-    const f = reader.uints(8)
+    const f = reader.uints(9)
     const type = f[5] === 0 ? 'vote' : 'preVote'
     const envelope = { from: f[2]!, to: f[3]!, term: f[4]! }
     const message = { type, ...envelope, lastIndex: f[6]!, lastTerm: f[7]!, transfer: f[8] !== 0 } as const
-    out.push({ group: f[1]!, message })
+    out.push({ group: f[1]!, message, ...(f[9] !== 0 && { voters: f[9]! }) })
   }
   return out
 }
