@@ -44,14 +44,16 @@ export function nextChange({ replicas: wanted, nextReplica }: DesiredMembers, vi
   if (obsolete !== undefined) {
     return changeOf(view, `learner ${obsolete} is removed`, [{ kind: 'remove', id: obsolete }])
   }
+  // Add replicas in id order: once a higher id has been a member, a lower one can never be added.
+  const [missing] = replicas.filter(({ replica }) => !members.includes(replica)).sort((a, b) => a.replica - b.replica)
   const joining = nextVoter(desiredReplicas, view)
   if (joining !== undefined) {
     if (view.isCaughtUp(joining)) return promotion(joining, desiredReplicas, view)
+    if (missing !== undefined && !view.isActive(joining) && hasSilentVoter(missing.node, view))
+      return addition(missing.replica, missing.node, view)
     const node = view.configuration.places.find(place => place.replica === joining)?.node
     return blockingRemoval(node, desiredReplicas, view) ?? catchUp(joining)
   }
-  // Add replicas in id order: once a higher id has been a member, a lower one can never be added.
-  const [missing] = replicas.filter(({ replica }) => !members.includes(replica)).sort((a, b) => a.replica - b.replica)
   if (missing !== undefined)
     return blockingRemoval(missing.node, desiredReplicas, view) ?? addition(missing.replica, missing.node, view)
   return removal(desiredReplicas, view)
@@ -63,6 +65,11 @@ function nextVoter(desiredReplicas: ReadonlyMap<number, unknown>, view: GroupSit
   const staying = voters.filter(voter => desiredReplicas.has(voter)).length
   if (staying >= view.votersMax) return undefined
   return learners.find(learner => view.isActive(learner)) ?? learners[0]
+}
+
+/** The replacement of such a voter must not wait for the learner of a node that is down. */
+function hasSilentVoter(node: number, { configuration: { voters, places }, isActive }: GroupSituation): boolean {
+  return places.some(place => place.node === node && voters.includes(place.replica) && !isActive(place.replica))
 }
 
 const catchUp = (replica: number): NextChange => ({ type: 'catchUp', replica })
