@@ -151,8 +151,10 @@ export function clusterMembers(
       const claim = () => proposals.propose({ type: 'claimNode', ...joining })
       const replace = async (): ReturnType<typeof claim> => {
         if (!isFolderOf(machine.state, node, replacedFolder!)) return await claim()
+        // A node that was put back during maintenance stays drained.
+        const drain = machine.state.isDrained(node) ? ({ type: 'drainNode', node, undo: false } as const) : undefined
         const admit = proposals.propose({ type: 'admitNode', node, replace: true, catalogue: membersOf(handle) })
-        return (await Promise.all([admit, claim()]))[1]
+        return (await Promise.all([admit, claim(), drain && proposals.propose(drain)]))[1]
       }
       const result = await (replacedFolder === undefined ? claim() : proposals.after(changesNodes, replace))
       if (result.type !== 'claimed') throw new MillraceError('INTERNAL', `a claim was answered with ${result.type}`)
