@@ -16,8 +16,9 @@ const CATALOGUE = 0
 const HEADER_BYTE = 40
 
 /** B and C are put back, and serve. A returns with other committed entries in all Raft groups. */
-async function fork(termsOfA: number): Promise<[Shop, NodeProcess]> {
+async function fork(termsOfA: number, before?: (shop: Shop) => Promise<void>): Promise<[Shop, NodeProcess]> {
   const [shop, a, b, c] = await Shop.open()
+  await before?.(shop)
   const putBack = await Promise.all([b, c].map(copyFolder))
   for (let term = 0; term < termsOfA; term++)
     await shop.millrace('cluster', 'move-leader', 'orders', '0', term % 2 === 0 ? '2' : '1')
@@ -36,7 +37,7 @@ async function fork(termsOfA: number): Promise<[Shop, NodeProcess]> {
   await a.start()
   await until('the rebuild of A', async () => {
     const status = await shop.status()
-    return status.match(/had another history/g)?.length === 3 && !/under-replicated|refuses|has no/.test(status)
+    return status.match(/had another history/g)?.length === 4 && !/under-replicated|refuses|has no/.test(status)
   })
   return [restored, a]
 }
@@ -114,9 +115,8 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await shop.assertValues(['first'])
   },
 
-  async 'rebuilds that wait for the learner of an absent node do not hold up the others'() {
+  async 'a rebuild does not wait for the learner of an absent node'() {
     const [shop, a, , , d, e] = await Shop.open(5)
-    await shop.client.topics.create('wide', { partitions: 4, replication: 5 })
     await d.crash()
     await shop.millrace('cluster', 'replace-node', '4', '--no-wait')
     rmSync(d.layout.dataDir, { recursive: true })
@@ -124,13 +124,11 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await d.start()
     await until('the claim', () => existsSync(join(d.layout.dataDir, `log/groups/${CATALOGUE}`)), 1)
     await d.crash()
-    await shop.client.topics.create('later', { partitions: 1, replication: 5 })
     await sleep(WAIT_MS)
     await e.stop()
-    for (let group = ORDERS; group <= 6; group++)
-      rmSync(join(e.layout.dataDir, `log/groups/${group}`), { recursive: true })
+    flipBit(newestSegment(e, ORDERS)!, HEADER_BYTE)
     await e.start()
-    await until('the rebuild of the later topic', () => existsSync(join(e.layout.dataDir, 'log/groups/6')))
+    await until('the rebuild', () => setAside(e)?.length === 0)
   },
 
   async 'a node without its votes is rebuilt'() {
@@ -158,8 +156,9 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await shop.assertValues(['paid'], 'later')
   },
 
-  async 'an interrupted claim of an older folder admits no further folder'() {
+  async 'an interrupted claim of an older folder admits no further folder, and keeps the drain'() {
     const [shop, , b] = await Shop.open()
+    await shop.millrace('cluster', 'drain-node', '2')
     const putBack = await copyFolder(b)
     await shop.witness('second')
     await b.stop()
@@ -170,7 +169,7 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     assert.deepEqual(await shop.heal(), [2])
     const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }
     const members = await shop.cluster.fetch('/millrace.v1alpha1.ClusterService/DescribeMembers', request)
-    assert.deepEqual((await members.text()).match(/"admits":true/g), null)
+    assert.deepEqual((await members.text()).match(/"(admits|drained)":true/g), ['"drained":true'])
   },
 
   async 'a folder that is too recent for its witnesses is found by its leader'() {
@@ -211,14 +210,49 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
         const [shop] = await fork(moves)
         await shop.millrace('cluster', 'move-leader', 'orders', '0', '1')
         await shop.assertValues(['first', 'new'])
-        const aside = ['group-0-replica-1-forked', 'group-1-replica-3-forked', 'group-2-replica-1-forked']
+        const aside = [1, 3, 1, 2].map((replica, group) => `group-${group}-replica-${replica}-forked`)
         assert.deepEqual(shop.cluster.nodes.map(setAside), [aside, undefined, undefined])
       },
     ]),
   ),
 
-  async 'an erasure removes the files of a fork'() {
-    const [shop, a] = await fork(0)
+  async 'a new topic does not get the records of one that only the forked node had'() {
+    const [shop, a, b, c] = await Shop.open()
+    const putBack = await Promise.all([b, c].map(copyFolder))
+    for (const name of ['lost', 'also-lost']) await shop.client.topics.create(name, { partitions: 3, replication: 1 })
+    for (let count = 0; count < 12; count++) await shop.append(`secret-${count}`, 'lost')
+    await sleep(WITNESSED_MS)
+    await crash(a, b, c)
+    for (const copy of putBack) copy()
+    await restart(b, c)
+    const restored = new Shop(shop.cluster)
+    await restored.client.topics.create('new', { partitions: 3, replication: 1 })
+    await a.start()
+    await until('the files of both topics', () => setAside(a)?.length === 3)
+    await restored.assertValues([], 'new')
+  },
+
+  async 'a node that remembers departed voters helps to elect a leader'() {
+    const [shop, a, b, c, d] = await Shop.open(5)
+    await shop.client.topics.delete('orders')
+    await c.stop()
+    for (const node of ['1', '2']) {
+      await shop.millrace('cluster', 'remove-node', node, '--no-wait')
+      await sleep(WAIT_MS)
+    }
+    await stop(a, b)
+    await d.crash()
+    await c.start()
+    await shop.client.topics.create('later', { partitions: 1 })
+  },
+
+  async 'an erasure removes the files of a fork, unless it was earlier'() {
+    const [shop, a] = await fork(0, async ({ client }) => {
+      const orders = client.topic('orders', { value: text })
+      await orders.erase('first', { now: true })
+      await until('the purge', async () => (await orders.erasure('first')).state === 'done')
+    })
+    await sleep(WITNESSED_MS)
     const orders = shop.client.topic('orders', { value: text })
     const copies = () => filesWith([join(a.layout.dataDir, 'aside')], new Map([['old', Buffer.from('old-2')]]))
     await orders.erase('old-2')
@@ -227,6 +261,7 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await orders.erase('old-2', { now: true })
     await until('the purge', async () => (await orders.erasure('old-2')).state === 'done')
     assert.deepEqual(copies(), [])
+    assert.deepEqual((await orders.erasure('old-2')).copies, [''], 'the files of other topics are not named')
   },
 
   async 'after all folders were put back, the accepted ones elect the newest logs'() {

@@ -40,6 +40,8 @@ export interface PeerRecovery {
   startFolder(generation: number): Promise<void>
   /** The id of the newest replica that the folder has had of a Raft group, even if it was dropped; 0 if unknown. */
   lastReplica(group: number): number
+  /** Whether that replica belonged to another Raft group of the same number. See `NewReplica.origin`. */
+  hasOtherOrigin(group: number, origin: number): boolean
   /** Whether the folder has begun to create a replica of a Raft group at any time. */
   hasHad(group: number): boolean
   /** Undefined unless the replica was marked as unfit. Its log can be read, but it must not run. */

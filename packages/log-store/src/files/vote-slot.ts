@@ -37,6 +37,8 @@ export interface VoteSlot {
   /** Whether the entries up to the uncertain end may never have been acknowledged. */
   readonly isDoubt?: boolean
   readonly unfit?: UnfitCause | undefined
+  /** See `NewReplica.origin`. */
+  readonly origin?: number
 }
 
 /** The slot of a replica whose log has a certain end. */
@@ -58,6 +60,7 @@ export function encodeVoteSlot(slot: VoteSlot, into: Uint8Array): void {
   setU64(view, 56, slot.uncertainTerm)
   view.setUint8(64, slot.isDoubt === true ? 1 : 0)
   view.setUint8(65, UNFIT_CAUSES.indexOf(slot.unfit))
+  setU64(view, 72, slot.origin ?? 0)
   view.setUint32(120, slot.slot, true)
   sealStructure(into)
 }
@@ -72,6 +75,7 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
   if (typeof view === 'string') return view
   const state = view.getUint8(6)
   const unfit = view.getUint8(65)
+  const origin = getU64(view, 72)
   if (view.getUint32(120, true) !== slot || state > ReplicaState.dropped || unfit >= UNFIT_CAUSES.length)
     return 'invalid field or padding'
   return ifSafe({
@@ -86,6 +90,7 @@ export function decodeVoteSlot(bytes: Uint8Array, slot: number): VoteSlot | 'nev
     uncertainTerm: getU64(view, 56),
     ...(view.getUint8(64) === 1 && { isDoubt: true }),
     ...(unfit > 0 && { unfit: UNFIT_CAUSES[unfit] }),
+    ...(origin > 0 && { origin }),
   })
 }
 

@@ -307,8 +307,10 @@ class SegmentedLogStore implements LogStore {
   async #createReplica(group: number, replica: NewReplica): Promise<GroupLog> {
     const { disk, votes, mark } = this.#context
     const { replicaId, ballot: initial = { term: 0, vote: 0 } } = replica
+    const origin = mark.witnesses.isActive ? (replica.origin ?? 0) : 0
     const slot = votes.slotOf(group)
-    if (slot !== undefined && slot.state !== ReplicaState.intended && slot.replicaId === replicaId) {
+    const wasDropped = slot !== undefined && slot.state !== ReplicaState.intended && slot.replicaId === replicaId
+    if (wasDropped && !this.peerRecovery.hasOtherOrigin(group, origin)) {
       throw new LogError('REPLICA_LOST', `replica ${replicaId} of group ${group} was dropped; use a new replica id`)
     }
     if (slot !== undefined) {
@@ -318,7 +320,7 @@ class SegmentedLogStore implements LogStore {
     }
     // The folder from which an older copy was made may have had this replica.
     const first = mark.witnesses.isAccepted ? afterAnyLoss(initial.term) : { ...initial, ...CERTAIN }
-    await votes.write(group, { replicaId, state: ReplicaState.intended, unfit: undefined, ...first })
+    await votes.write(group, { replicaId, state: ReplicaState.intended, origin, unfit: undefined, ...first })
     const folder = groupFolder(this.#dir, group)
     await disk.makeFolder(folder)
     await disk.syncFolder(`${this.#dir}/groups`)

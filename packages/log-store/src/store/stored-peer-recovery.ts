@@ -45,6 +45,11 @@ export class StoredPeerRecovery implements PeerRecovery {
     return slot === undefined || slot.state === ReplicaState.intended ? 0 : slot.replicaId
   }
 
+  hasOtherOrigin(group: number, origin: number): boolean {
+    const stored = this.#context.votes.slotOf(group)?.origin ?? 0
+    return stored !== 0 && origin !== 0 && stored !== origin
+  }
+
   hasHad(group: number): boolean {
     return this.#context.votes.slotOf(group) !== undefined
   }

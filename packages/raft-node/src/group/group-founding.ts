@@ -70,6 +70,8 @@ export interface GroupJoining {
   readonly group: number
   /** The replica id under which the leader will add this node. It must be new to the Raft group. */
   readonly replica: number
+  /** @internal See `NewReplica.origin`. */
+  readonly origin?: number
 }
 
 /**
@@ -78,6 +80,6 @@ export interface GroupJoining {
  *
  * @throws LogError EXISTS if the store already holds the group, REPLICA_LOST if it once held that replica
  */
-export function joinGroup(store: LogStore, { group, replica }: GroupJoining): Promise<GroupLog> {
-  return store.create(group, { replicaId: replica, base: UNINITIALISED })
+export function joinGroup(store: LogStore, { group, replica, origin = 0 }: GroupJoining): Promise<GroupLog> {
+  return store.create(group, { replicaId: replica, origin, base: UNINITIALISED })
 }

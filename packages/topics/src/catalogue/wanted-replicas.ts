@@ -84,6 +84,11 @@ export class WantedReplicas {
     }
   }
 
+  /** The creation time of a Raft group's topic. Undefined if no topic has that group. */
+  originOf(group: number): number | undefined {
+    return this.#partitions.get(group)?.[0].createTimestamp
+  }
+
   /** Whether the group belonged to a topic that has been deleted by now. */
   isDeleted(group: number): boolean {
     for (const { groups } of this.#state.deleted())

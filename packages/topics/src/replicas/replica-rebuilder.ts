@@ -14,6 +14,7 @@ import type { RenewedReplica } from '../catalogue/cluster-members.ts'
 import type { ReplicaPlan, WantedReplicas } from '../catalogue/wanted-replicas.ts'
 import type { AsideFiles, AsideFolder } from './aside-files.ts'
 import type { FinalMembers, FinalMembersLookup } from './left-replicas.ts'
+import { storedGroups } from './replica-opener.ts'
 import type { ReplicaSet } from './replica-set.ts'
 import { type UnfitReplica, unfitGroups, unfitReplica } from './unfit-replicas.ts'
 
@@ -35,8 +36,8 @@ export interface RebuilderOptions extends RebuildServices {
   wanted(): WantedReplicas | undefined
   /** Undefined unless a replica of the Raft group runs on this node. */
   statusOf(group: number): GroupStatus | undefined
-  /** Whether a partition has purged an erased key, which no file may keep. */
-  hasPurged(group: number): boolean
+  /** The index of the entry with which a partition has last purged erased keys; 0 if it never has. */
+  lastPurge(group: number): number
   readonly log: (event: NodeEvent) => void
 }
 
@@ -50,6 +51,8 @@ export class ReplicaRebuilder {
   readonly #renewed = new Map<number, number>()
   /** The Raft groups that this process has begun to copy. A disk that spoils the copy too would do so again. */
   readonly #copied = new Set<number>()
+  /** The end of the copy's log when it was first seen to vote, by the path of a fork's files. */
+  readonly #takenOverAt = new Map<string, number>()
   #round: Promise<void> | undefined
   #timer: { cancel(): void } | undefined
   #lastFailure = ''
@@ -70,8 +73,9 @@ export class ReplicaRebuilder {
   }
 
   /** Says what becomes of a replica, for an operator. Undefined unless it is unfit. */
-  remedyFor({ group, places }: ReplicaPlan): string | undefined {
+  remedyFor({ group, places, createTimestamp }: ReplicaPlan): string | undefined {
     const { isAllowed, logStore } = this.#options
+    if (logStore.peerRecovery?.hasOtherOrigin(group, createTimestamp)) return 'they are set aside'
     const cause = unfitReplica(logStore, group)?.cause
     if (cause === undefined) return undefined
     const lastResort =
@@ -96,8 +100,10 @@ export class ReplicaRebuilder {
   /** @returns whether a rebuild is under way */
   async #advance(): Promise<boolean> {
     const { logStore, replicas, aside, groupMembers, isAllowed, wanted } = this.#options
+    for (const group of storedGroups(logStore).filter(stored => this.#isOrphan(stored)))
+      await replicas.discard(group, () => this.#setAside(group, 'forked'))
     await this.#renewUsedIds()
-    const unfit = unfitGroups(logStore).filter(group => group !== CATALOGUE_GROUP)
+    const unfit = unfitGroups(logStore).filter(group => group !== CATALOGUE_GROUP && !this.#isOrphan(group))
     if (unfit.length === 0 && aside.folders.length === 0) return false
     for (const group of unfit)
       if (replicas.get(group)) replicas.closeUnfit(group, unfitReplica(logStore, group)!.reason)
@@ -114,6 +120,16 @@ export class ReplicaRebuilder {
       .slice(0, Math.max(0, TOPIC_LIMITS.memberChangesMax - copying))
     await Promise.all(due.map(group => this.#step(group)))
     return begun.length > 0 || copying > 0
+  }
+
+  /** Whether a stored replica belongs to a topic that only the other side of a fork has created. */
+  #isOrphan(group: number): boolean {
+    const { logStore, isAllowed } = this.#options
+    const wanted = this.#options.wanted()
+    if (wanted === undefined || !isAllowed()) return false
+    return (
+      group >= wanted.nextGroup || logStore.peerRecovery?.hasOtherOrigin(group, wanted.originOf(group) ?? 0) === true
+    )
   }
 
   /** A catalogue that has lost entries in a fork assigns ids again that this folder has used for other replicas. */
@@ -159,20 +175,20 @@ export class ReplicaRebuilder {
 
   async #step(group: number): Promise<void> {
     const { logStore, replicas, renew, wanted } = this.#options
-    const unfit = unfitReplica(logStore, group)!
+    const { cause } = unfitReplica(logStore, group)!
     const plan = wanted()?.plans.get(group)
-    if (plan === undefined) return void (await replicas.discard(group, () => this.#setAside(group, unfit)))
+    if (plan === undefined) return void (await replicas.discard(group, () => this.#setAside(group, cause)))
     if (this.#needsId(plan)) {
       const { replica, isNew } = await renew(group, plan.replica)
       if (isNew) this.#renewed.set(group, replica)
-    } else if (await replicas.discard(group, () => this.#setAside(group, unfit))) {
+    } else if (await replicas.discard(group, () => this.#setAside(group, cause))) {
       this.#copied.add(group)
       const message = `${plan.topic}/${plan.partition} is rebuilt from its peers, as replica ${plan.replica}`
       this.#options.log({ level: 'warn', group, message })
     }
   }
 
-  #setAside(group: number, { cause }: UnfitReplica): Promise<void> {
+  #setAside(group: number, cause: UnfitReplica['cause']): Promise<void> {
     return this.#options.aside.add({ group, replica: this.#idOf(group), isForked: cause === 'forked' })
   }
 
@@ -180,14 +196,22 @@ export class ReplicaRebuilder {
     return this.#options.logStore.peerRecovery?.lastReplica(group) ?? 0
   }
 
-  #isObsolete({ group, replica, isForked }: AsideFolder, members: ReadonlyMap<number, FinalMembers>): boolean {
-    const { wanted, statusOf, hasPurged } = this.#options
+  #isObsolete(folder: AsideFolder, members: ReadonlyMap<number, FinalMembers>): boolean {
+    const { wanted, statusOf } = this.#options
+    const { group, replica, isForked } = folder
     if (wanted()?.isDeleted(group)) return true
     const status = statusOf(group)
-    if (status !== undefined && status.replica !== replica && hasTakenOver(status)) return !isForked || hasPurged(group)
+    if (status !== undefined && hasTakenOver(status))
+      return isForked ? this.#hasPurgedSince(folder, status) : status.replica !== replica
     const hasLeft = group !== CATALOGUE_GROUP && wanted()?.plans.has(group) === false
     const final = members.get(group)
     return hasLeft && !isForked && final !== undefined && !final.replicas.has(replica)
+  }
+
+  /** An earlier purge may be from before the fork, and must not cost the only copy of acknowledged records. */
+  #hasPurgedSince({ group, path }: AsideFolder, { lastIndex }: GroupStatus): boolean {
+    if (!this.#takenOverAt.has(path)) this.#takenOverAt.set(path, lastIndex)
+    return this.#options.lastPurge(group) > this.#takenOverAt.get(path)!
   }
 
   async #remove(folder: AsideFolder): Promise<void> {

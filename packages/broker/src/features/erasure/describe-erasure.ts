@@ -87,6 +87,12 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
     .flatMap(path =>
       partitions.map(({ partition }) => assumedPending(partition, `a damaged state is still in ${path}`)),
     )
+  const senders = others.flatMap(({ topic, erasures }) => {
+    const sinceMs = erasures.copiesSinceMs(id)
+    return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }
+  })
+  // Nothing is known about the results in a fork's files.
+  const hasFork = context.topics.asideFolders.some(({ isForked }) => isForked)
   return {
     replicas: [
       ...former,
@@ -94,10 +100,7 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
       ...states,
       ...(await Promise.all(own.map(replica => purgeOf(replica, request.key)))),
     ],
-    senders: others.flatMap(({ topic, erasures }) => {
-      const sinceMs = erasures.copiesSinceMs(id)
-      return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }
-    }),
+    senders: hasFork ? [...senders, create(SenderLogSchema)] : senders,
   }
 }
 
