@@ -21,7 +21,7 @@ export function checkAppendTask(
   const first = task.entries[0]
   if (first !== undefined && task.snapshot === undefined) {
     previousTerm = view.term(first.index - 1)
-    checkTruncation(observed, history, first.index)
+    checkTruncation(observed, history, task.entries)
     last = Math.min(last, first.index - 1)
   }
   for (const entry of task.entries) {
@@ -39,11 +39,14 @@ export function checkAppendTask(
   }
 }
 
-function checkTruncation(observed: Observed, history: GroupHistory, from: LogIndex): void {
-  const { view } = observed.disk
+function checkTruncation(observed: Observed, history: GroupHistory, entries: SimAppendTask['entries']): void {
+  const { view, hasRot } = observed.disk
+  const from = entries[0]!.index
   const end = Math.min(view.lastIndex, history.committedTo)
   for (let index = from; index <= end; index++) {
     const term = view.term(index)
+    // A hole with a conflict is replaced from its start, which writes its other entries again.
+    if (hasRot && entries[index - from]?.term === term) continue
     invariant(
       term !== history.committed(index)?.term,
       'committed entries never change',

@@ -1,5 +1,5 @@
 /** Invariants after every step of a replica: terms, votes, leaders, commits, the active configuration. */
-import type { GroupStatus, LogIndex } from '@millrace/raft-core'
+import type { GroupStatus, LogIndex, Term } from '@millrace/raft-core'
 import { hasQuorum, isVoter, sameConfiguration, textOf } from './configuration.ts'
 import type { GroupHistory } from './group-history.ts'
 import type { Observed } from './observed.ts'
@@ -91,11 +91,12 @@ function checkLeader(observed: Observed, history: GroupHistory, now: GroupStatus
     () => `replica ${id} leads term ${now.term}, and its own vote in it is not durable`,
   )
   const last = committedBefore(history, now.term)
+  const term = storedTerm(observed, last)
   invariant(
-    now.lastIndex >= last && (last <= now.baseIndex || observed.core.term(last) === termAt(history, last)),
+    now.lastIndex >= last && (last <= now.baseIndex || term === termAt(history, last)),
     'leader completeness',
     () =>
-      `replica ${id} leads term ${now.term} with a log up to ${now.lastIndex} and term ${observed.core.term(last)} ` +
+      `replica ${id} leads term ${now.term} with a log up to ${now.lastIndex} and term ${term} ` +
       `at ${last}, where term ${termAt(history, last)} was committed`,
   )
 }
@@ -135,8 +136,13 @@ function checkCommit(observed: Observed, history: GroupHistory, now: GroupStatus
   )
 }
 
+/** The core does not know the terms inside a hole that spans several. */
+function storedTerm({ core, disk }: Observed, index: LogIndex): Term | undefined {
+  return core.term(index) ?? disk.view.term(index)
+}
+
 function recordCommit(observed: Observed, history: GroupHistory, index: LogIndex): void {
-  const term = observed.core.term(index)
+  const term = storedTerm(observed, index)
   const written = term === undefined ? undefined : history.written(index, term)
   invariant(
     term !== undefined && written !== undefined,
