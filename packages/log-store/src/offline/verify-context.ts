@@ -21,3 +21,10 @@ export interface NodeEvidence {
   /** The newer of the two copies of each Raft group's slot in the vote file. */
   readonly slots: ReadonlyMap<number, VoteSlot>
 }
+
+export const DAMAGED_LAST_WRITE = 'the last write is damaged, and may have been acknowledged'
+
+/** Whether the next start takes a damaged last write for a doubt: after a crash, from feature level 21 on. */
+export function doubtsLastWrite(mark: Mark | null): boolean {
+  return mark?.trailer !== undefined && !mark.clean
+}

@@ -15,7 +15,7 @@ import { isPatched, type Patch } from '../segments/log-ranges.ts'
 import { segmentPath } from '../segments/segment.ts'
 import { type GroupFiles, listGroupFiles } from './group-files.ts'
 import { faultOf } from './segment-file.ts'
-import type { NodeEvidence, VerifyContext } from './verify-context.ts'
+import { DAMAGED_LAST_WRITE, doubtsLastWrite, type NodeEvidence, type VerifyContext } from './verify-context.ts'
 import { verifyBase, verifyJoint } from './verify-joints.ts'
 import { verifyPatches } from './verify-patches.ts'
 import { type CheckedSegment, verifySegment } from './verify-segment.ts'
@@ -195,11 +195,12 @@ function verifyLastSegment(
     endsClean,
   }
   reportEnd(context, path, { position, what }, found, group, evidence)
-  if (stop.kind === 'incomplete' && !isBelowMark(found, evidence)) {
-    const outcome =
-      evidence.redo.frames.length > 0 ? 'the journal replaces' : 'was never acknowledged and will be dropped'
-    findings.note(path, `byte ${position}: ${what}; an incomplete last round, which ${outcome}`)
-  }
+  if (stop.kind !== 'incomplete' || isBelowMark(found, evidence)) return
+  const isReplaced = evidence.redo.frames.length > 0
+  const outcome = isReplaced ? 'the journal replaces' : 'was never acknowledged and will be dropped'
+  if (stop.damagedWrite !== undefined && !isReplaced && doubtsLastWrite(evidence.mark))
+    findings.damaged(path, position, `${what}; ${DAMAGED_LAST_WRITE}`)
+  else findings.note(path, `byte ${position}: ${what}; an incomplete last round, which ${outcome}`)
 }
 
 function verifyEmptyLog(

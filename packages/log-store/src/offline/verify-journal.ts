@@ -4,7 +4,7 @@
 import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import type { Mark } from '../files/mark-file.ts'
 import { StoredJournal } from '../journal/stored-journal.ts'
-import type { VerifyContext } from './verify-context.ts'
+import { DAMAGED_LAST_WRITE, doubtsLastWrite, type VerifyContext } from './verify-context.ts'
 
 export async function verifyJournal(
   { disk, logDir, findings }: VerifyContext,
@@ -14,6 +14,8 @@ export async function verifyJournal(
   for (const path of journal.paths) findings.note(path, 'the next start moves its entries to the segments')
   for (const { path, position } of journal.damage)
     findings.damaged(path, position, 'a record of the journal is unreadable')
+  if (journal.isLastRecordDamaged && doubtsLastWrite(mark))
+    findings.damaged(`${logDir}/${JOURNAL_FOLDER}`, 0, DAMAGED_LAST_WRITE)
   if (journal.unattributedLoss > 0)
     findings.damaged(
       `${logDir}/${JOURNAL_FOLDER}`,

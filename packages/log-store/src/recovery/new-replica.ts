@@ -5,7 +5,7 @@ import type { UncertainEnd } from './recovery-table.ts'
 
 export function newReplica(
   group: number,
-  replica: Required<NewReplica>,
+  replica: Required<Omit<NewReplica, 'origin'>>,
   folder: string,
   uncertainUntil?: UncertainEnd,
 ): RecoveredGroup {

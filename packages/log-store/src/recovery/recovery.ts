@@ -149,7 +149,8 @@ async function recoverLog(
   const rewrite = withRedo(rewrites ? removeLastRound(lastSegment!, scan, base) : null, end, redo)
   const lost = verdict === 'uncertain' ? redo.promised : undefined
   const { unattributedLoss } = evidence.journal
-  const loss = judgeLoss(slot, last, { lost, unattributedLoss, damagedWrite: damagedWriteOf(scan, evidence) })
+  const damagedWrite = damagedWriteOf(context, lastSegment, scan, evidence)
+  const loss = judgeLoss(slot, last, { lost, unattributedLoss, damagedWrite })
   const changed = { ...slot, ...loss }
   const ballot = { term: changed.term, vote: changed.vote }
   const state: LogState = {
@@ -213,14 +214,18 @@ function mayBeUnsynced(
   return isJournaled && (mark?.generation !== generation || mark.position !== position || mark.lastIndex < lastIndex)
 }
 
-/** The last write that may have had entries of the log, if it is damaged. */
+/** The last write that may have had entries of the log, if it is damaged. Reports a damaged segment. */
 function damagedWriteOf(
+  { onProblem }: StoreContext,
+  segment: Segment | undefined,
   scan: SegmentScan | null,
   { journal, doubtsLastWrite }: StopEvidence,
 ): DamagedWrite | undefined {
   if (!doubtsLastWrite) return undefined
   if (journal.isLastRecordDamaged) return 'unknown'
-  return scan?.stop.kind === 'incomplete' ? scan.stop.damagedWrite : undefined
+  if (scan?.stop.kind !== 'incomplete' || scan.stop.damagedWrite === undefined) return undefined
+  onProblem(damaged(segment!.path, `the last write, at byte ${scan.stop.position}, is damaged`))
+  return scan.stop.damagedWrite
 }
 
 /**

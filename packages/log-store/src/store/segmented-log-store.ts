@@ -263,6 +263,8 @@ class SegmentedLogStore implements LogStore {
     // longer detectable.
     const { unattributedLoss } = stored
     const damagedWrite = doubtsLastWrite && stored.isLastRecordDamaged ? 'unknown' : undefined
+    if (damagedWrite !== undefined)
+      onProblem(new LogError('DAMAGED', `${stored.paths.at(-1)}: the last write is damaged`))
     for (const slot of votes.slots()) {
       if (!this.#refused.has(slot.group)) continue
       const anyEnd = { index: Number.MAX_SAFE_INTEGER, term: slot.term }
