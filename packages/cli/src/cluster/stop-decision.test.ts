@@ -80,6 +80,10 @@ test('a node with a full disk may stop beside other full disks, if those replica
   expect(decideStop(3, cluster({}, { ...FULL, follower: { lag: 1n, stalled: true } }, FULL)).mayStop).toBe(false)
 })
 
+test('a third replica that is being rebuilt is waited for', () => {
+  expect(decideStop(2, cluster({}, {}, { follower: { learner: true } }))).toMatchObject({ mayStop: false })
+})
+
 test('five replicas can do without two, and a learner is no help', () => {
   expect(decideStop(5, cluster({}, DOWN, {}, {}, {})).mayStop).toBe(true)
   expect(decideStop(5, cluster({}, DOWN, LEAVING, {}, {})).mayStop).toBe(false)

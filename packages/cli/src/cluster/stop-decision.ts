@@ -19,7 +19,7 @@ export interface StopVerdict {
   readonly pausing: readonly string[]
 }
 
-const VOTERS_MIN = 3
+const REPLICAS_MIN = 3
 
 export interface StopQuestion extends Pick<JudgeOptions, 'earlier'> {
   /**
@@ -48,12 +48,14 @@ export function decideStop(
   const pausing: string[] = []
   for (const replica of own.status.replicas) {
     const leader = leaders.get(replica.group)
-    const voters = leader === undefined ? [] : judge.membersOf(leader).filter(({ learner }) => !learner)
+    const members = leader === undefined ? [] : judge.membersOf(leader)
+    const voters = members.filter(({ learner }) => !learner)
     const staying = voters.filter(voter => voter.node !== node)
     const reasons = absences(staying, own.status, leaving)
     if (leader === undefined) obstacles.push(`${nameOf(replica)} has no leader`)
     else if (staying.length === voters.length) continue
-    else if (voters.length < VOTERS_MIN) pausing.push(nameOf(replica))
+    // A learner may be the third replica, in the middle of its rebuild.
+    else if (members.length < REPLICAS_MIN) pausing.push(nameOf(replica))
     else if (staying.length - reasons.length <= voters.length / 2)
       obstacles.push(`${nameOf(replica)} would lose its majority (${reasons.join(', ') || 'its members change'})`)
   }
