@@ -40,14 +40,18 @@ export async function rebuildCatalogue(parts: CatalogueRebuild): Promise<Rebuilt
   const { identity, logStore } = storage
   const founding = await foundingOf(dataDir)
   if (founding.state !== 'founded') return undefined
-  const cluster = { ...parts, identity, logStore, joining: founding.joined ?? { folder: '', urls: [] } }
   const unfit = unfitReplica(logStore, CATALOGUE_GROUP) ?? interruptedRebuild(storage)
+  const cause = `its replica of the catalogue is rebuilt: ${unfit?.reason ?? 'the rebuild was interrupted'}`
+  const notReady = (reason: string): void => parts.notReady(`${cause}; ${reason}`)
+  const cluster = { ...parts, identity, logStore, notReady, joining: founding.joined ?? { folder: '', urls: [] } }
   const nextFolder = await notesIn(dataDir, NOTES.nextFolder).load()
   if (nextFolder !== undefined || unfit?.cause === 'olderFolder') {
-    const otherwise = 'If no majority is left, stop the node and see millrace cluster accept --older-folder'
+    const otherwise =
+      'If they refuse it, run millrace cluster replace-node. If no majority is left, stop the node and see millrace cluster accept --older-folder'
     log.error(
       `this data folder was put back from an older copy: all its replicas are rebuilt from their peers. ${otherwise}`,
     )
+    parts.notReady(cause)
     return await claimNewFolder(parts, cluster, nextFolder)
   }
   if (unfit === undefined || targetsOf(cluster).size === 0) return undefined
@@ -56,6 +60,7 @@ export async function rebuildCatalogue(parts: CatalogueRebuild): Promise<Rebuilt
     { reason: unfit.reason },
     'the replica of the catalogue is unfit, and is rebuilt once its peers have a leader',
   )
+  parts.notReady(cause)
   const { replica, nodes } = await renew(cluster)
   await replaceReplica(storage, replica, unfit)
   return { folder: storage.folder, nodes }

@@ -53,7 +53,8 @@ export function nameOf({ topic, partition }: Pick<PartitionSummary, 'topic' | 'p
   return topic === '' ? 'the catalogue' : `${topic}/${partition}`
 }
 
-function nodeProblems({ node, url, status, isConnected }: NodeReport): string[] {
+function nodeProblems({ node, url, status, isConnected, notReady }: NodeReport): string[] {
+  if (notReady !== undefined) return [`node ${node} does not serve yet: ${notReady}`]
   if (isConnected === true)
     return [`node ${node} is connected to the cluster, but its status cannot be fetched from ${url}`]
   if (status === undefined) return [`node ${node} does not answer at ${url}`]

@@ -13,6 +13,8 @@ export interface NodeReport {
    * For a node whose status could not be fetched: whether another node is connected to it, which proves that it runs.
    */
   readonly isConnected?: boolean
+  /** The reason that a node has given for not serving yet. */
+  readonly notReady?: string
 }
 
 export interface SnapshotProgress {

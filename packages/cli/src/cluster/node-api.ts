@@ -52,13 +52,23 @@ export function nodeStatus(url: string, credentials: Credentials = new Credentia
  * @throws MillraceError PERMISSION_DENIED
  */
 export async function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
+  return (await askStatus(target, url, node)).status
+}
+
+/** Like {@link statusOf}, with the reason that a node gives while it is starting. */
+export async function askStatus(
+  target: ClusterTarget,
+  url: string,
+  node = 0,
+): Promise<{ readonly status?: NodeStatusResponse; readonly notReady?: string }> {
   const credentials = await currentCredentials(target)
-  return await call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUERY_TIMEOUT_MS).catch(
-    (error: unknown) => {
-      if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') throw error
-      return undefined
-    },
-  )
+  try {
+    return { status: await call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUERY_TIMEOUT_MS) }
+  } catch (error) {
+    if (!(error instanceof MillraceError)) return {}
+    if (error.code === 'PERMISSION_DENIED') throw error
+    return error.code === 'NO_LEADER' ? { notReady: error.message.replace(/(; try again)+$/, '') } : {}
+  }
 }
 
 export function describeCluster(target: ClusterTarget): Promise<DescribeClusterResponse> {

@@ -5,7 +5,7 @@
 import type { ClusterNode, DescribeClusterResponse, NodeStatusResponse } from '@millrace/proto'
 import type { NodeReport } from './cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
-import { statusOf } from './node-api.ts'
+import { askStatus, statusOf } from './node-api.ts'
 
 /**
  * Fetches every node's status.
@@ -21,14 +21,15 @@ async function reportOf(
   { node, clientUrl: url, reachable }: ClusterNode,
 ): Promise<NodeReport> {
   const wanted = { clusterId, node }
-  const direct = await statusOf(target, url)
+  const { status: direct, notReady } = await askStatus(target, url)
   if (isStatusOf(direct, wanted)) return { node, url, status: direct }
   // Other nodes cannot relay the status of a node that they cannot reach.
   const silent = direct !== undefined ? [] : reachable ? [url] : nodes.map(({ clientUrl }) => clientUrl)
   const detours = target.urls.filter(given => !silent.some(at => nodeUrl(target, at) === given))
   const asked = detours.map(async through => ({ through, status: await statusThrough(target, through, wanted) }))
   const answer = (await Promise.all(asked)).find(({ status }) => status !== undefined)
-  return answer === undefined ? { node, url, status: undefined, isConnected: reachable } : { node, url, ...answer }
+  if (answer !== undefined) return { node, url, ...answer }
+  return { node, url, status: undefined, isConnected: reachable, ...(notReady !== undefined && { notReady }) }
 }
 
 interface WantedNode {
