@@ -70,7 +70,10 @@ async function damageLastWrite(size: number): Promise<Opened> {
   await shop.witness('second')
   await shop.append('paid')
   await crash(...majority)
-  for (const node of majority.slice(1)) changeRecord(node, 'paid', (bytes, at) => bytes.write('P', at))
+  for (const node of majority.slice(1)) {
+    changeRecord(node, 'paid', (bytes, at) => bytes.write('P', at))
+    await assert.rejects(shop.millrace('log', 'verify', node.layout.dataDir), /may have been acknowledged/)
+  }
   await shop.assertWaiting(...nodes.slice(1))
   return [shop, ...nodes] as Opened
 }
@@ -150,6 +153,7 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await stop(a, b)
     putBack()
     await shop.assertWaiting(b, c)
+    assert.match(await shop.status(), /node 2 does not serve yet: .* was put back from an older copy/)
     assert.deepEqual(await shop.heal(), [2])
     await a.crash()
     await shop.assertValues(['first', 'second', 'paid'])
@@ -230,6 +234,39 @@ export const RECOVERIES: Readonly<Record<string, Schedule>> = {
     await a.start()
     await until('the files of both topics', () => setAside(a)?.length === 3)
     await restored.assertValues([], 'new')
+  },
+
+  async 'a worker goes on after all folders were put back unnoticed'() {
+    const [shop, ...nodes] = await Shop.open()
+    const handled: unknown[] = []
+    const jobs = shop.client.topic('orders', { value: text }).consume({ group: 'g' })
+    jobs.run(({ value }) => void handled.push(value))
+    await until('the first job', () => handled.includes('first'))
+    const putBack = await Promise.all(nodes.map(copyFolder))
+    for (const node of '123123') await shop.millrace('cluster', 'move-leader', 'orders', '0', node)
+    await shop.append('lost')
+    await until('the lost job', () => handled.includes('lost'))
+    await crash(...nodes)
+    for (const copy of putBack) copy()
+    await restart(...nodes)
+    await new Shop(shop.cluster).append('new')
+    await until('the new job', () => handled.includes('new'))
+  },
+
+  async 'old files that have an abandoned record outlast the rebuild'() {
+    const [shop, a, b, c] = await Shop.open()
+    await shop.append('only-on-b')
+    await shop.witness('later'.repeat(20_000))
+    await shop.cluster.processes.stop()
+    for (const node of [a, c]) changeRecord(node, 'only-on-b', (bytes, at) => bytes.write('X', at))
+    rmSync(join(b.layout.dataDir, `log/groups/${ORDERS}/base`))
+    await shop.cluster.processes.start()
+    await until('the rebuild', () => setAside(b)?.length)
+    await until('the loss', () => shop.millrace('cluster', 'lost-range', 'orders', '0', '--accept-data-loss'), 500)
+    await sleep(WAIT_MS)
+    const [folder] = setAside(b)!
+    assert.match(await shop.status(), new RegExp(`may be only in .*${folder}`))
+    assert.match(await shop.millrace('log', 'dump', join(b.layout.dataDir, 'aside', folder!)), /records/)
   },
 
   async 'a node that remembers departed voters helps to elect a leader'() {

@@ -19,6 +19,8 @@ export interface AsideFiles {
   refresh(): Promise<void>
   /** Durably preserves the files of a closed replica, which may then be dropped. */
   add(replica: SetAside): Promise<void>
+  /** Lets a folder outlast the rebuild, like that of a fork. */
+  keep(folder: AsideFolder): Promise<void>
   /** Deletes a folder durably. */
   remove(folder: AsideFolder): Promise<void>
 }

@@ -38,6 +38,8 @@ export interface RebuilderOptions extends RebuildServices {
   statusOf(group: number): GroupStatus | undefined
   /** The index of the entry with which a partition has last purged erased keys; 0 if it never has. */
   lastPurge(group: number): number
+  /** Whether a partition's log has an abandoned range. */
+  hasLostRange(group: number): boolean
   readonly log: (event: NodeEvent) => void
 }
 
@@ -51,7 +53,7 @@ export class ReplicaRebuilder {
   readonly #renewed = new Map<number, number>()
   /** The Raft groups that this process has begun to copy. A disk that spoils the copy too would do so again. */
   readonly #copied = new Set<number>()
-  /** The end of the copy's log when it was first seen to vote, by the path of a fork's files. */
+  /** The end of the copy's log when it was first seen to vote, by the path of the old files. */
   readonly #takenOverAt = new Map<string, number>()
   #round: Promise<void> | undefined
   #timer: { cancel(): void } | undefined
@@ -79,7 +81,9 @@ export class ReplicaRebuilder {
     const cause = unfitReplica(logStore, group)?.cause
     if (cause === undefined) return undefined
     const lastResort =
-      cause === 'damaged' ? 'restore the file' : 'stop the node and see millrace cluster accept --older-folder'
+      cause === 'damaged'
+        ? 'see millrace cluster recover'
+        : 'stop the node and see millrace cluster accept --older-folder'
     if (!isAllowed()) return `restore the file, or ${REPLACE_NODE_ADVICE}`
     if (places.length < 3) return `no majority can rebuild it: ${lastResort}, or restore a backup`
     if (this.#copied.has(group))
@@ -99,7 +103,7 @@ export class ReplicaRebuilder {
 
   /** @returns whether a rebuild is under way */
   async #advance(): Promise<boolean> {
-    const { logStore, replicas, aside, groupMembers, isAllowed, wanted } = this.#options
+    const { logStore, replicas, aside, groupMembers, isAllowed, wanted, hasLostRange } = this.#options
     for (const group of storedGroups(logStore).filter(stored => this.#isOrphan(stored)))
       await replicas.discard(group, () => this.#setAside(group, 'forked'))
     await this.#renewUsedIds()
@@ -112,6 +116,8 @@ export class ReplicaRebuilder {
     const hasLeft = ({ group }: AsideFolder): boolean => wanted()?.plans.has(group) === false
     const members = unfit.length > 0 || aside.folders.some(hasLeft) ? await groupMembers() : new Map()
     if (this.#isStopped) return false
+    // The old files may have the records that the other replicas have lost.
+    for (const folder of aside.folders) if (!folder.isForked && hasLostRange(folder.group)) await aside.keep(folder)
     for (const folder of aside.folders) if (this.#isObsolete(folder, members)) await this.#remove(folder)
     const copying = aside.folders.filter(({ group }) => this.#isCopying(group)).length
     const begun = unfit.filter(group => this.#mayStep(group, members.get(group)))
@@ -201,17 +207,23 @@ export class ReplicaRebuilder {
     const { group, replica, isForked } = folder
     if (wanted()?.isDeleted(group)) return true
     const status = statusOf(group)
-    if (status !== undefined && hasTakenOver(status))
-      return isForked ? this.#hasPurgedSince(folder, status) : status.replica !== replica
+    if (status !== undefined && hasTakenOver(status)) {
+      if (isForked) return this.#hasPurgedSince(folder, status)
+      return status.replica !== replica && status.applied >= this.#endAtTakeover(folder, status)
+    }
     const hasLeft = group !== CATALOGUE_GROUP && wanted()?.plans.has(group) === false
     const final = members.get(group)
     return hasLeft && !isForked && final !== undefined && !final.replicas.has(replica)
   }
 
   /** An earlier purge may be from before the fork, and must not cost the only copy of acknowledged records. */
-  #hasPurgedSince({ group, path }: AsideFolder, { lastIndex }: GroupStatus): boolean {
+  #hasPurgedSince(folder: AsideFolder, status: GroupStatus): boolean {
+    return this.#options.lastPurge(folder.group) > this.#endAtTakeover(folder, status)
+  }
+
+  #endAtTakeover({ path }: AsideFolder, { lastIndex }: GroupStatus): number {
     if (!this.#takenOverAt.has(path)) this.#takenOverAt.set(path, lastIndex)
-    return this.#options.lastPurge(group) > this.#takenOverAt.get(path)!
+    return this.#takenOverAt.get(path)!
   }
 
   async #remove(folder: AsideFolder): Promise<void> {

@@ -18,7 +18,7 @@ type ProblemSource = (context: BrokerContext) => readonly NodeProblem[]
 const SOURCES: readonly ProblemSource[] = [
   haltedReplicas,
   refusedReplicas,
-  forkedFiles,
+  asideFiles,
   doubts,
   unreadableRecords,
   heldJobs,
@@ -55,10 +55,14 @@ function refusedReplicas({ failedReplicas }: BrokerContext): readonly NodeProble
   return failedReplicas().map(({ group, reason }) => ({ code: 'REPLICA_CLOSED', message: `group ${group}: ${reason}` }))
 }
 
-function forkedFiles({ topics }: BrokerContext): readonly NodeProblem[] {
+function asideFiles({ topics, logStore }: BrokerContext): readonly NodeProblem[] {
   return topics.asideFolders.flatMap(({ group, isForked, path }) => {
-    const message = `its replica of group ${group} had another history than the majority, and acknowledged records may be only in ${path}: save what you need, and delete that folder`
-    return isForked ? [{ code: 'FORK_SET_ASIDE', message }] : []
+    if (isForked) {
+      const message = `its replica of group ${group} had another history than the majority, and acknowledged records may be only in ${path}: millrace log dump lists its entries. Save what you need, and delete that folder`
+      return { code: 'FORK_SET_ASIDE', message }
+    }
+    const message = `the old files of group ${group} fill its disk until their rebuild ends: add space, or delete ${path}`
+    return logStore?.acceptsAppends === false ? { code: 'REBUILD_LACKS_SPACE', message } : []
   })
 }
 

@@ -3,13 +3,13 @@
  * names as usual.
  */
 import { copyFile, link, mkdir, readdir, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { errnoOf, listIfExists, nodeDisk } from '@millrace/log-store'
 import type { AsideFiles, AsideFolder, SetAside } from '@millrace/topics'
 
 export const ASIDE_FOLDER = 'aside'
-/** The folders with a replica's files, by their names in its aside folder. */
-const SOURCES = { log: 'log/groups', kept: 'kept', snapshots: 'snapshots' }
+/** The folders with a replica's files. An aside folder has the same layout, so that `millrace log dump` reads it. */
+const SOURCES = ['log/groups', 'kept', 'snapshots']
 const NAME = /^group-(\d+)-replica-(\d+)(-forked)?$/
 /** The errors of file systems without hard links, and of folders on different ones. */
 const NO_LINKS = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS']
@@ -52,12 +52,16 @@ export class AsideFolders implements AsideFiles {
     const unfinished = `${path}.new`
     await rm(unfinished, { recursive: true, force: true })
     await mkdir(unfinished, { recursive: true, mode: 0o700 })
-    for (const [name, source] of Object.entries(SOURCES))
-      await linkFiles(join(this.#dataDir, source, String(group)), join(unfinished, name))
-    await nodeDisk.syncFolder(unfinished)
+    for (const source of SOURCES) await linkFiles(this.#dataDir, unfinished, join(source, String(group)))
     await rename(unfinished, path)
     await nodeDisk.syncFolder(this.#path)
     await nodeDisk.syncFolder(this.#dataDir)
+    await this.refresh()
+  }
+
+  async keep({ path }: AsideFolder): Promise<void> {
+    await rename(path, `${path}-forked`)
+    await nodeDisk.syncFolder(this.#path)
     await this.refresh()
   }
 
@@ -72,12 +76,13 @@ export class AsideFolders implements AsideFiles {
   }
 }
 
-async function linkFiles(from: string, to: string): Promise<void> {
+async function linkFiles(fromRoot: string, toRoot: string, folder: string): Promise<void> {
+  const [from, to] = [join(fromRoot, folder), join(toRoot, folder)]
   if ((await listIfExists(nodeDisk, from)) === null) return
-  await mkdir(to, { mode: 0o700 })
+  await mkdir(to, { recursive: true, mode: 0o700 })
   for (const entry of await readdir(from, { withFileTypes: true }))
     if (entry.isFile()) await linkOrCopy(join(from, entry.name), join(to, entry.name))
-  await nodeDisk.syncFolder(to)
+  for (let created = to; created !== dirname(toRoot); created = dirname(created)) await nodeDisk.syncFolder(created)
 }
 
 /** The caller syncs the folder of `to`. */
