@@ -1,5 +1,6 @@
 export * from './fault-disk.ts'
 export * from './hole-contract.ts'
+export * from './last-round.ts'
 export * from './log-store-contract.ts'
 export * from './manual-clock.ts'
 export * from './running-store.ts'

@@ -2,7 +2,7 @@
  * The disk of one node: a `FaultDisk` with simulated delays. Syncs take time; other operations complete at once, as in
  * a page cache. The disk can be slow, stall, be full, and fail a sync. It outlives the processes of the node.
  */
-import { FaultDisk } from '@millrace/log-store/testing'
+import { continuesInNextSector, FaultDisk } from '@millrace/log-store/testing'
 import type { DiskPlan } from './base/plan.ts'
 import type { RandomStream } from './base/random-stream.ts'
 import type { SimProcess } from './sim-process.ts'
@@ -143,6 +143,8 @@ export class NodeDisk {
     if (path === undefined) return false
     const bytes = this.#files.contentOf(path)
     const at = bytes.findLastIndex(byte => byte !== 0)
+    // A payload that ends in a sector of zeroes cannot be told from a torn write.
+    if (continuesInNextSector(bytes, at)) return false
     bytes[at] = ((bytes[at] ?? 0) % 255) + 1
     return true
   }
