@@ -15,6 +15,11 @@ import type { CatalogueKey, CatalogueResult } from './catalogue-result.ts'
 import { CatalogueState } from './catalogue-state.ts'
 
 export const CATALOGUE_GROUP = 0
+/**
+ * Id of a Raft group that restored nodes bootstrap to verify that all of them run and come from the same backup. Larger
+ * than any id that a catalogue assigns.
+ */
+export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
 export interface CatalogueMachineOptions {
   readonly stateStore: StateStore

@@ -10,15 +10,10 @@ import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import type { BootstrapOptions, RaftNode } from '@millrace/raft-node'
 import { FEATURE_LEVEL } from '@millrace/record'
+import { RESTORE_GROUP } from '@millrace/topics'
 import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 const RESTORED_FILE = 'restored'
-
-/**
- * Id of a Raft group that restored nodes bootstrap to verify that all of them run and come from the same backup. Larger
- * than any id that a catalogue assigns.
- */
-export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
 /**
  * Durably records which backup a data folder was restored from, by the checksum of the manifest. Also records the

@@ -6,7 +6,7 @@ import { type GroupLog, LogError } from '@millrace/log-store'
 import { MemorySnapshotStores } from '@millrace/log-store/memory'
 import { decodeGroupConfiguration, type GroupConfiguration } from '@millrace/raft-node'
 import { type Frame, FrameKind, framePayload, nextOffsetAfter } from '@millrace/record'
-import { StateStoreError, type StoredState } from '@millrace/topics'
+import { RESTORE_GROUP, StateStoreError, type StoredState } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
 import {
   type CatalogueContents,
@@ -19,7 +19,6 @@ import {
 } from '@millrace/topics/offline'
 import { StartError } from '../../base/support/start-error.ts'
 import type { Storage } from '../../core/storage/node-storage.ts'
-import { RESTORE_GROUP } from '../../core/storage/restored.ts'
 import { isReplayFailure } from './surviving-partitions.ts'
 
 /** A Raft group with a log in this folder. */
