@@ -2,7 +2,7 @@
  * The consequence and remedy for each kind of damaged file. Keep in sync with
  * docs/operate/troubleshooting.md#verify-a-data-folder.
  */
-import type { Damage } from '@millrace/log-store/offline'
+import { DAMAGED_LAST_WRITE, type Damage } from '@millrace/log-store/offline'
 
 const MADE_DURABLE = 'is known to have been durable'
 
@@ -14,6 +14,10 @@ const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: 
   [
     ({ what }) => what.includes(MADE_DURABLE),
     'entries at the end of this replica are lost: start the node; the replica neither votes nor leads until it has fetched them from other replicas',
+  ],
+  [
+    ({ what }) => what.includes(DAMAGED_LAST_WRITE),
+    'start all nodes: this replica fetches the write from a leader. Until then, an election may need every voter',
   ],
   [
     ({ file }) => file.startsWith('log/journal'),

@@ -2,3 +2,4 @@ export { frameMisfit, isSamePosition, positionAfter } from '../contract/frame-se
 export * from './dump.ts'
 export type { Damage, LogExtent, Remark, VerifyCounts } from './findings.ts'
 export * from './verify.ts'
+export { DAMAGED_LAST_WRITE } from './verify-context.ts'
