@@ -33,6 +33,8 @@ export interface FaultDiskFaults {
    * overwritten in place must therefore exist twice.
    */
   garblesOverwrites?: boolean
+  /** False: an unsynced sector beyond the old end of a file is new or zero, never garbage. Default true. */
+  garblesGrowth?: boolean
   /** Lets operations take several turns of the event loop, so that they can overtake each other. */
   isSlow?: boolean
   /**
@@ -71,9 +73,9 @@ export class FaultDisk implements Disk {
       change.apply(this.#durable)
     }
     this.#stopped = true
-    const { garblesOverwrites = false, tears = true } = this.faults
+    const { garblesOverwrites = false, garblesGrowth = true, tears = true } = this.faults
     for (const inode of this.#durable.values()) {
-      if (inode !== 'folder') inode.losePower(this.#random, { garblesOverwrites, tears })
+      if (inode !== 'folder') inode.losePower(this.#random, { garblesOverwrites, garblesGrowth, tears })
     }
     next.#seen = new Map(this.#durable)
     next.#durable = new Map(this.#durable)

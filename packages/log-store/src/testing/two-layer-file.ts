@@ -13,6 +13,8 @@ export type Random = () => number
 export interface PowerLoss {
   /** Even sectors that had durable content may become garbage, which is worse than assumed. */
   readonly garblesOverwrites: boolean
+  /** False: a sector beyond the old end is new or zero, never garbage. */
+  readonly garblesGrowth: boolean
   /** False: after a power loss, either everything that was written is there or nothing, and no garbage. */
   readonly tears: boolean
 }
@@ -85,14 +87,14 @@ export class TwoLayerFile {
     this.#durableSize = this.#size
   }
 
-  losePower(random: Random, { garblesOverwrites, tears }: PowerLoss): void {
+  losePower(random: Random, { garblesOverwrites, garblesGrowth, tears }: PowerLoss): void {
     this.#grow(this.#size)
     const all = random() < 0.5
     const size = all ? this.#size : this.#durableSize
     for (const [sector, before] of this.#unsynced) {
       const luck = tears ? random() : all ? 0 : 1
       if (luck < 0.5) continue
-      if (luck < 0.7 && (before === null || garblesOverwrites)) this.#garble(sector, random)
+      if (luck < 0.7 && (before === null ? garblesGrowth : garblesOverwrites)) this.#garble(sector, random)
       else this.#restore(sector, before)
     }
     for (const [sector, before] of this.#abandoned) this.#restore(sector, before)

@@ -28,6 +28,8 @@ export class PowerCut {
     this.#folder = folder
     this.#except = except
     this.#disk = new FaultDisk(() => random.fraction())
+    // Garbage in a grown file looks like damage. The events that damage last writes cover that.
+    this.#disk.faults.garblesGrowth = false
     for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
       const path = `${entry.parentPath}/${entry.name}`
       if (entry.isDirectory()) this.madeFolder(path)

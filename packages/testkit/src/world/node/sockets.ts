@@ -97,6 +97,13 @@ replace(tls.TLSSocket.prototype, '_start', function (this: tls.TLSSocket) {
   startHandshake.call(this)
 })
 
+// TLS takes over the handle of a real socket. The socket below must not close by itself while TLS has unread input.
+const initTls: (this: object, ...args: unknown[]) => void = Reflect.get(tls.TLSSocket.prototype, '_init')
+replace(tls.TLSSocket.prototype, '_init', function (this: object, _, ...args: unknown[]) {
+  Object.assign(socketBelow(this) ?? {}, { allowHalfOpen: true })
+  initTls.apply(this, args)
+})
+
 // A TLS socket has the addresses of the socket below it.
 for (const [name, port] of [
   ['_getpeername', 'remotePort'],
