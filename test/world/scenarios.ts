@@ -5,6 +5,7 @@ import { meetDrawn } from '../meetings/drawn.ts'
 import { meet, violationsIn } from '../meetings/meeting.ts'
 import { programsIn, TABLE } from '../meetings/table.ts'
 import { DAMAGED_FRAMES } from './damaged-frames.ts'
+import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
 import { RECOVERIES } from './recovery.ts'
 
@@ -35,7 +36,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...Object.entries(LASTING_TROUBLES).map(
     ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
-  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES }).map(
+  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS }).map(
     ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
   ['drawn', drawn],

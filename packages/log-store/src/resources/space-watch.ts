@@ -30,7 +30,7 @@ export interface SpaceWatchOptions {
   readonly folder: string
   readonly reserveBytes: number
   readonly ballast: Ballast
-  /** Called when free space is below the reserve or a write lacks space, so that expendable files can be deleted. */
+  /** Called when a write lacks space, and at each poll while appends are refused, to delete expendable files. */
   readonly onLow: () => void
   readonly onChange: (change: SpaceChange) => void
   /** Called with errors that affect no stored data. */
@@ -179,9 +179,10 @@ export class SpaceWatch {
     this.#writtenBytes -= writtenBefore
     const spareBytes = this.freeBytes - reserveBytes
     this.#measureBelowBytes = spareBytes > 0 ? reserveBytes + spareBytes / 2 : 0
-    const isLow = this.#measuredBytes < reserveBytes
-    this.#wasLow ||= isLow
-    if (this.#isOverQuota || isLow) onLow()
+    // The measurement alone may be above the reserve for long: journaled bytes stay queued until their checkpoint.
+    if (this.acceptsAppends) return
+    this.#wasLow = true
+    onLow()
   }
 
   /** After a quota was used up and something was deleted, checks whether there is space again. */

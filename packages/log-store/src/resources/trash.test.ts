@@ -117,3 +117,18 @@ test('deletes the folder of a dropped replica that the file system cannot move',
   expect(await disk.list(`${STORE_DIR}/groups`)).toEqual([])
   await store.create(2, { replicaId: 10, base: testBase() })
 })
+
+test('empties the trash when only queued bytes bring the free space below the reserve', async () => {
+  const { disk, clock, store, log, source } = await open({ diskReserveBytes: 1_000 })
+  await store.create(2, { replicaId: 3, base: testBase() })
+  await store.drop(2)
+  disk.freeBytes = async () => 2_000
+  const slow = Promise.withResolvers<void>()
+  disk.faults.delay = (_, path) => (path.includes('/groups/') ? slow.promise : undefined)
+  const write = written(log, { frames: source.append(1, { payload: new Uint8Array(1_500) }) })
+  clock.advance(1_000)
+  for (let turns = 0; turns < 20; turns++) await turn()
+  expect([store.acceptsAppends, disk.files(TRASH)]).toEqual([false, []])
+  slow.resolve()
+  await write
+})

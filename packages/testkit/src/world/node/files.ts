@@ -64,8 +64,16 @@ function rm(process: WorldProcess, path: string, options: fs.RmOptions = {}): vo
   if (isFolder !== undefined) remove(process, path, isFolder && options.recursive === true)
 }
 
-function statfs({ host }: WorldProcess): object {
-  const free = Math.floor(host.freeBytes / BLOCK_BYTES)
+function usedBlocks(folder: string): number {
+  const named = fs.readdirSync(folder, { recursive: true }).map(name => fs.statSync(`${folder}/${name}`))
+  const opened = [...openFiles].flatMap(([fd, { path }]) => (path.startsWith(`${folder}/`) ? fs.fstatSync(fd) : []))
+  const sizes = new Map([...named, ...opened].filter(file => file.isFile()).map(({ ino, size }) => [ino, size]))
+  return [...sizes.values()].reduce((sum, size) => sum + Math.ceil(size / BLOCK_BYTES), 0)
+}
+
+function statfs({ host: { freeBytes, countedFolder } }: WorldProcess): object {
+  const used = countedFolder === undefined ? 0 : usedBlocks(countedFolder)
+  const free = Math.max(0, Math.floor(freeBytes / BLOCK_BYTES) - used)
   return { type: EXT4, bsize: BLOCK_BYTES, frsize: BLOCK_BYTES, blocks: 2 ** 25, bfree: free, bavail: free }
 }
 
