@@ -51,6 +51,12 @@ export class ReadFiles {
     if (entry.users === 0) await closeQuietly(entry)
   }
 
+  /** Forgets a removed file, or all files of a removed folder. Until the removal, a waiting read could open them. */
+  async forgetRemoved(removed: string): Promise<void> {
+    for (const path of [...this.#open.keys()])
+      if (path === removed || path.startsWith(`${removed}/`)) await this.forget(path)
+  }
+
   /** Closes the idle file that was used least recently. @returns whether there was one */
   async closeOne(): Promise<boolean> {
     for (const [path, { users }] of this.#open) {

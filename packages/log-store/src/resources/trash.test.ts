@@ -132,3 +132,29 @@ test('empties the trash when only queued bytes bring the free space below the re
   slow.resolve()
   await write
 })
+
+test('leaves no file of a dropped replica open, since its space would stay in use', async () => {
+  const { disk, store, log, source } = await open({ tailCacheBytesMax: 1, coldReadsMax: 1 })
+  for (let round = 0; round < 3; round++) await written(log, { frames: source.append(1) })
+  const [moving, reading] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const [openFile, rename] = [disk.open.bind(disk), disk.rename.bind(disk)]
+  let openFiles = 0
+  disk.open = async (path, mode) => {
+    const file = await openFile(path, mode)
+    if (mode !== 'read' || !path.endsWith('.log')) return file
+    openFiles++
+    reading.resolve()
+    await moving.promise
+    return { ...file, close: async () => void openFiles-- }
+  }
+  // The second read waits for its turn until the log is closed, and opens the segment just before it is moved.
+  const reads = Promise.allSettled([1, 2].map(() => log.read(log.base.index + 1, log.base.index + 2, 1)))
+  await reading.promise
+  disk.rename = async (from, to) => {
+    moving.resolve()
+    await reads
+    await rename(from, to)
+  }
+  await store.drop(1)
+  expect(openFiles).toBe(0)
+})

@@ -24,6 +24,8 @@ export interface TrashOptions {
   /** Maximum number of segments in the trash; the oldest beyond that are deleted early. */
   readonly segmentsMax: number
   readonly onProblem: (error: Error) => void
+  /** Called when a path has ceased to exist, to close its files: an open file keeps its space after its deletion. */
+  readonly onTaken?: (path: string) => Promise<void>
   /** Called when an item is deleted from the trash. */
   readonly onRemoved?: () => void
 }
@@ -65,7 +67,7 @@ export class Trash {
    * system cannot move it, as overlayfs cannot a folder from a container's image.
    */
   async take(path: string, name: string): Promise<void> {
-    const { disk, clock, segmentsMax } = this.#options
+    const { disk, clock, segmentsMax, onTaken } = this.#options
     const own = `${clock.wallMs()}-${this.#count++}-${name}`
     try {
       await disk.rename(path, `${this.#folder}/${own}`)
@@ -73,6 +75,8 @@ export class Trash {
       if (errnoOf(error) === 'ENOENT') return
       if (errnoOf(error) === 'EXDEV') return await this.#remove(path)
       throw error
+    } finally {
+      await onTaken?.(path)
     }
     if (SEGMENT_NAME.test(own) && ++this.#segments > segmentsMax) this.#sweepSoon()
   }

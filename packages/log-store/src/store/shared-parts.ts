@@ -66,6 +66,7 @@ export async function openSharedParts(
     storeFolder: dir,
     keepMs: options.trashKeepMs ?? 600_000,
     segmentsMax: options.trashSegmentsMax ?? 8,
+    onTaken: path => readFiles.forgetRemoved(path),
     onRemoved: () => space.freed(),
     onProblem,
   })
