@@ -9,11 +9,13 @@ export const describeCluster: HandlerOf<typeof APIS.describeCluster> = async (ca
   if (endpointType !== BROKERS_ENDPOINT)
     return { errorCode: KafkaError.MISMATCHED_ENDPOINT_TYPE, errorMessage: 'there are no controllers; ask for brokers' }
   const { context } = call.node
+  const controllerId = context.topics.catalogue.leaderNode || -1
+  const brokers = await brokersOf(call, new Set([controllerId]))
   return {
     errorCode: KafkaError.NONE,
     clusterId: context.clusterId,
-    controllerId: context.topics.catalogue.leaderNode || -1,
-    brokers: (await brokersOf(call)).map(({ nodeId, host, port }) => ({ brokerId: nodeId, host, port })),
+    controllerId,
+    brokers: brokers.map(({ nodeId, host, port }) => ({ brokerId: nodeId, host, port })),
   }
 }
 

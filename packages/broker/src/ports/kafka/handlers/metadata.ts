@@ -33,12 +33,14 @@ export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, 
   const isAll = topics === null || (topics.length === 0 && call.version < NO_TOPICS_VERSION)
   const problem = await levelProblem(call)
   const found = isAll ? await describeAll(call) : await describeNamed(call, topics, allowAutoTopicCreation)
-  const brokers = await brokersOf(call)
+  const controllerId = context.topics.catalogue.leaderNode || -1
+  const leaders = found.flatMap(({ partitions = [] }) => partitions.map(({ leaderId = -1 }) => leaderId))
+  const brokers = await brokersOf(call, new Set([controllerId, ...leaders]))
   call.access.require(Permission.KNOWN)
   return {
     brokers,
     clusterId: context.clusterId,
-    controllerId: context.topics.catalogue.leaderNode || -1,
+    controllerId,
     topics: problem === undefined ? found : found.map(topic => ({ ...topic, ...problem, partitions: [] })),
   }
 }
@@ -61,11 +63,19 @@ export interface NodeAddress {
   readonly port: number
 }
 
-/** The members of the cluster whose addresses are known. */
-export async function brokersOf({ node: { context, addresses } }: KafkaCall): Promise<readonly NodeAddress[]> {
+/**
+ * The members of the cluster that run and whose addresses are known. Clients send requests to any listed node.
+ *
+ * @param leaders the leaders that the answer names. Clients need their addresses, even if this node cannot reach them.
+ */
+export async function brokersOf(
+  { node: { context, addresses } }: KafkaCall,
+  leaders: ReadonlySet<number>,
+): Promise<readonly NodeAddress[]> {
   const isRemoved = new Set(context.members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
   const found = context.directory.nodes.map(async ({ node }) => {
-    const address = isRemoved.has(node) ? undefined : await addresses.of(node)
+    const runs = node === context.nodeId || context.isConnected(node) || leaders.has(node)
+    const address = runs && !isRemoved.has(node) ? await addresses.of(node) : undefined
     return address === undefined ? [] : [{ nodeId: node, ...address }]
   })
   return (await Promise.all(found)).flat()
