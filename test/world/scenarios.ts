@@ -7,6 +7,7 @@ import { programsIn, TABLE } from '../meetings/table.ts'
 import { DAMAGED_FRAMES } from './damaged-frames.ts'
 import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
+import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
 
 /** @returns what is wrong */
@@ -36,7 +37,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...Object.entries(LASTING_TROUBLES).map(
     ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
-  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS }).map(
+  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS, ...PLACEMENTS }).map(
     ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
   ['drawn', drawn],

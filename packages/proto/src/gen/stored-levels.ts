@@ -44,12 +44,17 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     config: 3,
     id: 3,
     nodes: 3,
+    avoided: 21,
   },
   'millrace.v1alpha1.AnnouncedJobs': {
     source: 16,
     number: 16,
     source_key: 16,
     added: 16,
+  },
+  'millrace.v1alpha1.AvoidedNodes': {
+    full: 21,
+    down: 21,
   },
   'millrace.v1alpha1.CallerRow': {
     index: 12,
@@ -298,6 +303,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.DrainNodeCommand': {
     node: 3,
     undo: 3,
+    avoided: 21,
   },
   'millrace.v1alpha1.EndedJobs': {
     group: 12,
@@ -718,6 +724,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.RemoveNodeCommand': {
     node: 1,
     catalogue: 1,
+    avoided: 21,
   },
   'millrace.v1alpha1.RenewReplicaCommand': {
     node: 21,

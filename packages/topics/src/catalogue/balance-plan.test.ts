@@ -58,3 +58,17 @@ test('whatever is where: every node has about as much, and no node has a partiti
     }),
   )
 })
+
+test('a node that is down or full gets no replicas, and a full one can lose some', () => {
+  const topics = [topic(Array.from({ length: 6 }, () => [1]))]
+  const moves = balancePlan(topics, [1, 2, 3, 4], undefined, { full: [1, 2], down: [3] })
+  expect(moves.map(({ from, to }) => `${from}>${to}`)).toEqual(['1>4', '1>4', '1>4'])
+})
+
+test('replicas that had to share a rack are all taken apart, once the other racks run', () => {
+  const rackOf = (node: number): string => 'aaabc'[node - 1]!
+  const topics = [topic([[1, 2, 3]])]
+  const after = (down: readonly number[]) =>
+    movedGroups(topics, balancePlan(topics, [1, 2, 3, 4, 5], rackOf, { full: [], down }))[0]?.nodes
+  expect([after([4, 5]), after([])]).toEqual([undefined, [1, 4, 5]])
+})

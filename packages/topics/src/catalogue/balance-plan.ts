@@ -3,6 +3,7 @@
  */
 import type { TopicInfo } from '../base/topic-config.ts'
 import type { MovedGroup } from './catalogue-command.ts'
+import { type AvoidedNodes, NONE_AVOIDED, rankOf } from './replica-load.ts'
 
 /** A replica that moves from one node to another. */
 export interface ReplicaMove {
@@ -24,6 +25,7 @@ interface Placed {
 interface Load {
   readonly node: number
   readonly partitions: Set<Placed>
+  readonly isAvoided: boolean
   leaders: number
 }
 
@@ -32,13 +34,17 @@ type RackOf = (node: number) => string | undefined
 /**
  * @param nodes the nodes eligible for replicas
  * @param rackOf no move puts two replicas of a partition into one rack, and replicas that share a rack are separated
+ * @param avoided these nodes get no replicas, but may lose some
  */
 export function balancePlan(
   topics: Iterable<TopicInfo>,
   nodes: readonly number[],
   rackOf: RackOf = () => undefined,
+  avoided: AvoidedNodes = NONE_AVOIDED,
 ): readonly ReplicaMove[] {
-  const loads = new Map(nodes.map((node): [number, Load] => [node, { node, partitions: new Set(), leaders: 0 }]))
+  const loads = new Map<number, Load>()
+  for (const node of nodes)
+    loads.set(node, { node, partitions: new Set(), isAvoided: rankOf(node, avoided) > 0, leaders: 0 })
   for (const { name, partitions } of topics) {
     for (const { partition, group, replicas } of partitions) {
       const placed = { topic: name, partition, group, nodes: replicas.map(({ node }) => node) }
@@ -51,11 +57,13 @@ export function balancePlan(
     [...loads.values()].sort((a, b) => a.partitions.size - b.partitions.size || a.node - b.node)
   const moves: ReplicaMove[] = []
   for (const placed of new Set([...loads.values()].flatMap(load => [...load.partitions]))) {
-    const from = placed.nodes.find((node, at) => isRackTaken(placed.nodes.slice(0, at), node, rackOf))
-    if (from === undefined || !loads.has(from)) continue
-    const isFree = ({ node }: Load): boolean => !placed.nodes.includes(node) && !isRackTaken(placed.nodes, node, rackOf)
-    const to = emptiestFirst().find(isFree)
-    if (to !== undefined) moves.push(moved(placed, loads.get(from)!, to))
+    const isFree = ({ node, isAvoided }: Load): boolean =>
+      !isAvoided && !placed.nodes.includes(node) && !isRackTaken(placed.nodes, node, rackOf)
+    for (const [at, from] of placed.nodes.entries()) {
+      if (!loads.has(from) || !isRackTaken(placed.nodes.slice(0, at), from, rackOf)) continue
+      const to = emptiestFirst().find(isFree)
+      if (to !== undefined) moves.push(moved(placed, loads.get(from)!, to))
+    }
   }
   for (;;) {
     const move = nextMove(emptiestFirst(), rackOf)
@@ -88,7 +96,7 @@ function nextMove(sorted: readonly Load[], rackOf: RackOf): ReplicaMove | undefi
   for (const from of sorted.toReversed()) {
     for (const to of sorted) {
       if (from.partitions.size - to.partitions.size <= 1) break
-      const placed = choose(from, to, rackOf)
+      const placed = to.isAvoided ? undefined : choose(from, to, rackOf)
       if (placed !== undefined) return moved(placed, from, to)
     }
   }

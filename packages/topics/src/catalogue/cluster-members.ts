@@ -14,6 +14,7 @@ import { CATALOGUE_GROUP } from './catalogue-machine.ts'
 import { type CatalogueProposals, changesNodes } from './catalogue-proposals.ts'
 import type { DesiredMembers } from './desired-members.ts'
 import type { FeatureLevels } from './feature-levels.ts'
+import type { AvoidedNodes } from './replica-load.ts'
 import { isFolderOf } from './wanted-replicas.ts'
 
 /** A node that joins the cluster, possibly again with a new data folder. */
@@ -92,7 +93,7 @@ export interface ClusterMembers {
    */
   update(node: number, changes: NodeChanges): Promise<void>
   /**
-   * Spreads the replicas evenly over the nodes.
+   * Spreads the replicas evenly over the nodes. Nodes that are down or full get none.
    *
    * @returns the planned moves
    * @throws MillraceError UNSUPPORTED
@@ -114,16 +115,22 @@ export interface ClusterMembers {
 /** A rebalance of more Raft groups is split into several commands. */
 const GROUPS_PER_COMMAND = 1_000
 
+/** @param findAvoided asks the nodes whether they run and can store; never rejects */
 export function clusterMembers(
   machine: CatalogueMachine,
   handle: GroupHandle,
   proposals: CatalogueProposals,
   levels: FeatureLevels,
+  findAvoided: () => Promise<AvoidedNodes>,
 ): ClusterMembers {
-  const balance = async (dryRun: boolean): Promise<readonly ReplicaMove[]> => {
+  const avoidedNodes = (): Promise<AvoidedNodes> => {
+    proposals.mustLead()
+    return findAvoided()
+  }
+  const balance = async (dryRun: boolean, avoided: AvoidedNodes): Promise<readonly ReplicaMove[]> => {
     const { state } = machine
     const topics = Array.from(state.topics(), ({ info }) => info)
-    const moves = balancePlan(topics, state.nodesFor(1), node => state.rackOf(node))
+    const moves = balancePlan(topics, state.nodesFor(1), node => state.rackOf(node), avoided)
     if (dryRun) return moves
     const groups = movedGroups(topics, moves)
     // Propose all commands in one tick: a change that landed between two of them would be undone by the later one.
@@ -133,9 +140,9 @@ export function clusterMembers(
     await Promise.all(proposed)
     return moves
   }
-  const drain = async (node: number, undo: boolean): Promise<void> => {
+  const drain = async (node: number, undo: boolean, avoided: AvoidedNodes): Promise<void> => {
     if (!undo) assertSuccessor(machine.state, handle, node)
-    await proposals.propose({ type: 'drainNode', node, undo })
+    await proposals.propose({ type: 'drainNode', node, undo, avoided })
   }
   return {
     async admit(node, replace) {
@@ -168,16 +175,22 @@ export function clusterMembers(
       return { replica: result.replica, isNew: result.isNew }
     },
     async remove(node) {
-      proposals.mustLead()
-      await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle) })
+      const avoided = await avoidedNodes()
+      await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle), avoided })
     },
-    drain: (node, undo) => proposals.after(changesNodes, () => drain(node, undo)),
+    async drain(node, undo) {
+      const avoided = await avoidedNodes()
+      await proposals.after(changesNodes, () => drain(node, undo, avoided))
+    },
     async update(node, changes) {
       proposals.mustLead()
       if (Object.keys(changes).length === 0) throw invalid(`node ${node}: nothing was named that is to be changed`)
       await proposals.propose({ type: 'updateNode', node, changes })
     },
-    balance: dryRun => proposals.after(changesPlacement, () => balance(dryRun)),
+    async balance(dryRun) {
+      const avoided = await avoidedNodes()
+      return proposals.after(changesPlacement, () => balance(dryRun, avoided))
+    },
     featureLevels: () => levels.nodes(),
     async raiseFeatureLevel() {
       proposals.mustLead()

@@ -4,11 +4,32 @@
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
 
+/** The nodes that get new replicas only where no other node can take them. */
+export interface AvoidedNodes {
+  /** Nodes that run, but cannot store records. */
+  readonly full: readonly number[]
+  readonly down: readonly number[]
+}
+
+export const NONE_AVOIDED: AvoidedNodes = { full: [], down: [] }
+
+/** A node's rank for new replicas, the best being 0. A full node precedes one that is down, because it still votes. */
+export function rankOf(node: number, { full, down }: AvoidedNodes): number {
+  if (down.includes(node)) return 2
+  return full.includes(node) ? 1 : 0
+}
+
 export class ReplicaLoad {
   readonly #replicas: Map<number, number>
   readonly #rackOf: (node: number) => string | undefined
+  readonly #avoided: AvoidedNodes
 
-  constructor(nodes: Iterable<number>, rackOf: (node: number) => string | undefined) {
+  constructor(
+    nodes: Iterable<number>,
+    rackOf: (node: number) => string | undefined,
+    avoided: AvoidedNodes = NONE_AVOIDED,
+  ) {
+    this.#avoided = avoided
     this.#replicas = new Map(Array.from(nodes, node => [node, 0]))
     this.#rackOf = rackOf
   }
@@ -29,8 +50,8 @@ export class ReplicaLoad {
   }
 
   /**
-   * Chooses a node for a new replica and counts the replica. Prefers a rack without a replica, then the fewest
-   * replicas, then the lowest id.
+   * Chooses a node for a new replica and counts the replica. Prefers a node that is not avoided, then a rack without
+   * a replica, then the fewest replicas, then the lowest id.
    *
    * @param others the replicas that the partition keeps
    * @param leaving a node to exclude because its replica is being replaced
@@ -42,7 +63,10 @@ export class ReplicaLoad {
       return rack !== undefined && racks.has(rack) ? 1 : 0
     }
     const free = [...this.#replicas].filter(([node]) => node !== leaving && !others.some(place => place.node === node))
-    const [chosen] = free.sort(([a, loadA], [b, loadB]) => isShared(a) - isShared(b) || loadA - loadB || a - b)
+    const rank = (node: number): number => rankOf(node, this.#avoided)
+    const [chosen] = free.sort(
+      ([a, loadA], [b, loadB]) => rank(a) - rank(b) || isShared(a) - isShared(b) || loadA - loadB || a - b,
+    )
     if (chosen === undefined) return undefined
     this.add(chosen[0])
     return chosen[0]

@@ -10,6 +10,28 @@ import type { ReplicaPlace } from '@millrace/raft-node'
 import { InvariantError } from '../base/invariant-error.ts'
 
 /**
+ * All nodes of the best rank, and as few of the next ranks as `replication` needs. With exactly `replication`
+ * candidates, every partition has a replica on each of the better nodes. Keeps the order of `nodes`.
+ *
+ * @param rankOf lower is better; among equals, a node in a further rack is preferred
+ */
+export function candidateNodes(
+  nodes: readonly number[],
+  replication: number,
+  rankOf: (node: number) => number,
+  rackOf: (node: number) => string | undefined,
+): readonly number[] {
+  const best = Math.min(...nodes.map(rankOf))
+  const chosen = nodes.filter(node => rankOf(node) === best)
+  const left = nodes.filter(node => !chosen.includes(node))
+  const isShared = (node: number): number =>
+    Number(rackOf(node) !== undefined && chosen.some(other => rackOf(other) === rackOf(node)))
+  while (chosen.length < replication && left.length > 0)
+    chosen.push(left.sort((a, b) => rankOf(a) - rankOf(b) || isShared(a) - isShared(b) || a - b).shift()!)
+  return nodes.filter(node => chosen.includes(node))
+}
+
+/**
  * @param nodes candidates, distinct
  * @param start position at which the rotation of this topic begins
  * @param rackOf replicas are spread over racks where nodes have one

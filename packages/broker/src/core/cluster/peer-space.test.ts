@@ -13,6 +13,15 @@ test.each([
   ],
   ['without a disk', undefined, true],
 ])('room of a node %s', async (_name, disk, hasRoom) => {
-  const directory = { clients: () => ({ cluster: { nodeStatus: async () => ({ disk }) } }) }
+  const directory = { clients: () => ({ cluster: { nodeStatus: async () => ({ disk, problems: [] }) } }) }
   expect(await peerHasDiskSpace(directory as unknown as NodeDirectory, 2)).toBe(hasRoom)
+})
+
+test('a node whose disk hangs has no room', async () => {
+  const status = {
+    disk: { acceptsAppends: true, freeBytes: 900n, reserveBytes: 100n },
+    problems: [{ code: 'DISK_STUCK' }],
+  }
+  const directory = { clients: () => ({ cluster: { nodeStatus: async () => status } }) }
+  expect(await peerHasDiskSpace(directory as unknown as NodeDirectory, 2)).toBe(false)
 })

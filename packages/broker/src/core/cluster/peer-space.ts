@@ -1,4 +1,4 @@
-/** Whether another node has disk space to lead more partitions, and memory for more state. */
+/** Whether another node has disk space for more leaderships and replicas, and memory for more state. */
 import type { MemoryLevel } from '@millrace/topics'
 import type { NodeDirectory } from './node-directory.ts'
 
@@ -9,9 +9,13 @@ const ANSWER_TIMEOUT_MS = 2_000
  */
 const FREE_PER_RESERVE = 1.25
 
-/** @throws MillraceError, ConnectError if the node does not answer within 2 s */
+/**
+ * A disk that hangs counts as full.
+ * @throws MillraceError, ConnectError if the node does not answer within 2 s
+ */
 export async function peerHasDiskSpace(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<boolean> {
-  const disk = (await directory.clients(node).cluster.nodeStatus({}, { timeoutMs: ANSWER_TIMEOUT_MS })).disk
+  const { disk, problems } = await directory.clients(node).cluster.nodeStatus({}, { timeoutMs: ANSWER_TIMEOUT_MS })
+  if (problems.some(({ code }) => code === 'DISK_STUCK')) return false
   // A node in memory has no disk that could fill up.
   if (disk === undefined) return true
   return disk.acceptsAppends && Number(disk.freeBytes) >= FREE_PER_RESERVE * Number(disk.reserveBytes)

@@ -47,7 +47,8 @@ async function balance(terminal: Terminal, { json, dryRun = false, wait, ...flag
   const cluster = clusterOf(flags)
   const plan = await change(cluster, ClusterService.method.balanceCluster, { dryRun })
   if (json === true) terminal.print(JSON.stringify(plan.moves.map(jsonOf)))
-  else if (plan.moves.length === 0) return terminal.note('the partitions are spread evenly already')
+  else if (plan.moves.length === 0)
+    return terminal.note('the partitions are spread evenly already, as far as nodes run and have space')
   else if (dryRun) printMoves(terminal, plan)
   else terminal.note(`${plan.moves.length} replicas move`)
   if (dryRun || !wait) return

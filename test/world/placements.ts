@@ -1,0 +1,51 @@
+/** Schedules in which replicas are placed while some of five nodes are down, frozen or full. */
+import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Kafka, logLevel } from 'kafkajs'
+import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
+import { startCluster } from '../end-to-end/testkit.ts'
+import { crash, type Opened, restart, Shop } from './shop.ts'
+
+async function openFive(): Promise<Opened> {
+  const shop = new Shop(await startCluster({ nodes: 5, secure: false, kafka: true }))
+  return [shop, ...shop.cluster.nodes] as Opened
+}
+
+/** The nodes that have replicas of the topic. */
+async function nodesOf({ client }: Shop, topic: string): Promise<readonly number[]> {
+  const { partitions } = await client.topics.describe(topic)
+  return [...new Set(partitions.flatMap(({ nodes }) => nodes))].sort()
+}
+
+export const PLACEMENTS: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+  async 'new partitions and the metadata for Kafka leave out two nodes that are down'() {
+    const [shop, , , , d, e] = await openFive()
+    await crash(d, e)
+    await shop.client.topics.create('orders', { partitions: 2 })
+    await shop.client.topics.alter('orders', { partitions: 5 })
+    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 2, 3])
+    const admin = new Kafka({ brokers: shop.cluster.kafka.slice(0, 1), logLevel: logLevel.NOTHING }).admin()
+    const listed = async () => (await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId)
+    await admin.connect()
+    assert.deepEqual(await listed(), [1, 2, 3])
+    await restart(d, e)
+    await shop.client.topics.create('later', { partitions: 5 })
+    assert.deepEqual(await nodesOf(shop, 'later'), [1, 2, 3, 4, 5])
+    assert.deepEqual(await listed(), [1, 2, 3, 4, 5])
+  },
+
+  async 'replicas that are added or moved avoid a frozen node and a full one'(world) {
+    const [shop, , , , , e] = await openFive()
+    world.host('node-4').freeBytes = 2 ** 27
+    await sleep(1_500)
+    e.kill('SIGSTOP')
+    await shop.client.topics.create('orders', { partitions: 6, replication: 1 })
+    await shop.client.topics.alter('orders', { replication: 2 })
+    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 2, 3])
+    await shop.millrace('cluster', 'balance', '--no-wait')
+    await shop.millrace('cluster', 'drain-node', '3', '--no-wait')
+    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 2])
+    await shop.millrace('cluster', 'remove-node', '2', '--no-wait')
+    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 4])
+  },
+}
