@@ -22,13 +22,12 @@ import type { LogTail } from '../consensus/log-tail.ts'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { type EntryPayload, entriesOfFrames, isSealed } from '../group/entry-frame.ts'
 import { endsInFiller, withWholeRuns } from '../group/filler-frames.ts'
+import { AppendedCredit } from '../snapshots/appended-credit.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 export type Responses = readonly Message<EntryPayload>[]
 
-/**
- * A learner that is at most this far behind bypasses the rate limit, whose delay would keep it from ever catching up.
- */
+/** A learner that is at most this far behind bypasses the rate limit, so that it does not wait for other transfers. */
 const CAUGHT_UP_BYTES_MAX = 256 * 1024
 
 export class GroupStorage {
@@ -37,6 +36,7 @@ export class GroupStorage {
   readonly #replica: GroupReplica
   readonly #tail: LogTail
   readonly #isLearner: (replica: ReplicaId) => boolean
+  readonly #appendedCredit = new AppendedCredit()
   /** The hard state last submitted to the log, which may not be durable yet. */
   #term: Term
   #vote: ReplicaId
@@ -154,7 +154,11 @@ export class GroupStorage {
       } else {
         frame = this.#tail.seal(entry, time, configuration => places.describe(configuration))
       }
-      if (frame.header.kind === FrameKind.configuration) places.learn(decodeGroupConfiguration(framePayload(frame)))
+      if (frame.header.kind === FrameKind.configuration) {
+        places.learn(decodeGroupConfiguration(framePayload(frame)))
+        this.#appendedCredit.reset()
+      }
+      this.#appendedCredit.appended(frame.bytes.length)
       return frame
     })
   }
@@ -228,7 +232,8 @@ export class GroupStorage {
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     const isBacklog = bytes > CAUGHT_UP_BYTES_MAX || frames.length < request.to - request.from
     // Rate-limit a learner's backlog, which may be large, so that it does not delay client appends.
-    if (isBacklog && request.purpose === 'send' && this.#isLearner(request.peer))
+    const isCopy = isBacklog && request.purpose === 'send' && this.#isLearner(request.peer)
+    if (isCopy && !this.#appendedCredit.spend(request.peer, bytes))
       this.#replica.services.snapshots.rate.after(bytes, () => this.#handOver(request, frames))
     else this.#handOver(request, frames)
   }

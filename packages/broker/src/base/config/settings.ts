@@ -258,7 +258,7 @@ export const SETTINGS: readonly Setting[] = [
     'size',
     size(65_536),
     16 * MIB,
-    'The rate at which this node sends snapshots and the logs of new replicas, and at which it fetches compacted files.',
+    'The rate at which this node sends snapshots and old entries to new replicas, and fetches compacted files. Appends come on top.',
   ),
   row(
     'snapshots.sendsMax',
