@@ -9,6 +9,7 @@ import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
 import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
+import { TROUBLED_NODES } from './troubled-node.ts'
 
 /** @returns what is wrong */
 export type Scenario = (world: SimulatedWorld) => Promise<string[]>
@@ -37,7 +38,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...Object.entries(LASTING_TROUBLES).map(
     ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
-  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS, ...PLACEMENTS }).map(
+  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS, ...PLACEMENTS, ...TROUBLED_NODES }).map(
     ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
   ),
   ['drawn', drawn],

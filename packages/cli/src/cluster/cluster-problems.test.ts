@@ -85,6 +85,69 @@ test('a member that another one cannot reach is named once', () => {
   ])
 })
 
+const TEN = Array.from({ length: 10 }, (_, partition) => partition)
+const NO_TOPICS = expected({ topics: [] })
+const SILENT: NodeReport = { node: 3, url: 'http://node-3', status: undefined }
+const following = TEN.map(partition => ({ topic: 'orders', partition, group: BigInt(partition), leaderNode: 1 }))
+const leading = (third: object = follower(3)) =>
+  following.map(replica => ({ ...replica, role: 'leader', followers: [follower(2), third] }))
+
+test('a node that does not answer is one problem, whatever its peers and partitions report', () => {
+  const problems = [{ code: 'PEER_UNREACHABLE', message: 'node 3 cannot be reached at c:7080: refused' }]
+  const nodes = [
+    report(1, { replicas: leading({ node: 3 }), problems }),
+    report(2, { replicas: following, problems }),
+    SILENT,
+  ]
+  expect(problemsOf(summarize(nodes), NO_TOPICS)).toEqual([
+    'node 3 does not answer at http://node-3, and cannot be reached at c:7080: refused; 10 partitions are under-replicated',
+  ])
+})
+
+test('a full disk refuses appends only in the partitions that its node leads', () => {
+  const problemsWith = (full: number): string[] => {
+    const replicas = [leading(), following, following]
+    const nodes = [1, 2, 3].map(node =>
+      report(node, { replicas: replicas[node - 1]!, disk: { acceptsAppends: node !== full } }),
+    )
+    return problemsOf(summarize(nodes), NO_TOPICS)
+  }
+  expect(problemsWith(3)).toEqual(['node 3: its disk is full; 10 partitions are under-replicated'])
+  expect(problemsWith(1)).toEqual([expect.stringContaining('appends are refused in the 10 partitions that it leads')])
+})
+
+test('many partitions with the same problem share a line', () => {
+  const cutOff = [leading({ node: 3 }), following, following].map((replicas, at) => report(at + 1, { replicas }))
+  expect(problemsOf(summarize(cutOff), NO_TOPICS)).toEqual([
+    'orders/0 is under-replicated: node 3 away (and 9 more partitions)',
+  ])
+  const refused = TEN.map(group => ({ group: BigInt(group + 10), reason: 'no space' }))
+  expect(problemsOf(summarize([report(2, { replicas: following, refused })]), NO_TOPICS)).toEqual([
+    'node 2 refuses group 10: no space (and 9 more partitions)',
+    'orders/0 has no leader (and 9 more partitions)',
+  ])
+})
+
+test('a running node whose replica is replaced is not away, and its copy shows how far it is', () => {
+  const problemsWith = (...third: readonly object[]): string[] => {
+    const nodes = [
+      report(1, { replicas: [{ ...leader(), followers: [follower(2), ...third] }] }),
+      report(2),
+      report(3, { replicas: [{ topic: 'orders', leaderNode: 1, replica: 4 }] }),
+    ]
+    return problemsOf(summarize(nodes), expected())
+  }
+  const old = { node: 3, replica: 3 }
+  const copy = { ...follower(3, true), replica: 4, match: 400n, lag: 1_234n }
+  const copying = ['orders/0 is under-replicated: node 3 by 1,234 (copying: entry 400 of 1,634)']
+  expect(problemsWith(old)).toEqual(['orders/0 is under-replicated: node 3 does not have its replica yet'])
+  expect(problemsWith(old, copy)).toEqual(copying)
+  expect(problemsWith(copy)).toEqual(copying)
+  expect(problemsWith({ ...copy, lag: 5n })).toEqual([
+    'orders/0 has 2 of 3 replicas; node 3 by 5 (copying: entry 400 of 405)',
+  ])
+})
+
 test('without a list of topics the cluster is not called healthy', () => {
   expect(problemsOf(summarize(WHOLE), expected({ topics: undefined }))).toHaveLength(1)
 })

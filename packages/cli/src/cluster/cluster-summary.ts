@@ -22,6 +22,13 @@ export interface SnapshotProgress {
   readonly bytesTotal: number
 }
 
+/** The position of a new replica that is copying its leader's log. */
+export interface CopyProgress {
+  readonly index: number
+  /** The leader's last index. */
+  readonly lastIndex: number
+}
+
 export interface PartitionSummary {
   /** Topic name; empty for the catalogue. */
   readonly topic: string
@@ -39,6 +46,8 @@ export interface PartitionSummary {
   readonly lag: ReadonlyMap<number, number>
   /** Progress of snapshot transfers, by receiving node. */
   readonly snapshots: ReadonlyMap<number, SnapshotProgress>
+  /** Progress of the new replicas that respond and do not vote yet, by node. */
+  readonly copies: ReadonlyMap<number, CopyProgress>
   /** Why replicas do not count, by node. Empty if the leader's status is missing. */
   readonly faults: ReadonlyMap<number, ReplicaFault>
   /** True if there is no leader, or a replica does not count. */
@@ -93,13 +102,12 @@ function summarizePartition(
   const leader = leaders.toSorted((a, b) => Number(b.replica.term - a.replica.term))[0]
   const any = leader ?? found[0]!
   const leaderNode = leader?.node ?? found.map(({ replica }) => replica.leaderNode).find(node => unasked.has(node)) ?? 0
-  const lag = new Map<number, number>()
-  for (const { node, lag: entries, recentlyActive } of leader?.replica.followers ?? []) {
-    // A node has two replicas while a lost one is being replaced. Report the larger lag.
-    lag.set(node, Math.max(lag.get(node) ?? 0, recentlyActive ? Number(entries) : Number.POSITIVE_INFINITY))
-  }
+  const followers = leader?.replica.followers ?? []
+  const lag = new Map(followers.map(({ node }) => [node, Number.POSITIVE_INFINITY]))
+  // A node has two replicas while a lost one is being replaced, and only one of them responds.
+  for (const { node, lag: entries, recentlyActive } of followers) if (recentlyActive) lag.set(node, Number(entries))
   const snapshots = new Map(
-    leader?.replica.followers.flatMap(({ node, snapshot }) =>
+    followers.flatMap(({ node, snapshot }) =>
       snapshot === undefined
         ? []
         : [[node, { bytes: Number(snapshot.bytes), bytesTotal: Number(snapshot.bytesTotal) }] as const],
@@ -107,6 +115,12 @@ function summarizePartition(
   )
   const members = leader === undefined ? [] : judge.membersOf({ node: leader.node, status: leader.replica })
   const faults = new Map(members.flatMap(({ node, fault }) => (fault === undefined ? [] : [[node, fault] as const])))
+  const copies = new Map<number, CopyProgress>()
+  for (const { node, learner, recentlyActive, match, lag: entries } of followers) {
+    // Some replicas of the catalogue never vote.
+    const isNew = learner && (any.replica.topic !== '' || faults.has(node))
+    if (isNew && recentlyActive) copies.set(node, { index: Number(match), lastIndex: Number(match + entries) })
+  }
   const replicas = new Set([...found.map(({ node }) => node), ...lag.keys(), ...(leaderNode === 0 ? [] : [leaderNode])])
   return {
     topic: any.replica.topic,
@@ -118,6 +132,7 @@ function summarizePartition(
     voters: leader === undefined ? 0 : votersOf(leader),
     lag,
     snapshots,
+    copies,
     faults,
     underReplicated: leaderNode === 0 || faults.size > 0,
   }
