@@ -34,7 +34,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
-              summary: 'The disk of a is full: appends are refused'
+              summary: 'The disk of a is full'
               description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
   - interval: 1m
     name: state that fills the memory

@@ -68,7 +68,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: 'The disk of {{ $labels.instance }} is full: appends are refused'
+          summary: 'The disk of {{ $labels.instance }} is full'
           description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
       - alert: MillraceDiskFullSoon
         expr: millrace_disk_free_bytes / millrace_disk_size_bytes < 0.3 and predict_linear(millrace_disk_free_bytes[6h], 86400) < 0

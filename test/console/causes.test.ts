@@ -70,7 +70,7 @@ describe.runIf(hasChromium)('the console tells the cause (needs Chromium)', () =
     writeFileSync(configFile, JSON.stringify({ ...config, storage: { diskReserveBytes: '100TiB' } }))
     await node.stop()
     await node.restart()
-    await shows('', 'node 2: its disk is full, and it refuses appends')
+    await shows('', 'node 2: its disk is full')
   })
 
   test('a wrong clock', async () => {

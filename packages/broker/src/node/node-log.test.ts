@@ -1,5 +1,5 @@
 import pino from 'pino'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeLog, raftLog } from './node-log.ts'
 
 test('logs a role change once, even if it is reported several times', () => {
@@ -21,6 +21,21 @@ test('logs a role change once, even if it is reported several times', () => {
     [undefined, 'node 2 is gone'],
     [undefined, 'node 2 is gone'],
   ])
+})
+
+test('logs one line a minute if a full disk fails all Raft groups', () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  onTestFinished(() => now.mockRestore())
+  const groups: number[] = []
+  const report = raftLog(pino({ level: 'info' }, { write: line => groups.push(JSON.parse(line).group) }))
+  const fail = (group: number, reason: string): void =>
+    report({ level: 'warn', group, message: `checkpoint failed: state of group ${group}: ${reason}` })
+  for (const group of [1, 2, 3]) fail(group, 'no space left on the disk')
+  fail(4, 'EDQUOT: disk quota exceeded, write')
+  fail(5, 'EIO: i/o error, write')
+  now.mockReturnValue(60_000)
+  for (const group of [6, 7]) fail(group, 'ENOSPC: no space left on device, write')
+  expect(groups).toEqual([1, 5, 6])
 })
 
 test('a line about another node names both nodes, without duplicate keys', () => {

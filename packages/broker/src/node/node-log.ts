@@ -56,18 +56,30 @@ const serializers = {
   },
 }
 
+/** The texts with which the system, the log store and the state store report a lack of disk space. */
+const NO_SPACE = /no space left|disk is full|disk quota/i
+const NO_SPACE_PAUSE_MS = 60_000
+
 /**
  * Logs Raft events. `node` is the node that writes the line, and `peer` the node that the event concerns. A Raft
  * group's repeated message is demoted to `debug`: a new leader reports its leadership on election and again once it
- * accepts proposals.
+ * accepts proposals. So are failures for lack of space, but for one a minute of each level, because a full disk fails
+ * all Raft groups alike.
  */
 export function raftLog(log: Logger): (event: NodeEvent) => void {
   /** The last logged message of each Raft group. */
   const lastMessages = new Map<number, string>()
+  const pausedUntilMs = new Map<NodeEvent['level'], number>()
+  const isPaused = (level: NodeEvent['level']): boolean => {
+    const nowMs = performance.now()
+    if (nowMs < (pausedUntilMs.get(level) ?? 0)) return true
+    pausedUntilMs.set(level, nowMs + NO_SPACE_PAUSE_MS)
+    return false
+  }
   return ({ level, message, group, details: { node: peer, ...details } = {} }) => {
     const repeated = group !== undefined && lastMessages.get(group) === message
     if (group !== undefined) lastMessages.set(group, message)
-    log[repeated ? 'debug' : level](
+    log[repeated || (NO_SPACE.test(message) && isPaused(level)) ? 'debug' : level](
       { ...(group !== undefined && { group }), ...(peer !== undefined && { peer }), ...details },
       message,
     )

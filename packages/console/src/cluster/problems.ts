@@ -63,7 +63,7 @@ export function lostIn(topic: string, partitions: string, why = ''): Problem {
 
 export function problemsOfNode({ node, clientUrl, answers, acceptsAppends, problems }: NodeRow): Problem[] {
   if (!answers) return [{ text: `node ${node} does not answer at ${clientUrl}`, isWarning: false }]
-  const full = { text: `node ${node}: its disk is full, and it refuses appends`, isWarning: false }
+  const full = { text: `node ${node}: its disk is full`, isWarning: false }
   return [
     ...(acceptsAppends ? [] : [full]),
     ...problems

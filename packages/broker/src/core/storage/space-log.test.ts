@@ -21,17 +21,17 @@ function change(acceptsAppends: boolean, reason: SpaceChange['reason'] = 'reserv
   return { acceptsAppends, freeBytes: acceptsAppends ? 900 * MIB : 200 * MIB, reserveBytes: 256 * MIB, reason }
 }
 
-test('logs at once that appends are refused, with the reason, and that they are accepted again', () => {
+test('logs at once that the disk is full, with the reason, and that it has space again', () => {
   log.changed(change(false))
-  expect(lines).toEqual([expect.stringMatching(/^appends are refused: 200MiB are free, .* reserves 256MiB\. /)])
+  expect(lines).toEqual([expect.stringMatching(/^the disk is full: 200MiB are free, .* reserves 256MiB\. /)])
   vi.advanceTimersByTime(60_000)
   log.changed(change(true))
-  expect(lines).toEqual([expect.anything(), 'appends are accepted again: there is space'])
+  expect(lines).toEqual([expect.anything(), 'the disk has space again'])
 })
 
 test.each([
-  ['write', /^appends are refused: a write found no space/],
-  ['quota', /^appends are refused: the disk quota .* raise the quota and restart the node/],
+  ['write', /^the disk is full: a write found no space/],
+  ['quota', /^the disk is full: the disk quota .* raise the quota and restart the node/],
 ] as const)('names a limit that the free space does not show: %s', (reason, line) => {
   log.changed(change(false, reason))
   expect(lines).toEqual([expect.stringMatching(line)])
@@ -46,5 +46,5 @@ test('logs at most one line per interval on a disk at its limit', () => {
   log.changed(change(false))
   vi.advanceTimersByTime(60_000)
   expect(lines.length).toBeLessThan(10)
-  expect(lines.at(-1)).toMatch(/^appends are refused/)
+  expect(lines.at(-1)).toMatch(/^the disk is full/)
 })

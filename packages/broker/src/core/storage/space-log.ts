@@ -1,5 +1,5 @@
 /**
- * Logs when appends are refused for lack of disk space, and when they are accepted again. The first change is logged
+ * Logs when the disk is full, and when it has space again. The first change is logged
  * immediately. If the state flaps, at most one line is logged every 10 s.
  */
 
@@ -37,8 +37,8 @@ export class SpaceLog {
     if (change === undefined || change.acceptsAppends === this.#loggedAccepts) return
     this.#loggedAccepts = change.acceptsAppends
     const { freeBytes, reserveBytes } = change
-    if (change.acceptsAppends) this.#log.info({ freeBytes }, 'appends are accepted again: there is space')
-    else this.#log.warn({ freeBytes, reserveBytes }, refusal(change))
+    if (change.acceptsAppends) this.#log.info({ freeBytes }, 'the disk has space again')
+    else this.#log.warn({ freeBytes, reserveBytes }, fullText(change))
     this.#pause = setTimeout(() => this.#report(), PAUSE_MS).unref()
   }
 }
@@ -50,8 +50,10 @@ const REASONS: Readonly<Record<SpaceChange['reason'], (change: SpaceChange) => s
   quota: () => 'the disk quota of this node is exhausted',
 }
 
-function refusal(change: SpaceChange): string {
+const EFFECT = 'Its partitions accept appends only if a node with space can lead them'
+
+function fullText(change: SpaceChange): string {
   const more = change.reason === 'quota' ? 'or raise the quota and restart the node' : 'or give the disk more space'
-  const advice = `Delete topics, shorten their retention (which has no effect with cleanupPolicy compact), ${more}; appends are accepted again as soon as there is space`
-  return `appends are refused: ${REASONS[change.reason](change)}. ${advice}`
+  const advice = `Delete topics, shorten their retention (which has no effect with cleanupPolicy compact), ${more}`
+  return `the disk is full: ${REASONS[change.reason](change)}. ${EFFECT}. ${advice}`
 }
