@@ -6,7 +6,7 @@ import { BUILD_NAME } from '@millrace/broker/version'
 import { withoutTokens } from '@millrace/credentials/secret-text'
 import { Command, CommanderError } from 'commander'
 import { closeLogins } from './sign-in/command-logins.ts'
-import { CliError, describeError, exitCodeOf, Interrupted } from './terminal/cli-error.ts'
+import { CliError, describeError, exitCodeOf, Interrupted, OutputClosed } from './terminal/cli-error.ts'
 import { EXIT, EXIT_MEANINGS, type ExitCode } from './terminal/exit-code.ts'
 import type { Terminal } from './terminal/terminal.ts'
 
@@ -96,7 +96,7 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
     const loginProblem = await closeLogins()
     // Commander also throws for --help and --version, after printing their text.
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.done
-    if (error instanceof Interrupted) return EXIT.interrupted
+    if (error instanceof Interrupted || error instanceof OutputClosed) return error.exitCode
     const message = describeError(error).replace(/^error: /, '')
     // The cluster only reports an expired token; add the reason why its refresh failed.
     const why = loginProblem === undefined || loginProblem === message ? '' : `; ${loginProblem}`

@@ -119,15 +119,20 @@ async function consume(
     if (results === undefined) return []
     return (await resultsOf(output, record.keyBytes, results)).map(result => results.topic.record(result))
   }
+  /** Ends the worker for a reason that is not the record's fault, so the record loses no attempt. */
+  const endWith = (delivery: GroupDelivery<Uint8Array>, error: unknown): void => {
+    over.reject(error)
+    delivery.release({ delayMs: 0 })
+  }
   const failed = async (delivery: GroupDelivery<Uint8Array>, error: unknown): Promise<void> => {
-    if (!isAboutRecord(error)) {
-      // The record is not at fault: the command cannot run at all, or no result can be appended.
-      over.reject(error)
-      delivery.release({ delayMs: 0 })
-      return
-    }
+    // The command cannot run at all, no result can be appended, or the reader of the output has left.
+    if (!isAboutRecord(error)) return endWith(delivery, error)
     const { record } = delivery
     terminal.note(`millrace: ${record.topic}/${record.partition} offset ${record.offset}: ${error.message}`)
+    await terminal.flush()
+    // The command shares this output, so it may fail for every record from now on.
+    if (error instanceof CommandFailed && !delivery.settled && terminal.hasFailed?.() === true)
+      return endWith(delivery, new CliError(`the output is closed, and ${error.message}`))
     // A rejected `ack` with results has already settled the delivery.
     if (!delivery.settled || error instanceof CommandFailed) await delivery.nack({ reason: error.message })
     if (delivery.parked) countOne()

@@ -26,6 +26,14 @@ export class Interrupted extends CliError {
   }
 }
 
+/** Thrown to end a command whose output nobody reads any more. It is no failure, and has no message for the user. */
+export class OutputClosed extends CliError {
+  constructor() {
+    super('the output is closed', EXIT.done)
+    this.name = 'OutputClosed'
+  }
+}
+
 const START_EXIT: Readonly<Record<StartErrorCode, ExitCode>> = {
   CONFIG_INVALID: EXIT.usage,
   PLAINTEXT_REFUSED: EXIT.usage,

@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, openSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { stripVTControlCharacters } from 'node:util'
@@ -93,4 +94,19 @@ it.runIf(existsSync('/dev/full'))('says in one line that the output could not be
   const { status, stderr } = spawnSync(process.execPath, args, { stdio: [...stdio], encoding: 'utf8' })
   expect(stderr).toMatch(/^millrace: cannot write the output: ENOSPC.*\n$/)
   expect(status).toBe(1)
+})
+
+it.each([
+  ['print', 'finished', "terminal.print('a line'); await terminal.flush(); await new Promise(setImmediate)"],
+  ['write', 'OutputClosed', "await terminal.write('a record')"],
+])('after its reader has left, a command that calls %s ends as %s', async (_, outcome, work) => {
+  const module = new URL('./terminal.ts', import.meta.url).href
+  const program = `
+    const terminal = (await import(${JSON.stringify(module)})).processTerminal()
+    for await (const _ of process.stdin);
+    try { ${work}; terminal.note('finished') } catch (error) { terminal.note(error.name) }`
+  const child = spawn(process.execPath, ['--conditions=millrace-source', '--input-type=module', '--eval', program])
+  child.stdout.destroy().once('close', () => child.stdin.end())
+  const [notes, [exitCode]] = await Promise.all([child.stderr.toArray(), once(child, 'exit')])
+  expect([notes.join(''), exitCode]).toEqual([`${outcome}\n`, 0])
 })

@@ -1,6 +1,7 @@
 /**
  * The only module that writes to the standard streams: results to stdout; progress, summaries and errors to stderr.
- * Colours need a terminal, and respect NO_COLOR. If a reader such as `head` closes stdout, the process exits quietly.
+ * Colours need a terminal, and respect NO_COLOR. Output that cannot be written never ends the process, so a command
+ * finishes its work after a reader such as `head` has left. Only `write` fails then, which ends a stream of records.
  * Records and names are untrusted, so control characters are escaped on a terminal; files and pipes get them unchanged.
  */
 
@@ -8,6 +9,7 @@ import { styleText } from 'node:util'
 import { escapeLineSeparators } from '@millrace/broker/text'
 import { makeNonBlocking } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
+import { OutputClosed } from './cli-error.ts'
 import { EXIT } from './exit-code.ts'
 import { withoutControls, withoutControlsButStyles } from './printable.ts'
 
@@ -22,7 +24,10 @@ export interface Terminal {
   print(line: string): void
   /** Prints one line for the user to stderr. */
   note(line: string): void
-  /** Writes uncoloured output to stdout. Resolves when the stream can accept more. */
+  /**
+   * Writes uncoloured output to stdout, for commands that have no purpose without a reader. Resolves when it is written.
+   * @throws OutputClosed
+   */
   write(chunk: string | Uint8Array): Promise<void>
   /** Text for stdout, coloured where stdout shows colours. */
   paint(style: Style | readonly Style[], text: string): string
@@ -30,7 +35,9 @@ export interface Terminal {
   live(line: string): void
   /** Resolves when everything written has left the process. */
   flush(): Promise<void>
-  /** From now on, output that cannot be written is lost, and neither ends the process nor delays its exit. For servers. */
+  /** Whether a write to stdout or stderr has failed. */
+  hasFailed?(): boolean
+  /** From now on, output that cannot be written neither changes the exit code nor delays the exit. For servers. */
   ignoreWriteErrors?(): void
 }
 
@@ -38,24 +45,23 @@ export interface Terminal {
 const FLUSH_MS_MAX = 1_000
 
 /**
- * Creates this process's terminal. Call it only once: it handles the streams' error events.
- *
- * @param beforeExit cleanup to await before a write error ends the process
+ * Creates this process's terminal. Call it only once: it handles the streams' error events. It sets `process.exitCode`
+ * if output is lost for another reason than a reader that has left.
  */
-export function processTerminal(beforeExit: () => Promise<unknown> = async () => {}): Terminal {
+export function processTerminal(): Terminal {
   let hasFailed = false
   let isIgnoring = false
-  const end = (error: NodeJS.ErrnoException): void => {
-    if (hasFailed || isIgnoring) return
+  const failed = (error: NodeJS.ErrnoException): void => {
     hasFailed = true
-    const isClosed = error.code === 'EPIPE'
+    if (isIgnoring || error.code === 'EPIPE' || process.exitCode === EXIT.failed) return
     // A write can fail, for example, if the output goes to a file on a full disk.
-    if (!isClosed) process.stderr.write(`millrace: cannot write the output: ${error.message}\n`)
-    void beforeExit().finally(() => process.exit(isClosed ? EXIT.done : EXIT.failed))
+    process.exitCode = EXIT.failed
+    process.stderr.write(`millrace: cannot write the output: ${error.message}\n`)
   }
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', failed)
   const terminal = streamTerminal(process.stdout, process.stderr)
-  const { write, note, flush } = terminal
+  const { note, flush } = terminal
+  terminal.hasFailed = () => hasFailed
   terminal.ignoreWriteErrors = () => {
     isIgnoring = true
     terminal.note = line => {
@@ -67,8 +73,6 @@ export function processTerminal(beforeExit: () => Promise<unknown> = async () =>
       return Promise.race([flush(), sleep(FLUSH_MS_MAX)])
     }
   }
-  // After a write error, writes never resolve: otherwise `consume` would acknowledge unprinted records.
-  terminal.write = chunk => (hasFailed ? new Promise(() => {}) : write(chunk))
   return terminal
 }
 
@@ -93,9 +97,10 @@ export function streamTerminal(stdout: NodeJS.WriteStream, stderr: NodeJS.Writab
       if (liveLine !== '') stdout.write(liveLine)
     },
     write(chunk) {
-      if (stdout.write(stdout.isTTY === true ? withoutControls(Buffer.from(chunk).toString()) : chunk))
-        return Promise.resolve()
-      return new Promise(resolve => stdout.once('drain', () => resolve()))
+      const shown = stdout.isTTY === true ? withoutControls(Buffer.from(chunk).toString()) : chunk
+      return new Promise((resolve, reject) => {
+        stdout.write(shown, error => (error ? reject(new OutputClosed()) : resolve()))
+      })
     },
     paint: (style, text) => styleText([...(typeof style === 'string' ? [style] : style)], text, { stream: stdout }),
     live(line) {
