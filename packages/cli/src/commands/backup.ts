@@ -12,7 +12,7 @@ import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
 import { formatBytes } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { newCertificates } from './certificate-files.ts'
+import { isCertifiedFor, newCertificates } from './certificate-files.ts'
 
 interface CreateFlags extends ClusterFlags {
   readonly out: string
@@ -49,7 +49,10 @@ export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) 
     addSettingOptions(new Command('restore'))
       .description('restore a backup into the empty data folder of one node of a new cluster')
       .argument('<DIR>', 'a backup; it is verified first')
-      .option('--cluster-id <ID>', 'a new id that all restored nodes share; the first restore generates and prints one')
+      .option(
+        '--cluster-id <ID>',
+        "a new id that all restored nodes share (default: a new one in the node's certificate, or else a generated one)",
+      )
       .addOption(jsonOption())
       .action((dir: string, flags: RestoreFlags) => withExitCode(restore(terminal, dir, flags))),
   )
@@ -133,7 +136,8 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
     else
       terminal.print(`${dataDir}: node ${node} of cluster ${clusterId}, ${groups.length} groups; ${extentOf(manifest)}`)
     for (const line of mismatchLines(mismatches, lostForks)) terminal.note(line)
-    if (config.tls.cert !== '') terminal.note(`before serve, ${newCertificates(clusterId)}`)
+    if (config.tls.cert !== '' && !isCertifiedFor(config.tls, clusterId))
+      terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
       terminal.note(
         `before you start the nodes, run on each of the other nodes: millrace backup restore ${dir} --cluster-id ${clusterId}`,

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Issued } from '@millrace/certificates'
-import { readMaterial } from '@millrace/credentials'
+import { certifiedNode, readMaterial } from '@millrace/credentials'
 import { type CertificateFacts, certificateFacts } from '../reports/certificate-report.ts'
 import { CliError, describeError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -97,6 +97,18 @@ function replace(file: string, text: string, mode: number): void {
   rmSync(temporary, { force: true })
   writeFileSync(temporary, text, { flag: 'wx', mode })
   renameSync(temporary, file)
+}
+
+/** Whether a node's certificate can be read, and names this cluster. */
+export function isCertifiedFor(
+  { cert, key }: { readonly cert: string; readonly key: string },
+  clusterId: string,
+): boolean {
+  try {
+    return certifiedNode(new X509Certificate(readMaterial({ cert, key }).cert!))?.clusterId === clusterId
+  } catch {
+    return false
+  }
 }
 
 /** Advice for an operator whose data folder has a new cluster id, which the old certificate does not name. */

@@ -17,7 +17,7 @@ import { toUtf8 } from '../text/utf8-input.ts'
 import { serviceVariables } from './kubernetes-variables.ts'
 import { nearestName } from './nearest-name.ts'
 import type { NodeConfig } from './node-config.ts'
-import { certifiedNumber } from './node-tls.ts'
+import { certificateOwner } from './node-tls.ts'
 import { providerProblem } from './openid-settings.ts'
 import { SETTINGS, type Setting } from './settings.ts'
 import { checkTls } from './tls-rules.ts'
@@ -167,7 +167,7 @@ function assemble(given: ReadonlyMap<string, Given>): NodeConfig {
   const complete = config as unknown as NodeConfig
   checkTogether(complete)
   checkTls(complete, given.has('tls.mode'))
-  return given.has('node') ? complete : { ...complete, node: certifiedNumber(complete.tls) ?? complete.node }
+  return given.has('node') ? complete : { ...complete, node: certificateOwner(complete.tls)?.node ?? complete.node }
 }
 
 /** Validates constraints between pairs of settings. */

@@ -106,13 +106,13 @@ export function certifiedClusterId({ tls, node }: Pick<NodeConfig, 'tls' | 'node
 }
 
 /**
- * The node id in the certificate `tls.cert`. Undefined if there is none or the files are unusable, which node startup
- * reports.
+ * The node and cluster that the certificate `tls.cert` names. Undefined if there is none or the files are unusable,
+ * which node startup reports.
  */
-export function certifiedNumber(tls: TlsConfig): number | undefined {
+export function certificateOwner(tls: TlsConfig): CertifiedNode | undefined {
   if (tls.cert === '') return undefined
   try {
-    return certifiedNode(certificateOf(tls))?.node
+    return certifiedNode(certificateOf(tls))
   } catch {
     return undefined
   }

@@ -17,8 +17,9 @@ import { checkOptions } from '@millrace/record'
 import { installArchive, type LostFork, type ResultMismatch, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
+import { certificateOwner } from '../../base/config/node-tls.ts'
 import { StartError } from '../../base/support/start-error.ts'
-import { checkClusterId, newClusterId } from '../../core/storage/cluster-id.ts'
+import { checkClusterId, mayBeFoundedBy, newClusterId } from '../../core/storage/cluster-id.ts'
 import { foundingNodes, foundingOf, writeIntent } from '../../core/storage/founding.ts'
 import { checkFreeSpace } from '../../core/storage/free-space.ts'
 import { lockStorage, type Storage } from '../../core/storage/node-storage.ts'
@@ -33,7 +34,7 @@ import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-back
 
 /** Options of `restoreBackup`. */
 export interface RestoreOptions extends VerifyBackupOptions {
-  /** Id of the new cluster, the same on all of its nodes. Default: a new id. */
+  /** Id of the new cluster, the same on all of its nodes. Default: the new id in `tls.cert`, or else a generated one. */
   readonly clusterId?: string | undefined
 }
 
@@ -59,10 +60,10 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   checkOptions('restoreBackup()', options, ['clusterId', 'onProgress'])
   const { dataDir, node, storage } = config
   const nodes = foundingNodes(config)
-  const { clusterId = newClusterId(nodes) } = options
-  checkClusterId(clusterId, nodes)
+  if (options.clusterId !== undefined) checkClusterId(options.clusterId, nodes)
   if ((await foundingOf(dataDir)).state !== 'none') throw notEmpty(dataDir)
   const { manifest, manifestSha256, mismatches, lostForks, ...others } = await wholeBackup(dir, options)
+  const clusterId = options.clusterId ?? defaultClusterId(config, nodes, manifest)
   checkOther(manifest, clusterId)
   const plan = new RestorePlan(manifest, await catalogueIn(dir), { clusterId, nodes }, others)
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
@@ -160,6 +161,13 @@ async function wholeBackup(dir: string, options: VerifyBackupOptions) {
     'DAMAGED',
     `${dir}: ${places} damaged, first ${first?.file}: ${first?.what}. Nothing was restored`,
   )
+}
+
+/** The certificate may be left from the original cluster or from other nodes, and be replaced after the restore. */
+function defaultClusterId({ tls }: NodeConfig, nodes: readonly number[], manifest: BackupManifest): string {
+  const certified = certificateOwner(tls)?.clusterId
+  const isUsable = certified !== undefined && certified !== manifest.clusterId && mayBeFoundedBy(certified, nodes)
+  return isUsable ? checkClusterId(certified, nodes) : newClusterId(nodes)
 }
 
 /** Rejects the original cluster's id: its nodes would accept the restored ones as members and overwrite their data. */

@@ -1,6 +1,7 @@
 // @module-tag slow
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { createAuthority, createNodeCertificate, openAuthority } from '@millrace/certificates'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { initNode } from '../../node/init-node.ts'
@@ -13,6 +14,11 @@ import { createBackup } from './create-backup.ts'
 import type { BackupManifest } from './manifest.ts'
 import { restoreBackup } from './restore-backup.ts'
 import { verifyBackup } from './verify-backup.ts'
+
+async function certifiedFor(clusterId: string): Promise<Partial<NodeConfig['tls']>> {
+  const ca = await createAuthority(clusterId, 1)
+  return { ...(await createNodeCertificate(await openAuthority(ca), { node: 1, hosts: [] }, 1)), ca: ca.cert }
+}
 
 describe('a backup', { timeout: 90_000 }, () => {
   let out: string
@@ -94,6 +100,16 @@ describe('a backup', { timeout: 90_000 }, () => {
     const [fresh] = freshFolders([node])
     await expect(restoreBackup(out, fresh!, { clusterId: 'first' })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
     expect(existsSync(fresh!.dataDir)).toBe(false)
+  })
+
+  test('is restored with the id in the certificate, unless that cannot be the new id', async () => {
+    const restoreWith = async (tls: Partial<NodeConfig['tls']>): Promise<string> => {
+      const [fresh] = freshFolders([node])
+      return (await restoreBackup(out, { ...fresh!, tls: { ...fresh!.tls, ...tls } })).clusterId
+    }
+    expect(await restoreWith(await certifiedFor('second'))).toBe('second')
+    const unusable = [await certifiedFor('first'), await certifiedFor('others~00000000'), { cert: 'later.crt' }]
+    for (const tls of unusable) expect(await restoreWith(tls)).toMatch(/^[0-9a-f-]{36}~/)
   })
 
   test('that was restored partly does not start until it is restored completely', async () => {
