@@ -53,6 +53,8 @@ export class GroupState<P> {
   awaitsFirstCommit = false
   /** Whether this replica has not heard from the Raft group's initial leader yet, which may not have started. */
   awaitsInitialLeader = false
+  /** Whether this leader must not advance its commit index for now. */
+  isCommitHeld = false
 
   /** The target of the running leadership transfer. */
   transferee: ReplicaId = NONE

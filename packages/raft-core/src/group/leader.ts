@@ -59,6 +59,14 @@ function handleAcknowledgement<P>(s: GroupState<P>, m: AppendResponse, progress:
   promoteLearner(s, m.from)
 }
 
+export function holdCommit<P>(s: GroupState<P>, isHeld: boolean): void {
+  if (s.role !== 'leader') return
+  s.isCommitHeld = isHeld
+  if (!maybeCommit(s)) return
+  releaseWaitingReads(s)
+  broadcastAppend(s)
+}
+
 export function handleHeartbeatResponse<P>(s: GroupState<P>, m: HeartbeatResponse): void {
   const progress = s.tracker.progress.get(m.from)!
   progress.recentActive = true

@@ -170,6 +170,7 @@ function snapshotToSend<P>(s: GroupState<P>): SnapshotMeta<P> | undefined {
  */
 export function maybeCommit<P>(s: GroupState<P>): boolean {
   const index = s.tracker.committed()
+  if (s.isCommitHeld) return false
   if (index <= s.log.commit || s.log.term(index) !== s.term) return false
   s.awaitsFirstCommit = false
   commitTo(s, index)

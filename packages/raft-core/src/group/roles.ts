@@ -16,6 +16,7 @@ function reset<P>(s: GroupState<P>, term: Term): void {
   s.leader = NONE
   s.awaitsFirstCommit = false
   s.awaitsInitialLeader = false
+  s.isCommitHeld = false
   s.electionElapsed = 0
   s.heartbeatElapsed = 0
   s.drawElectionTimeout()

@@ -17,7 +17,13 @@ import {
   startElection,
 } from './election.ts'
 import type { GroupState } from './group-state.ts'
-import { handleAppendResponse, handleHeartbeatResponse, handleSnapshotStatus, handleUnreachable } from './leader.ts'
+import {
+  handleAppendResponse,
+  handleHeartbeatResponse,
+  handleSnapshotStatus,
+  handleUnreachable,
+  holdCommit,
+} from './leader.ts'
 import { applyConfigEntry } from './membership.ts'
 import { dropped, handleForwarded, propose, proposeConfigChange } from './proposals.ts'
 import { handleReadResponse, requestRead } from './reads.ts'
@@ -111,6 +117,9 @@ function stepNotice<P>(s: GroupState<P>, input: Exclude<Input<P>, { type: Answer
       break
     case 'stepDown':
       stepDown(s)
+      break
+    case 'holdCommit':
+      holdCommit(s, input.isHeld)
       break
     case 'configApplied':
       applyConfigEntry(s, input.entry)

@@ -170,6 +170,8 @@ export function describeInput(input: Input): string {
       return `hole ${input.first}–${input.last} filled`
     case 'stateRestored':
       return `state restored at ${input.state.term}/${input.state.index}`
+    case 'holdCommit':
+      return input.isHeld ? 'hold commits' : 'resume commits'
     case 'tick':
     case 'campaign':
     case 'leaseReads':

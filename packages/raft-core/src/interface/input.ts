@@ -63,6 +63,8 @@ export type Input<P = unknown> =
   | { readonly type: 'stateRestored'; readonly state: RestoredState }
   /** The leader steps down, because it lacks entries that it cannot get. Another replica may have them. */
   | { readonly type: 'stepDown' }
+  /** A leader stops or resumes advancing its commit index. A hold also ends with the leadership. */
+  | { readonly type: 'holdCommit'; readonly isHeld: boolean }
   /**
    * Offers the Raft core the newest snapshot for sending to peers. Until one is offered, the core sends snapshot
    * metadata for the log's base, and the caller supplies the state at that index.

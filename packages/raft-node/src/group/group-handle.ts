@@ -173,6 +173,13 @@ export interface ConfirmedLeader {
   readonly term: number
 }
 
+/** @internal A leader that does not advance its commit index. */
+export interface CommitHold {
+  readonly term: number
+  readonly index: number
+  resume(): void
+}
+
 /** A running replica of a Raft group, from `RaftNode.open`. */
 export interface GroupHandle {
   readonly group: number
@@ -261,6 +268,15 @@ export interface GroupHandle {
    * that may still have the entries; LEADERSHIP_LOST if the outcome is unknown
    */
   giveUpDamage(without: readonly number[], accept: boolean, includesApplied?: boolean): Promise<GivenUp>
+  /** @internal Stops advancing the commit index. Undefined unless this replica leads and has committed in its term. */
+  holdCommit(): CommitHold | undefined
+  /**
+   * @internal Keeps the entries after an index from being trimmed for a minute, unless the disk is full.
+   *
+   * @param lease replaces the earlier call with the same number
+   * @param after Infinity ends the lease
+   */
+  retainLog(lease: number, after: number): void
   /** Registers an observer of the replica's events, and returns a function that removes it. */
   observe(observer: GroupObserver): () => void
 }

@@ -56,6 +56,7 @@ export class GroupSnapshots {
       trail: this.#trail,
       pinMs: snapshots.limits.snapshotPinMs,
       matchOf: follower => stepper.status().peers.find(({ id }) => id === follower)?.match,
+      hasSpace: () => replica.services.store.acceptsAppends,
       trimmed: base => inbox.input(trimmedTo(base)),
     })
     if (machine?.kind === 'applied') this.#taker = new SnapshotTaker(replica, machine)
@@ -122,6 +123,11 @@ export class GroupSnapshots {
     const { applier } = this.#replica
     if (index > applier.checkpointed && !applier.restoring) await applier.checkpoint()
     return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed))
+  }
+
+  /** See `GroupHandle.retainLog`. */
+  retain(lease: number, after: LogIndex): void {
+    this.#trimmer.retain(lease, after)
   }
 
   /** Aborts outgoing snapshots if this replica no longer leads. */

@@ -3,6 +3,7 @@ import type { GroupLog, SnapshotInfo } from '@millrace/log-store'
 import type { FrameBody } from '@millrace/record'
 import { MillraceError } from '@millrace/record'
 import type {
+  CommitHold,
   ConfirmedLeader,
   GivenUp,
   GroupHandle,
@@ -164,6 +165,20 @@ export class RaftGroupHandle implements GroupHandle {
   giveUpDamage(without: readonly number[], accept: boolean, includesApplied = false): Promise<GivenUp> {
     const { abandonment } = this.replica.state
     return accept ? abandonment.abandon(without, includesApplied) : abandonment.examine(without, includesApplied)
+  }
+
+  holdCommit(): CommitHold | undefined {
+    if (!this.leading || this.replica.halted !== undefined) return undefined
+    const { stepper } = this.replica
+    const { role, term, commit } = stepper.status()
+    // The core may have stepped down in this turn.
+    if (role !== 'leader' || term !== this.term) return undefined
+    stepper.step({ type: 'holdCommit', isHeld: true })
+    return { term, index: commit, resume: () => this.replica.inbox.input({ type: 'holdCommit', isHeld: false }) }
+  }
+
+  retainLog(lease: number, after: number): void {
+    this.replica.snapshots.retain(lease, after)
   }
 
   observe(observer: GroupObserver): () => void {

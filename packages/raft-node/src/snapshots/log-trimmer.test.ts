@@ -23,7 +23,7 @@ interface Bench {
 }
 
 /** @param newest the configuration that recovery has found */
-async function bench(newest = { index: 1, configuration: CONFIGURATION }): Promise<Bench> {
+async function bench(newest = { index: 1, configuration: CONFIGURATION }, hasSpace = () => true): Promise<Bench> {
   const store = new MemoryLogStore()
   const log = await store.create(SNAPSHOT_GROUP, { replicaId: replicaOn(1), base: INITIAL_RECORD })
   const frames = framesAfter(
@@ -39,7 +39,7 @@ async function bench(newest = { index: 1, configuration: CONFIGURATION }): Promi
   const trimmed = ({ index }: { index: number }): void => void told.push(index)
   const matches = new Map<number, number>()
   const matchOf = (follower: number): number | undefined => matches.get(follower)
-  const trimmer = new LogTrimmer({ log, trail, clock: timers, pinMs: 1_000, trimmed, matchOf })
+  const trimmer = new LogTrimmer({ log, trail, clock: timers, pinMs: 1_000, trimmed, matchOf, hasSpace })
   return { log, timers, told, matches, trimmer }
 }
 
@@ -145,4 +145,19 @@ test('a failed trim does not block the next one', async () => {
   await expect(trimmer.trimTo(10)).rejects.toThrow('no space left')
   log.trimPrefix = trimPrefix
   expect(await trimmer.trimTo(10)).toBe(10)
+})
+
+test('a lease retains entries until it moves on, expires, or the disk is full', async () => {
+  let hasSpace = true
+  const { trimmer, timers } = await bench(undefined, () => hasSpace)
+  trimmer.retain(1, 4)
+  trimmer.retain(2, 8)
+  expect(await trimmer.trimTo(10)).toBe(4)
+  trimmer.retain(1, 9)
+  expect(await trimmer.trimTo(10)).toBe(8)
+  timers.advance(60_000)
+  expect(await trimmer.trimTo(10)).toBe(10)
+  trimmer.retain(1, 11)
+  hasSpace = false
+  expect(await trimmer.trimTo(15)).toBe(15)
 })

@@ -1,6 +1,6 @@
 /**
  * Trims the log of one replica: only entries that its state machine holds durably, and none that a follower still needs after
- * a snapshot that is being sent to it, or has just arrived.
+ * a snapshot that is being sent to it, or has just arrived. A backup's lease retains entries too.
  */
 import { type BaseRecord, type GroupLog, LogDamaged, readPosition } from '@millrace/log-store'
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
@@ -16,6 +16,8 @@ export interface LogTrimmerOptions {
   readonly pinMs: number
   /** A follower's match index. Undefined if this replica does not track that follower. */
   readonly matchOf: (follower: ReplicaId) => LogIndex | undefined
+  /** Whether the disk is above its reserve. */
+  readonly hasSpace: () => boolean
   /** Called with the log's new base after a trim. */
   readonly trimmed: (base: BaseRecord) => void
 }
@@ -43,6 +45,8 @@ interface TrimPoint {
   readonly inForce: DatedConfiguration
 }
 
+/** The time for which a lease lasts after its last use. */
+const LEASE_MS = 60_000
 const READ_BYTES = 1_048_576
 /**
  * Maximum log reads per trim in search of the Raft configuration. Bounded because a shutdown waits for running trims.
@@ -52,6 +56,7 @@ const READS_PER_TRIM = 512
 export class LogTrimmer {
   readonly #options: LogTrimmerOptions
   readonly #pins = new Map<ReplicaId, PinState>()
+  readonly #leases = new Map<number, { readonly after: LogIndex; readonly untilMs: number }>()
   #trimming: Promise<unknown> = Promise.resolve()
 
   constructor(options: LogTrimmerOptions) {
@@ -68,6 +73,12 @@ export class LogTrimmer {
         pin.untilMs = clock.monotonicMs() + pinMs
       },
     }
+  }
+
+  /** Retains the entries after an index for a reader that comes back, in place of its earlier request. */
+  retain(lease: number, after: LogIndex): void {
+    this.#leases.set(lease, { after, untilMs: this.#options.clock.monotonicMs() + LEASE_MS })
+    this.#leasedAt()
   }
 
   /** Resolves when all trims started so far have ended. They may not know of entries newly retained for a follower. */
@@ -95,7 +106,7 @@ export class LogTrimmer {
 
   async #trim(index: LogIndex): Promise<LogIndex> {
     const { log, trail, trimmed } = this.#options
-    const to = Math.min(index, this.#pinnedAt(index), log.durable.index)
+    const to = Math.min(index, this.#pinnedAt(index), this.#leasedAt(), log.durable.index)
     if (to <= log.base.index) return log.base.index
     const known = trail.at(to)
     const point = known === undefined ? await this.#readUpTo(to) : { index: to, inForce: known }
@@ -124,6 +135,14 @@ export class LogTrimmer {
       if (!(error instanceof LogDamaged)) throw error
     }
     return { index, inForce }
+  }
+
+  /** The lowest index of a lease. Forgets the expired ones. */
+  #leasedAt(): LogIndex {
+    const { clock, hasSpace } = this.#options
+    for (const [lease, { untilMs }] of this.#leases) if (untilMs <= clock.monotonicMs()) this.#leases.delete(lease)
+    const leased = Math.min(...Array.from(this.#leases.values(), ({ after }) => after))
+    return hasSpace() ? leased : Number.POSITIVE_INFINITY
   }
 
   /**

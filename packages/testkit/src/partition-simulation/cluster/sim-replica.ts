@@ -252,6 +252,8 @@ export class SimReplica implements GroupHandle {
   readonly verifyLeader: () => never = notSimulated
   readonly leaseRead: () => never = notSimulated
   readonly transferLeadership: () => never = notSimulated
+  readonly holdCommit: () => never = notSimulated
+  readonly retainLog: () => never = notSimulated
   readonly takeSnapshot: () => never = notSimulated
   readonly giveUpDamage: () => never = notSimulated
 
