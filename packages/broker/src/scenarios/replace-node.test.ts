@@ -4,7 +4,7 @@ import { Code, ConnectError } from '@connectrpc/connect'
 import pino from 'pino'
 import { afterEach, expect, test } from 'vitest'
 import { serveNode } from '../node/serve-node.ts'
-import { createBackup } from '../offline/backup/create-backup.ts'
+import { createBackup } from '../offline/backup/create/create-backup.ts'
 import { restoreBackup } from '../offline/backup/restore-backup.ts'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
 import {

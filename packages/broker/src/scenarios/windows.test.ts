@@ -5,7 +5,7 @@ import { verifyDataFolder } from '@millrace/log-store/offline'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { readIfExists, writeDurably } from '../base/support/durable-file.ts'
 import { startBroker } from '../node/start-broker.ts'
-import { createBackup } from '../offline/backup/create-backup.ts'
+import { createBackup } from '../offline/backup/create/create-backup.ts'
 import { temporaryFolder } from '../testing/temporary-folder.ts'
 
 const windows = await vi.hoisted(async () => {

@@ -68,6 +68,7 @@ async function create(terminal: Terminal, { out, topic, json, ...flags }: Create
   const { createBackup } = await import('@millrace/broker')
   using stop = stopSignal()
   const { urls, clientOptions } = clusterOf(flags)
+  let reported = ''
   const progress = new ProgressLine(terminal)
   try {
     const manifest = await createBackup({
@@ -75,13 +76,24 @@ async function create(terminal: Terminal, { out, topic, json, ...flags }: Create
       ...clientOptions,
       out,
       ...(topic === undefined ? {} : { topics: topic }),
-      onProgress: ({ groups, groupsTotal, bytes }) =>
-        progress.show(`copying: ${groups} of ${groupsTotal} groups, ${formatBytes(bytes)}`),
+      onProgress: ({ groups, groupsTotal, bytes, warning = reported }) => {
+        if (warning !== reported) {
+          progress.end()
+          terminal.note(warning)
+          reported = warning
+        }
+        progress.show(`copying: ${groups} of ${groupsTotal} groups, ${formatBytes(bytes)}`)
+      },
       signal: stop.signal,
     })
     progress.end()
     if (json === true) terminal.print(JSON.stringify({ folder: out, ...manifest }))
-    else terminal.print(`${out}: ${extentOf(manifest)}; all that was acknowledged before ${manifest.startedAt}`)
+    else
+      terminal.print(
+        `${out}: ${extentOf(manifest)}; all that was acknowledged before ${manifest.cutAt ?? manifest.startedAt}`,
+      )
+    if (manifest.cutAt === undefined)
+      terminal.note('the cluster is below feature level 21, so its partitions were copied at different moments')
     for (const name of topic ?? [])
       if (!manifest.groups.some(group => group.topic === name))
         terminal.note(`topic ${name} was deleted meanwhile, and is not in the backup`)

@@ -125,10 +125,23 @@ export function printStatus(terminal: Terminal, status: ClusterStatus): void {
   for (const line of partitionTable(terminal, summary)) terminal.print(line)
   terminal.print('')
   for (const line of storedDataLines(summary.nodes)) terminal.print(line)
+  const backupMs = lastBackupMs(summary)
+  if (backupMs !== undefined) terminal.print(`last whole backup: ${ageOf(backupMs)} ago`)
   if (isHealthy(status)) terminal.print(terminal.paint('green', 'Healthy: every replica is in step.'))
   for (const problem of problems) terminal.print(terminal.paint('red', problem))
   for (const warning of warnings) terminal.print(terminal.paint('yellow', warning))
   for (const hint of hints) terminal.print(hint)
+}
+
+/** Takes the newest answer, since a node's catalogue may be behind. */
+function lastBackupMs({ nodes }: ClusterSummary): number | undefined {
+  return Math.max(0, ...nodes.map(({ status }) => Number(status?.backupTime ?? 0))) || undefined
+}
+
+/** In whole minutes, and from two hours on in whole hours. */
+function ageOf(timeMs: number): string {
+  const minutes = Math.max(0, Math.floor((Date.now() - timeMs) / 60_000))
+  return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`
 }
 
 function nodeTable(terminal: Terminal, { summary, settings }: ClusterStatus): string[] {
@@ -182,9 +195,11 @@ function partitionTable(terminal: Terminal, summary: ClusterSummary): string[] {
 export function statusJson(status: ClusterStatus): object {
   const { clusterId, summary, settings, problems, warnings, hints } = status
   const leaders = leadersPerNode(summary)
+  const backupMs = lastBackupMs(summary)
   return {
     clusterId,
     healthy: isHealthy(status),
+    ...(backupMs !== undefined && { lastBackupAt: new Date(backupMs).toISOString() }),
     problems: [...problems, ...warnings],
     hints,
     nodes: summary.nodes.map(report => {

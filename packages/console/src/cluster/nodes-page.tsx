@@ -42,6 +42,8 @@ export function NodesPage(): VNode {
     setDialog(undefined)
     polled.reload()
   }
+  const backupAgeMs = data?.backupTime === undefined ? undefined : Math.max(0, nowMs() - Number(data.backupTime))
+  const backup = backupAgeMs === undefined ? '' : ` Last whole backup: ${duration(backupAgeMs)} ago.`
   const actions = (
     <>
       <Button missing={needs} onClick={() => setDialog('balance')}>
@@ -54,7 +56,7 @@ export function NodesPage(): VNode {
   )
   return (
     <>
-      <Title actions={actions} state={data !== undefined && `${counted(data.partitions, 'partition')}.`}>
+      <Title actions={actions} state={data !== undefined && `${counted(data.partitions, 'partition')}.${backup}`}>
         Nodes
       </Title>
       <Freshness {...polled} />

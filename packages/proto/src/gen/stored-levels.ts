@@ -89,6 +89,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     readmit_account: 13,
     start_timeline: 15,
     renew_replica: 21,
+    record_backup: 21,
   },
   'millrace.v1alpha1.CatalogueConsumerGroup': {
     id: 2,
@@ -136,6 +137,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     next_revocation: 13,
     timeline: 15,
     origin_cluster_id: 15,
+    backup_time: 21,
   },
   'millrace.v1alpha1.CatalogueTopic': {
     id: 1,
@@ -676,6 +678,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.ReceivedFlows': {
     transfer: 21,
     flows: 21,
+  },
+  'millrace.v1alpha1.RecordBackupCommand': {
+    time: 21,
   },
   'millrace.v1alpha1.RecordOutcome': {
     RECORD_OUTCOME_UNSPECIFIED: 16,

@@ -27,7 +27,8 @@
  *     a damaged range; changing a topic with more replicas than nodes.
  * 21  Keys that stay locked after a cancel or an erasure; fences that rise across the partitions of a moved key; a last
  *     record in `ack`; results of inner flows count in the outer flow, and those of late jobs do not join the next flow
- *     with the id; `eraseAll`; drains, removals and a raised replication that avoid nodes which are down or full.
+ *     with the id; `eraseAll`; drains, removals and a raised replication that avoid nodes which are down or full; the
+ *     time of the last backup.
  */
 
 /**

@@ -33,6 +33,8 @@ export interface GroupBackup {
   /** Checksum of the state at the backup point; equal on all replicas. */
   readonly stateHash: number
   readonly kept: KeptBackup | undefined
+  /** Keeps the log from being trimmed while the state and the kept files are sent. */
+  renewLease(): void
   /** The state at the backup point, encoded as snapshot content. */
   state(): AsyncIterable<Uint8Array>
   /**
@@ -59,6 +61,7 @@ export interface BackedUpMachine {
 export async function openGroupBackup(
   handle: GroupHandle,
   machine: BackedUpMachine,
+  lease = 0,
   keptNow?: () => KeptBackup | undefined,
 ): Promise<GroupBackup> {
   const { group, log } = handle
@@ -66,6 +69,8 @@ export async function openGroupBackup(
   // Read synchronously, so that base, kept files, position and state belong together.
   const { base } = log
   const kept = keptNow?.()
+  const retain = retainer(handle, lease)
+  retain(base.index)
   const { applied } = machine
   const entries = machine.stateEntries()
   const point = applied.index <= base.index ? base : await readable(group, positionOf(log, applied))
@@ -77,8 +82,54 @@ export async function openGroupBackup(
     point: pointOf(point),
     stateHash: digestOf(entries),
     state: () => encodeStateSnapshot(stateApplied, entries),
-    frames: bytesMax => framesOf(log, base.index + 1, point.index + 1, bytesMax),
+    frames: bytesMax => framesOf(log, base.index + 1, point.index + 1, bytesMax, retain),
+    renewLease: () => retain(base.index),
   }
+}
+
+/** The entries after one index, up to another. */
+export interface FrameRange {
+  readonly after: number
+  /** A committed index. Default: the last one that the replica has applied. */
+  readonly until?: number | undefined
+}
+
+/** The frames that continue a backup. */
+export type LaterFrames = Pick<GroupBackup, 'group' | 'base' | 'frames'>
+
+/**
+ * Needs no leader: committed entries are the same on all replicas. The lease ends with the frames up to `until`.
+ *
+ * @throws MillraceError CHANGE_IN_PROGRESS if the log was trimmed beyond `after`; PARTITION_HALTED, SHUTTING_DOWN
+ */
+export async function openLaterFrames(
+  handle: GroupHandle,
+  { after, until }: FrameRange,
+  lease: number,
+): Promise<LaterFrames> {
+  const { group, log } = handle
+  const retain = retainer(handle, lease)
+  retain(after)
+  if (until !== undefined) await handle.waitApplied(until)
+  const { base } = log
+  // A state from another replica may be ahead of the log.
+  const last = until ?? Math.min(handle.status().applied, handle.status().commit)
+  if (after < base.index && after < last) throw trimmed(group)
+  async function* frames(bytesMax: number): AsyncGenerator<readonly Frame[]> {
+    yield* framesOf(log, after + 1, last + 1, bytesMax, retain)
+    if (until !== undefined) retain(Number.POSITIVE_INFINITY)
+  }
+  return { group, base, frames }
+}
+
+function retainer(handle: GroupHandle, lease: number): (after: number) => void {
+  return after => void (lease !== 0 && handle.retainLog(lease, after))
+}
+
+function trimmed(group: number, cause?: LogError): MillraceError {
+  return new MillraceError('CHANGE_IN_PROGRESS', `group ${group} was trimmed while it was copied; copy it again`, {
+    cause,
+  })
 }
 
 function pointOf({ index, term, chain, timestamp, nextOffset }: LogPosition): LogPosition {
@@ -93,13 +144,20 @@ async function positionOf(log: GroupLog, { index, term }: AppliedPosition): Prom
   return position
 }
 
-async function* framesOf(log: GroupLog, from: number, end: number, bytesMax: number): AsyncGenerator<readonly Frame[]> {
+async function* framesOf(
+  log: GroupLog,
+  from: number,
+  end: number,
+  bytesMax: number,
+  retain: (after: number) => void,
+): AsyncGenerator<readonly Frame[]> {
   for (let index = from; index < end; ) {
     const frames = await readable(log.group, log.read(index, end, bytesMax))
     const last = frames.at(-1)
     if (last === undefined) throw new InvariantError(`group ${log.group}: nothing could be read from entry ${index} on`)
     index = last.header.index + 1
     yield frames
+    retain(last.header.index)
   }
 }
 
@@ -109,10 +167,7 @@ async function readable<T>(group: number, read: Promise<T>): Promise<T> {
     return await read
   } catch (error) {
     if (!(error instanceof LogError)) throw error
-    if (error.code === 'COMPACTED') {
-      const message = `group ${group} was trimmed while it was copied; copy it again`
-      throw new MillraceError('CHANGE_IN_PROGRESS', message, { cause: error })
-    }
+    if (error.code === 'COMPACTED') throw trimmed(group, error)
     throw new MillraceError(codeOf(error), error.message, { cause: error })
   }
 }

@@ -27,6 +27,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'CatalogueCommand.move_replicas': 'moves of replicas',
   'CatalogueCommand.note_uses': 'uses of identities',
   'CatalogueCommand.readmit_account': 'revocations of accounts',
+  'CatalogueCommand.record_backup': 'times of backups',
   'CatalogueCommand.renew_replica': 'rebuilds of replicas',
   'CatalogueCommand.revoke_account': 'revocations of accounts',
   'CatalogueCommand.revoke_identity': 'identities',

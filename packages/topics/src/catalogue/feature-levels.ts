@@ -37,6 +37,8 @@ export const JOBS_LEVEL = 5
 export const MOVED_IDS_LEVEL = 8
 /** From this feature level on, peers witness a data folder, and unfit replicas are rebuilt. */
 export const RECOVERY_LEVEL = 21
+/** From this feature level on, a backup is one moment, and its time is recorded. */
+export const CUT_LEVEL = 21
 
 const CHECK_INTERVAL_MS = 1_000
 

@@ -1,6 +1,7 @@
 /** Tools for the data folder of a node that is not running, and for copies of one. */
 
 export { COPY_FOLDER as STATE_COPY_FOLDER, DATA_FILE as STATE_FILE } from '../checkpoints/lmdb-lock-file.ts'
+export { encodeStateSnapshot } from '../checkpoints/state-snapshot.ts'
 export type { StateEntry } from '../checkpoints/state-store.ts'
 export { loadState } from '../checkpoints/stored-state.ts'
 export { installArchive, scanArchive } from '../features/compaction/files/archive.ts'

@@ -1,4 +1,4 @@
-/** Which nodes count as down or full, and how long a placement waits for them. */
+/** Tests which nodes count as down or full, and how long a placement waits for them. */
 import { VirtualClock } from '@millrace/raft-node/testing'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { NodeSurvey } from './node-survey.ts'

@@ -188,6 +188,14 @@ export class FakeGroup implements GroupHandle {
     this.transfers.push(toNode)
   }
 
+  holdCommit(): never {
+    throw new Error('a fake group takes no part in cuts')
+  }
+
+  retainLog(): never {
+    throw new Error('a fake group takes no part in backups')
+  }
+
   takeSnapshot(): never {
     throw new Error('a fake group takes no snapshots')
   }

@@ -17,6 +17,8 @@ export interface RequestLimits {
 /** Maximum length of a request's partition list: every partition of a topic, with slack for duplicates. */
 export const PARTITION_ITEMS_MAX: number = 4 * LIMITS.partitionsPerTopicMax
 
+const TOPIC_IDS_MAX = 20_000
+
 export const CORE_LIMITS: RequestLimits = {
   lists: {
     'PlainRecords.records': 'recordsPerSetMax',
@@ -28,6 +30,8 @@ export const CORE_LIMITS: RequestLimits = {
     'ErrorDetail.details': 64,
     'ErrorDetail.nonText': 64,
     'GiveUpRangeRequest.without': 1_024,
+    'TakeCutRequest.topicIds': TOPIC_IDS_MAX,
+    'HoldCommitsRequest.topicIds': TOPIC_IDS_MAX,
     'Identity.grants': 1_000,
     'NoteUsesRequest.identities': 20_000,
   },

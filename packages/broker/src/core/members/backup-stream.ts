@@ -1,35 +1,50 @@
 /**
  * Serves one BackUpGroup call: sends a Raft group's backup header, state, kept files, and then its frames as stored.
  * Each message is read from disk after the previous one was sent, so a slow receiver pins only one in memory. The call
- * fails if the log is trimmed meanwhile.
+ * fails if the log is trimmed meanwhile, which a lease prevents.
  */
 import { create } from '@bufbuild/protobuf'
 import {
   type BackUpGroupRequest,
   type BackUpGroupResponse,
   BackUpGroupResponseSchema,
+  type BackupHead,
   BackupHeadSchema,
   encodeLogPosition,
 } from '@millrace/proto'
 import { type Frame, MillraceError } from '@millrace/record'
-import type { GroupBackup } from '@millrace/topics'
+import type { GroupBackup, LaterFrames } from '@millrace/topics'
+import { within } from '../../base/support/timing.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 
 /** Backups read whole logs, so only a few run at a time: readers and followers need the disk, too. */
 const BACKUP_STREAMS_MAX = 4
 const PIECE_BYTES = 1_048_576
+/** The time for which a follower may catch up with a cut. */
+const CATCH_UP_MS = 3_000
 
 /** @param signal fires when the call ends or the node stops */
 export async function* backUpGroup(
   context: BrokerContext,
-  { group, withKept }: BackUpGroupRequest,
+  { group, withKept, after, until, lease }: BackUpGroupRequest,
   signal: AbortSignal,
 ): AsyncGenerator<BackUpGroupResponse> {
   const { counters } = context
   if (counters.backupStreams >= BACKUP_STREAMS_MAX) throw tooMany(context)
   counters.backupStreams++
   try {
-    const backup = await context.topics.backUp(Number(group))
+    if (after !== undefined) {
+      const range = { after: Number(after), until: until === undefined ? undefined : Number(until) }
+      const later = context.topics.backUpLater(Number(group), range, lease)
+      if (!(await within(CATCH_UP_MS, Promise.allSettled([later]))))
+        throw new MillraceError(
+          'REPLICA_BEHIND',
+          `node ${context.nodeId} has not applied entry ${until} of group ${group}`,
+        )
+      yield response({ case: 'head', value: head(context, await later) })
+      return yield* frameParts(context, await later, signal)
+    }
+    const backup = await context.topics.backUp(Number(group), lease)
     if (backup.kept !== undefined && !withKept)
       throw new MillraceError(
         'UNSUPPORTED',
@@ -37,6 +52,7 @@ export async function* backUpGroup(
       )
     for await (const part of parts(context, backup, signal)) {
       backup.kept?.renewLease()
+      if (part.part.case !== 'frames') backup.renewLease()
       yield part
     }
   } finally {
@@ -58,6 +74,14 @@ async function* parts(
     if (signal.aborted) throw ended(context)
     yield response({ case: 'kept', value })
   }
+  yield* frameParts(context, backup, signal)
+}
+
+async function* frameParts(
+  context: BrokerContext,
+  backup: LaterFrames,
+  signal: AbortSignal,
+): AsyncGenerator<BackUpGroupResponse> {
   for await (const frames of backup.frames(PIECE_BYTES)) {
     if (signal.aborted) throw ended(context)
     yield response({ case: 'frames', value: joined(frames) })
@@ -68,7 +92,8 @@ function response(part: BackUpGroupResponse['part']): BackUpGroupResponse {
   return create(BackUpGroupResponseSchema, { part })
 }
 
-function head({ clusterId, version }: BrokerContext, { group, base, point, stateHash, kept }: GroupBackup) {
+function head({ clusterId, version }: BrokerContext, backup: LaterFrames & Partial<GroupBackup>): BackupHead {
+  const { group, base, point, stateHash = 0, kept } = backup
   return create(BackupHeadSchema, {
     clusterId,
     version,
@@ -76,7 +101,7 @@ function head({ clusterId, version }: BrokerContext, { group, base, point, state
     base: encodeLogPosition(base),
     baseConfiguration: base.configuration,
     baseConfigurationIndex: BigInt(base.configurationIndex),
-    point: encodeLogPosition(point),
+    ...(point && { point: encodeLogPosition(point) }),
     stateHash,
     hasKept: kept !== undefined,
   })

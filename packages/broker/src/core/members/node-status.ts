@@ -27,6 +27,7 @@ import { nodeProblems } from '../cluster/node-problems.ts'
 
 export async function nodeStatus(context: BrokerContext, request?: NodeStatusRequest): Promise<NodeStatusResponse> {
   const { logStore } = context
+  const { backupMs } = context.topics
   const problems = nodeProblems(context).map(problem => create(NodeProblemSchema, problem))
   if (request?.brief === true) return create(NodeStatusResponseSchema, { problems })
   const response = create(NodeStatusResponseSchema, {
@@ -36,6 +37,7 @@ export async function nodeStatus(context: BrokerContext, request?: NodeStatusReq
     commit: context.commit,
     levelHeldBy: levelHeldBy(context.members.featureLevels(), context.topics.featureLevel),
     startedAt: BigInt(context.startedAt),
+    ...(backupMs !== undefined && { backupTime: BigInt(backupMs) }),
     replicas: context.topics.replicas().map(replicaStatus),
     recordsAppended: BigInt(context.counters.recordsAppended),
     residentBytes: BigInt(process.memoryUsage.rss()),

@@ -37,6 +37,7 @@ export const describeNodes: ScatterGatherMethod<typeof ConsoleService.method.des
       partitionsUnderReplicated: answered.reduce((sum, row) => sum + row.partitionsUnderReplicated, 0),
       lost: lostPartitions(context, answered),
       catalogueWithoutLeader: topics.catalogue.leaderNode === 0,
+      ...(topics.backupMs !== undefined && { backupTime: BigInt(topics.backupMs) }),
     }
   },
 }

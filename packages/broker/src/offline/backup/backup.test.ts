@@ -20,7 +20,7 @@ import {
 import { recordFrames, stateHashes } from '../../testing/stored-groups.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
 import { recoverNode } from '../recovery/recover-node.ts'
-import { createBackup } from './create-backup.ts'
+import { createBackup } from './create/create-backup.ts'
 import { restoreBackup } from './restore-backup.ts'
 import { verifyBackup } from './verify-backup.ts'
 

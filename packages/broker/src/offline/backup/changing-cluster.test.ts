@@ -1,21 +1,24 @@
-/** Backups of a cluster that changes while it is copied. */
+/** Backups without a cut, of a cluster that changes while it is copied. */
 import { join } from 'node:path'
 import { keyHash, MillraceError, partitionOf } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { createBackup } from './create-backup.ts'
+import { createBackup } from './create/create-backup.ts'
 import { restoreBackup } from './restore-backup.ts'
 
 /** Called before a group is copied. */
 const hooks = vi.hoisted(() => ({ beforeCopy: async (_group: number): Promise<void> => undefined }))
 
-vi.mock('./group-source.ts', async importOriginal => {
-  const source = await importOriginal<typeof import('./group-source.ts')>()
-  const withGroupCopy: typeof source.withGroupCopy = async (from, group, signal, use) => {
+vi.mock('@millrace/topics', async original => ({ ...(await original<object>()), CUT_LEVEL: Number.POSITIVE_INFINITY }))
+
+vi.mock('./create/group-source.ts', async importOriginal => {
+  const source = await importOriginal<typeof import('./create/group-source.ts')>()
+  const withGroupCopy: typeof source.withGroupCopy = async (from, request, signal, use) => {
+    const { group } = request
     await hooks.beforeCopy(group)
-    return source.withGroupCopy(from, group, signal, use)
+    return source.withGroupCopy(from, request, signal, use)
   }
   return { ...source, withGroupCopy }
 })
@@ -64,9 +67,9 @@ test('what began, ended and grew meanwhile fits together after a restore', { tag
   expect(manifest.groups.map(({ topic, partition }) => `${topic}/${partition}`)).toEqual([
     '/0',
     'orders/0',
-    'removed/0',
     'orders/1',
     'orders/2',
+    'removed/0',
   ])
   await cluster.close()
 

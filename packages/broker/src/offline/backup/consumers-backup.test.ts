@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { expectHashes, freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { createBackup } from './create-backup.ts'
+import { createBackup } from './create/create-backup.ts'
 import { restoreBackup } from './restore-backup.ts'
 
 interface Taken {

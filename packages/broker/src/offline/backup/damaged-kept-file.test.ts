@@ -6,7 +6,7 @@ import { nodeProblems } from '../../core/cluster/node-problems.ts'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { purgeKey } from '../../testing/purge-key.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { createBackup } from './create-backup.ts'
+import { createBackup } from './create/create-backup.ts'
 
 test('a kept file without an intact copy is a problem of the node, until a trim passes the damage', async () => {
   const cluster = await durableCluster(1)

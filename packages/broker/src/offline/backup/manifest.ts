@@ -42,7 +42,12 @@ export interface BackupManifest {
   /** Start time in ISO 8601. The backup contains everything acknowledged before it. */
   readonly startedAt: string
   readonly finishedAt: string
-  /** Topics that were not requested, or were created after the backup started. */
+  /**
+   * The moment that the backup shows, in ISO 8601: it contains everything acknowledged before. Absent below feature level
+   * 21, where partitions are copied at different moments.
+   */
+  readonly cutAt?: string
+  /** Topics that were not requested, or were created during a backup without a cut. */
   readonly leftOut: readonly string[]
   /** The copied Raft groups, starting with the catalogue. */
   readonly groups: readonly BackupGroup[]
@@ -71,6 +76,7 @@ const ManifestSchema: v.GenericSchema<BackupManifest> = v.strictObject({
   clusterId: v.string(),
   startedAt: v.string(),
   finishedAt: v.string(),
+  cutAt: v.exactOptional(v.string()),
   leftOut: v.array(v.string()),
   groups: v.pipe(v.array(GroupSchema), v.minLength(1)),
 })

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Backups while results are on their way, flows end and streams are forked, so that the copies of two partitions disagree. */
+/** Backups without a cut, while results are on their way, flows end and streams are forked, so that two copies disagree. */
 import { join } from 'node:path'
 import { keyHash, partitionOf } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -9,19 +9,22 @@ import { JobNode } from '../../testing/job-node.ts'
 import { purgeKey } from '../../testing/purge-key.ts'
 import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { createBackup } from './create-backup.ts'
+import { createBackup } from './create/create-backup.ts'
 import { restoreBackup } from './restore-backup.ts'
 import { verifyBackup } from './verify-backup.ts'
 
 /** What happens before the copy of a group, once. Topics have one partition, so they have the groups 1, 2 and so on. */
 const beforeCopy = vi.hoisted(() => new Map<number, () => Promise<void>>())
 
-vi.mock('./group-source.ts', async importOriginal => {
-  const source = await importOriginal<typeof import('./group-source.ts')>()
-  const withGroupCopy: typeof source.withGroupCopy = async (from, group, signal, use) => {
+vi.mock('@millrace/topics', async original => ({ ...(await original<object>()), CUT_LEVEL: Number.POSITIVE_INFINITY }))
+
+vi.mock('./create/group-source.ts', async importOriginal => {
+  const source = await importOriginal<typeof import('./create/group-source.ts')>()
+  const withGroupCopy: typeof source.withGroupCopy = async (from, request, signal, use) => {
+    const { group } = request
     await beforeCopy.get(group)?.()
     beforeCopy.delete(group)
-    return source.withGroupCopy(from, group, signal, use)
+    return source.withGroupCopy(from, request, signal, use)
   }
   return { ...source, withGroupCopy }
 })

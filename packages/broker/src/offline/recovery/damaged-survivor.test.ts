@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { startAll, status } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
-import { createBackup } from '../backup/create-backup.ts'
+import { createBackup } from '../backup/create/create-backup.ts'
 import { recoverNode } from './recover-node.ts'
 
 const RECORDS = 40

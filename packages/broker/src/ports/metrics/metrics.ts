@@ -209,6 +209,8 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   addReplicaMetrics(registry, seen, () => sources.unopenedReplicas?.() ?? 0)
   addPartitionMetrics(registry, { ...sources, seen })
   const features = FEATURES.flatMap(({ metrics }) => (metrics === 'no metrics' ? [] : [metrics(registry, topics)]))
+  const lastBackup = 'When the last whole backup was cut, in seconds since 1970; 0 if none is known.'
+  addGauge(registry, 'millrace_backup_last_timestamp_seconds', lastBackup, () => (topics.backupMs ?? 0) / 1_000)
   addStateMemory(registry, topics)
   addProcessMetrics(registry)
   if (sources.providers !== undefined) addProviderMetrics(registry, sources.providers)

@@ -11,7 +11,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/cluster.proto.
  */
 export const file_millrace_v1alpha1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIjYKEkJhY2tVcEdyb3VwUmVxdWVzdBINCgVncm91cBgBIAEoBBIRCgl3aXRoX2tlcHQYAiABKAgifwoTQmFja1VwR3JvdXBSZXNwb25zZRItCgRoZWFkGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwSGVhZEgAEg8KBXN0YXRlGAIgASgMSAASEAoGZnJhbWVzGAMgASgMSAASDgoEa2VwdBgEIAEoDEgAQgYKBHBhcnQihwIKCkJhY2t1cEhlYWQSEgoKY2x1c3Rlcl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEg0KBWdyb3VwGAMgASgEEi8KBGJhc2UYBCABKAsyIS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBQb3NpdGlvbhIaChJiYXNlX2NvbmZpZ3VyYXRpb24YBSABKAwSIAoYYmFzZV9jb25maWd1cmF0aW9uX2luZGV4GAYgASgEEjAKBXBvaW50GAcgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SEgoKc3RhdGVfaGFzaBgIIAEoBxIQCghoYXNfa2VwdBgJIAEoCCJkCg5CYWNrdXBQb3NpdGlvbhINCgVpbmRleBgBIAEoBBIMCgR0ZXJtGAIgASgEEg0KBWNoYWluGAMgASgHEhEKCXRpbWVzdGFtcBgEIAEoAxITCgtuZXh0X29mZnNldBgFIAEoBCIYChZEZXNjcmliZUNsdXN0ZXJSZXF1ZXN0Iv0BChdEZXNjcmliZUNsdXN0ZXJSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEgwKBG5vZGUYAiABKA0SLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZRIUCgxwcm90b2NvbF9taW4YBCABKA0SFAoMcHJvdG9jb2xfbWF4GAUgASgNEg8KB3ZlcnNpb24YBiABKAkSCwoDbm93GAcgASgDEhUKDWZlYXR1cmVfbGV2ZWwYCCABKA0SFQoNa2Fma2FfYWRkcmVzcxgJIAEoCRIZChFvcmlnaW5fY2x1c3Rlcl9pZBgKIAEoCSJ0CgtDbHVzdGVyTm9kZRIMCgRub2RlGAEgASgNEhIKCmNsaWVudF91cmwYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEhEKCXJlYWNoYWJsZRgEIAEoCBIaChJ1bnJlYWNoYWJsZV9yZWFzb24YBSABKAkiMAoRTm9kZVN0YXR1c1JlcXVlc3QSDAoEbm9kZRgBIAEoDRINCgVicmllZhgCIAEoCCL4AwoSTm9kZVN0YXR1c1Jlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoKY2x1c3Rlcl9pZBgCIAEoCRIPCgd2ZXJzaW9uGAMgASgJEhIKCnN0YXJ0ZWRfYXQYBCABKAMSMgoIcmVwbGljYXMYBSADKAsyIC5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhU3RhdHVzEisKBGRpc2sYBiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EaXNrU3RhdHVzEjAKB3JlZnVzZWQYByADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWZ1c2VkR3JvdXASGAoQcmVjb3Jkc19hcHBlbmRlZBgIIAEoBBIWCg5yZXNpZGVudF9ieXRlcxgJIAEoBBIwCghwcm9ibGVtcxgKIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVQcm9ibGVtEjcKC3N0b3JlZF9kYXRhGAsgASgLMiIubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVkRGF0YUNoZWNrEjUKCnN0b3Bfc3RhZ2UYDCABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2VIAIgBARIOCgZjb21taXQYDSABKAkSFQoNbGV2ZWxfaGVsZF9ieRgOIAMoDUINCgtfc3RvcF9zdGFnZSIsCgtOb2RlUHJvYmxlbRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiaAoPU3RvcmVkRGF0YUNoZWNrEhUKDWJ5dGVzX2NoZWNrZWQYASABKAQSEwoLYnl0ZXNfdG90YWwYAiABKAQSGAoQbGFzdF9yb3VuZF9lbmRlZBgDIAEoAxIPCgdkYW1hZ2VkGAQgASgEIvYDCg1SZXBsaWNhU3RhdHVzEg0KBWdyb3VwGAEgASgEEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIMCgRyb2xlGAQgASgJEhMKC2xlYWRlcl9ub2RlGAUgASgNEgwKBHRlcm0YBiABKAQSDgoGY29tbWl0GAcgASgEEg8KB2FwcGxpZWQYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgKIAEoBBI0Cglmb2xsb3dlcnMYCyADKAsyIS5taWxscmFjZS52MWFscGhhMS5Gb2xsb3dlclN0YXR1cxI2CglyZWNlaXZpbmcYDCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TbmFwc2hvdFRyYW5zZmVyEg8KB3JlcGxpY2EYDSABKA0SLAoGZGFtYWdlGA4gASgLMhwubWlsbHJhY2UudjFhbHBoYTEuTG9nRGFtYWdlEi0KBXN0YXRlGA8gASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RhdGVSZXBhaXISIAoTbWVtYmVyc19maW5hbF91cF90bxgQIAEoDUgAiAEBEg4KBmhhbHRlZBgRIAEoCBIQCghsb3N0X2VuZBgSIAEoCEIWChRfbWVtYmVyc19maW5hbF91cF90byJUCgtTdGF0ZVJlcGFpchIPCgdtaXNzaW5nGAEgASgIEg0KBWxlYXN0GAIgASgEEhAKCHJlc3RvcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIn4KCUxvZ0RhbWFnZRIpCgVob2xlcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0hvbGUSFwoPZW50cmllc19taXNzaW5nGAIgASgEEhgKEGVudHJpZXNfcmVwYWlyZWQYAyABKAQSEwoLbGFzdF9zb3VyY2UYBCABKA0iJgoHTG9nSG9sZRINCgVmaXJzdBgBIAEoBBIMCgRsYXN0GAIgASgEIswBCg5Gb2xsb3dlclN0YXR1cxIMCgRub2RlGAEgASgNEg0KBW1hdGNoGAIgASgEEg0KBXN0YXRlGAMgASgJEgsKA2xhZxgEIAEoBBIXCg9yZWNlbnRseV9hY3RpdmUYBSABKAgSNQoIc25hcHNob3QYBiABKAsyIy5taWxscmFjZS52MWFscGhhMS5TbmFwc2hvdFRyYW5zZmVyEg8KB3JlcGxpY2EYByABKA0SDwoHbGVhcm5lchgIIAEoCBIPCgdzdGFsbGVkGAkgASgIIkUKEFNuYXBzaG90VHJhbnNmZXISDQoFaW5kZXgYASABKAQSDQoFYnl0ZXMYAiABKAQSEwoLYnl0ZXNfdG90YWwYAyABKAQiiwEKCkRpc2tTdGF0dXMSEgoKZnJlZV9ieXRlcxgBIAEoBBISCgp1c2VkX2J5dGVzGAIgASgEEg4KBmZzeW5jcxgDIAEoBBIVCg1mc3luY19tc19tZWFuGAQgASgBEhcKD2FjY2VwdHNfYXBwZW5kcxgFIAEoCBIVCg1yZXNlcnZlX2J5dGVzGAYgASgEIi0KDFJlZnVzZWRHcm91cBINCgVncm91cBgBIAEoBBIOCgZyZWFzb24YAiABKAkiTgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDwoHdG9fbm9kZRgDIAEoDSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSpXCglTdG9wU3RhZ2USGgoWU1RPUF9TVEFHRV9VTlNQRUNJRklFRBAAEhYKElNUT1BfU1RBR0VfV0FJVElORxABEhYKElNUT1BfU1RBR0VfTEVBVklORxACMvkMCg5DbHVzdGVyU2VydmljZRJuCg9EZXNjcmliZUNsdXN0ZXISKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUNsdXN0ZXJSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2UiBODgGGUSXwoKTm9kZVN0YXR1cxIkLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuTm9kZVN0YXR1c1Jlc3BvbnNlIgTg4BgFEncKElRyYW5zZmVyTGVhZGVyc2hpcBIsLm1pbGxyYWNlLnYxYWxwaGExLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaLS5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSIE4OAYBhJcCglBZG1pdE5vZGUSIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVzcG9uc2UiBODgGAYSYgoLSm9pbkNsdXN0ZXISJS5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlc3BvbnNlIgTg4BhnEmUKDFJlbmV3UmVwbGljYRImLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3UmVwbGljYVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXNwb25zZSIE4OAYZxJfCgpSZW1vdmVOb2RlEiQubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZW1vdmVOb2RlUmVzcG9uc2UiBODgGAYSXAoJRHJhaW5Ob2RlEiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlc3BvbnNlIgTg4BgGEmUKDEFubm91bmNlU3RvcBImLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlU3RvcFJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXNwb25zZSIE4OAYBhJfCgpVcGRhdGVOb2RlEiQubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlUmVzcG9uc2UiBODgGAYSawoOQmFsYW5jZUNsdXN0ZXISKC5taWxscmFjZS52MWFscGhhMS5CYWxhbmNlQ2x1c3RlclJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5CYWxhbmNlQ2x1c3RlclJlc3BvbnNlIgTg4BgGEmsKDlVwZ3JhZGVDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuVXBncmFkZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuVXBncmFkZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJuCg9EZXNjcmliZU1lbWJlcnMSKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU1lbWJlcnNSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVzcG9uc2UiBODgGAUSYgoLR2l2ZVVwUmFuZ2USJS5taWxscmFjZS52MWFscGhhMS5HaXZlVXBSYW5nZVJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5HaXZlVXBSYW5nZVJlc3BvbnNlIgTg4BgGEmQKC0JhY2tVcEdyb3VwEiUubWlsbHJhY2UudjFhbHBoYTEuQmFja1VwR3JvdXBSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuQmFja1VwR3JvdXBSZXNwb25zZSIE4OAYBjABElkKCFJlYWRLZXB0EiIubWlsbHJhY2UudjFhbHBoYTEuUmVhZEtlcHRSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuUmVhZEtlcHRSZXNwb25zZSIE4OAYZkIkWiJtaWxscmFjZS92MWFscGhhMTttaWxscmFjZXYxYWxwaGExYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIoEBChJCYWNrVXBHcm91cFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSEQoJd2l0aF9rZXB0GAIgASgIEhIKBWFmdGVyGAMgASgESACIAQESEgoFdW50aWwYBCABKARIAYgBARINCgVsZWFzZRgFIAEoDUIICgZfYWZ0ZXJCCAoGX3VudGlsIjQKDlRha2VDdXRSZXF1ZXN0EhEKCXRvcGljX2lkcxgBIAMoBBIPCgdob2xkX21zGAIgASgNIk8KD1Rha2VDdXRSZXNwb25zZRIMCgR0aW1lGAEgASgDEi4KB2NvbW1pdHMYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5IZWxkQ29tbWl0IiMKE1JlY29yZEJhY2t1cFJlcXVlc3QSDAoEdGltZRgBIAEoAyIWChRSZWNvcmRCYWNrdXBSZXNwb25zZSI4CgpIZWxkQ29tbWl0Eg0KBWdyb3VwGAEgASgEEg0KBWluZGV4GAIgASgEEgwKBHRlcm0YAyABKAQiUwoSSG9sZENvbW1pdHNSZXF1ZXN0EgwKBG5vZGUYASABKA0SCwoDY3V0GAIgASgNEhEKCXRvcGljX2lkcxgDIAMoBBIPCgdob2xkX21zGAQgASgNIkUKE0hvbGRDb21taXRzUmVzcG9uc2USLgoHY29tbWl0cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRDb21taXQiMgoVUmVsZWFzZUNvbW1pdHNSZXF1ZXN0EgwKBG5vZGUYASABKA0SCwoDY3V0GAIgASgNIigKFlJlbGVhc2VDb21taXRzUmVzcG9uc2USDgoGZ3JvdXBzGAEgAygEIn8KE0JhY2tVcEdyb3VwUmVzcG9uc2USLQoEaGVhZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cEhlYWRIABIPCgVzdGF0ZRgCIAEoDEgAEhAKBmZyYW1lcxgDIAEoDEgAEg4KBGtlcHQYBCABKAxIAEIGCgRwYXJ0IocCCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAcSEAoIaGFzX2tlcHQYCSABKAgiZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCL9AQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNEhUKDWthZmthX2FkZHJlc3MYCSABKAkSGQoRb3JpZ2luX2NsdXN0ZXJfaWQYCiABKAkidAoLQ2x1c3Rlck5vZGUSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIRCglyZWFjaGFibGUYBCABKAgSGgoSdW5yZWFjaGFibGVfcmVhc29uGAUgASgJIjAKEU5vZGVTdGF0dXNSZXF1ZXN0EgwKBG5vZGUYASABKA0SDQoFYnJpZWYYAiABKAgiogQKEk5vZGVTdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRISCgpzdGFydGVkX2F0GAQgASgDEjIKCHJlcGxpY2FzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYVN0YXR1cxIrCgRkaXNrGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGlza1N0YXR1cxIwCgdyZWZ1c2VkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVmdXNlZEdyb3VwEhgKEHJlY29yZHNfYXBwZW5kZWQYCCABKAQSFgoOcmVzaWRlbnRfYnl0ZXMYCSABKAQSMAoIcHJvYmxlbXMYCiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRI3CgtzdG9yZWRfZGF0YRgLIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZERhdGFDaGVjaxI1CgpzdG9wX3N0YWdlGAwgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlSACIAQESDgoGY29tbWl0GA0gASgJEhUKDWxldmVsX2hlbGRfYnkYDiADKA0SGAoLYmFja3VwX3RpbWUYDyABKANIAYgBAUINCgtfc3RvcF9zdGFnZUIOCgxfYmFja3VwX3RpbWUiLAoLTm9kZVByb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJImgKD1N0b3JlZERhdGFDaGVjaxIVCg1ieXRlc19jaGVja2VkGAEgASgEEhMKC2J5dGVzX3RvdGFsGAIgASgEEhgKEGxhc3Rfcm91bmRfZW5kZWQYAyABKAMSDwoHZGFtYWdlZBgEIAEoBCL2AwoNUmVwbGljYVN0YXR1cxINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDAoEcm9sZRgEIAEoCRITCgtsZWFkZXJfbm9kZRgFIAEoDRIMCgR0ZXJtGAYgASgEEg4KBmNvbW1pdBgHIAEoBBIPCgdhcHBsaWVkGAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSFgoOaGlnaF93YXRlcm1hcmsYCiABKAQSNAoJZm9sbG93ZXJzGAsgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuRm9sbG93ZXJTdGF0dXMSNgoJcmVjZWl2aW5nGAwgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGA0gASgNEiwKBmRhbWFnZRgOIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0RhbWFnZRItCgVzdGF0ZRgPIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0YXRlUmVwYWlyEiAKE21lbWJlcnNfZmluYWxfdXBfdG8YECABKA1IAIgBARIOCgZoYWx0ZWQYESABKAgSEAoIbG9zdF9lbmQYEiABKAhCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCLMAQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgSDwoHc3RhbGxlZBgJIAEoCCJFChBTbmFwc2hvdFRyYW5zZmVyEg0KBWluZGV4GAEgASgEEg0KBWJ5dGVzGAIgASgEEhMKC2J5dGVzX3RvdGFsGAMgASgEIosBCgpEaXNrU3RhdHVzEhIKCmZyZWVfYnl0ZXMYASABKAQSEgoKdXNlZF9ieXRlcxgCIAEoBBIOCgZmc3luY3MYAyABKAQSFQoNZnN5bmNfbXNfbWVhbhgEIAEoARIXCg9hY2NlcHRzX2FwcGVuZHMYBSABKAgSFQoNcmVzZXJ2ZV9ieXRlcxgGIAEoBCItCgxSZWZ1c2VkR3JvdXASDQoFZ3JvdXAYASABKAQSDgoGcmVhc29uGAIgASgJIk4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3RvX25vZGUYAyABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqVwoJU3RvcFN0YWdlEhoKFlNUT1BfU1RBR0VfVU5TUEVDSUZJRUQQABIWChJTVE9QX1NUQUdFX1dBSVRJTkcQARIWChJTVE9QX1NUQUdFX0xFQVZJTkcQAjKJEAoOQ2x1c3RlclNlcnZpY2USbgoPRGVzY3JpYmVDbHVzdGVyEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlIgTg4BhlEl8KCk5vZGVTdGF0dXMSJC5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXNwb25zZSIE4OAYBRJ3ChJUcmFuc2ZlckxlYWRlcnNoaXASLC5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiBODgGAYSXAoJQWRtaXROb2RlEiMubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlc3BvbnNlIgTg4BgGEmIKC0pvaW5DbHVzdGVyEiUubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXNwb25zZSIE4OAYZxJlCgxSZW5ld1JlcGxpY2ESJi5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuUmVuZXdSZXBsaWNhUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJWCgdUYWtlQ3V0EiEubWlsbHJhY2UudjFhbHBoYTEuVGFrZUN1dFJlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5UYWtlQ3V0UmVzcG9uc2UiBODgGAYSZQoMUmVjb3JkQmFja3VwEiYubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkQmFja3VwUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEJhY2t1cFJlc3BvbnNlIgTg4BgGEmIKC0hvbGRDb21taXRzEiUubWlsbHJhY2UudjFhbHBoYTEuSG9sZENvbW1pdHNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSG9sZENvbW1pdHNSZXNwb25zZSIE4OAYZhJrCg5SZWxlYXNlQ29tbWl0cxIoLm1pbGxyYWNlLnYxYWxwaGExLlJlbGVhc2VDb21taXRzUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJlbGVhc2VDb21taXRzUmVzcG9uc2UiBODgGGYSWQoIUmVhZEtlcHQSIi5taWxscmFjZS52MWFscGhhMS5SZWFkS2VwdFJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5SZWFkS2VwdFJlc3BvbnNlIgTg4BhmQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.ReadKeptRequest
@@ -846,6 +846,28 @@ export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest">
    * @generated from field: bool with_kept = 2;
    */
   withKept: boolean;
+
+  /**
+   * If set, the stream has only a head without a point, and the frames after this index.
+   *
+   * @generated from field: optional uint64 after = 3;
+   */
+  after?: bigint | undefined;
+
+  /**
+   * With `after`: the last index, which must be committed. Default: the last one that the replica has applied.
+   *
+   * @generated from field: optional uint64 until = 4;
+   */
+  until?: bigint | undefined;
+
+  /**
+   * Unless 0, the replica retains the entries that it has not sent yet, for a minute. A later call with the same number
+   * renews that, and one with `until` ends it.
+   *
+   * @generated from field: uint32 lease = 5;
+   */
+  lease: number;
 };
 
 /**
@@ -854,6 +876,209 @@ export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest">
  */
 export const BackUpGroupRequestSchema: GenMessage<BackUpGroupRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_cluster, 30);
+
+/**
+ * @generated from message millrace.v1alpha1.TakeCutRequest
+ */
+export type TakeCutRequest = Message<"millrace.v1alpha1.TakeCutRequest"> & {
+  /**
+   * Empty selects all topics. The catalogue is always included.
+   *
+   * @generated from field: repeated uint64 topic_ids = 1;
+   */
+  topicIds: bigint[];
+
+  /**
+   * The longest time for which leaders stop committing. A node allows at most 1,000.
+   *
+   * @generated from field: uint32 hold_ms = 2;
+   */
+  holdMs: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.TakeCutRequest.
+ * Use `create(TakeCutRequestSchema)` to create a new message.
+ */
+export const TakeCutRequestSchema: GenMessage<TakeCutRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 31);
+
+/**
+ * @generated from message millrace.v1alpha1.TakeCutResponse
+ */
+export type TakeCutResponse = Message<"millrace.v1alpha1.TakeCutResponse"> & {
+  /**
+   * Unix milliseconds. The cut includes everything that was acknowledged before this time.
+   *
+   * @generated from field: int64 time = 1;
+   */
+  time: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.HeldCommit commits = 2;
+   */
+  commits: HeldCommit[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.TakeCutResponse.
+ * Use `create(TakeCutResponseSchema)` to create a new message.
+ */
+export const TakeCutResponseSchema: GenMessage<TakeCutResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 32);
+
+/**
+ * @generated from message millrace.v1alpha1.RecordBackupRequest
+ */
+export type RecordBackupRequest = Message<"millrace.v1alpha1.RecordBackupRequest"> & {
+  /**
+   * The time of the backup's cut, in Unix milliseconds.
+   *
+   * @generated from field: int64 time = 1;
+   */
+  time: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RecordBackupRequest.
+ * Use `create(RecordBackupRequestSchema)` to create a new message.
+ */
+export const RecordBackupRequestSchema: GenMessage<RecordBackupRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 33);
+
+/**
+ * @generated from message millrace.v1alpha1.RecordBackupResponse
+ */
+export type RecordBackupResponse = Message<"millrace.v1alpha1.RecordBackupResponse"> & {
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RecordBackupResponse.
+ * Use `create(RecordBackupResponseSchema)` to create a new message.
+ */
+export const RecordBackupResponseSchema: GenMessage<RecordBackupResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 34);
+
+/**
+ * @generated from message millrace.v1alpha1.HeldCommit
+ */
+export type HeldCommit = Message<"millrace.v1alpha1.HeldCommit"> & {
+  /**
+   * @generated from field: uint64 group = 1;
+   */
+  group: bigint;
+
+  /**
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+
+  /**
+   * The term of the leader that has answered.
+   *
+   * @generated from field: uint64 term = 3;
+   */
+  term: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.HeldCommit.
+ * Use `create(HeldCommitSchema)` to create a new message.
+ */
+export const HeldCommitSchema: GenMessage<HeldCommit> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 35);
+
+/**
+ * @generated from message millrace.v1alpha1.HoldCommitsRequest
+ */
+export type HoldCommitsRequest = Message<"millrace.v1alpha1.HoldCommitsRequest"> & {
+  /**
+   * @generated from field: uint32 node = 1;
+   */
+  node: number;
+
+  /**
+   * Identifies the attempt.
+   *
+   * @generated from field: uint32 cut = 2;
+   */
+  cut: number;
+
+  /**
+   * @generated from field: repeated uint64 topic_ids = 3;
+   */
+  topicIds: bigint[];
+
+  /**
+   * @generated from field: uint32 hold_ms = 4;
+   */
+  holdMs: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.HoldCommitsRequest.
+ * Use `create(HoldCommitsRequestSchema)` to create a new message.
+ */
+export const HoldCommitsRequestSchema: GenMessage<HoldCommitsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 36);
+
+/**
+ * @generated from message millrace.v1alpha1.HoldCommitsResponse
+ */
+export type HoldCommitsResponse = Message<"millrace.v1alpha1.HoldCommitsResponse"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.HeldCommit commits = 1;
+   */
+  commits: HeldCommit[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.HoldCommitsResponse.
+ * Use `create(HoldCommitsResponseSchema)` to create a new message.
+ */
+export const HoldCommitsResponseSchema: GenMessage<HoldCommitsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 37);
+
+/**
+ * @generated from message millrace.v1alpha1.ReleaseCommitsRequest
+ */
+export type ReleaseCommitsRequest = Message<"millrace.v1alpha1.ReleaseCommitsRequest"> & {
+  /**
+   * @generated from field: uint32 node = 1;
+   */
+  node: number;
+
+  /**
+   * @generated from field: uint32 cut = 2;
+   */
+  cut: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReleaseCommitsRequest.
+ * Use `create(ReleaseCommitsRequestSchema)` to create a new message.
+ */
+export const ReleaseCommitsRequestSchema: GenMessage<ReleaseCommitsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 38);
+
+/**
+ * @generated from message millrace.v1alpha1.ReleaseCommitsResponse
+ */
+export type ReleaseCommitsResponse = Message<"millrace.v1alpha1.ReleaseCommitsResponse"> & {
+  /**
+   * The Raft groups that have committed nothing since the hold.
+   *
+   * @generated from field: repeated uint64 groups = 1;
+   */
+  groups: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReleaseCommitsResponse.
+ * Use `create(ReleaseCommitsResponseSchema)` to create a new message.
+ */
+export const ReleaseCommitsResponseSchema: GenMessage<ReleaseCommitsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupResponse
@@ -900,7 +1125,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
  * Use `create(BackUpGroupResponseSchema)` to create a new message.
  */
 export const BackUpGroupResponseSchema: GenMessage<BackUpGroupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 31);
+  messageDesc(file_millrace_v1alpha1_cluster, 40);
 
 /**
  * @generated from message millrace.v1alpha1.BackupHead
@@ -961,7 +1186,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 32);
+  messageDesc(file_millrace_v1alpha1_cluster, 41);
 
 /**
  * A log's position after an entry.
@@ -1000,7 +1225,7 @@ export type BackupPosition = Message<"millrace.v1alpha1.BackupPosition"> & {
  * Use `create(BackupPositionSchema)` to create a new message.
  */
 export const BackupPositionSchema: GenMessage<BackupPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 33);
+  messageDesc(file_millrace_v1alpha1_cluster, 42);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterRequest
@@ -1013,7 +1238,7 @@ export type DescribeClusterRequest = Message<"millrace.v1alpha1.DescribeClusterR
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 34);
+  messageDesc(file_millrace_v1alpha1_cluster, 43);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterResponse
@@ -1086,7 +1311,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 35);
+  messageDesc(file_millrace_v1alpha1_cluster, 44);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterNode
@@ -1127,7 +1352,7 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 36);
+  messageDesc(file_millrace_v1alpha1_cluster, 45);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusRequest
@@ -1154,7 +1379,7 @@ export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> &
  * Use `create(NodeStatusRequestSchema)` to create a new message.
  */
 export const NodeStatusRequestSchema: GenMessage<NodeStatusRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 37);
+  messageDesc(file_millrace_v1alpha1_cluster, 46);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusResponse
@@ -1239,6 +1464,13 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
    * @generated from field: repeated uint32 level_held_by = 14;
    */
   levelHeldBy: number[];
+
+  /**
+   * The time of the last whole backup, in Unix milliseconds. Absent if none was recorded.
+   *
+   * @generated from field: optional int64 backup_time = 15;
+   */
+  backupTime?: bigint | undefined;
 };
 
 /**
@@ -1246,7 +1478,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
  * Use `create(NodeStatusResponseSchema)` to create a new message.
  */
 export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 38);
+  messageDesc(file_millrace_v1alpha1_cluster, 47);
 
 /**
  * @generated from message millrace.v1alpha1.NodeProblem
@@ -1272,7 +1504,7 @@ export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
  * Use `create(NodeProblemSchema)` to create a new message.
  */
 export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 39);
+  messageDesc(file_millrace_v1alpha1_cluster, 48);
 
 /**
  * Progress of the background scrub, which finds damaged segments before their records are needed.
@@ -1312,7 +1544,7 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
  * Use `create(StoredDataCheckSchema)` to create a new message.
  */
 export const StoredDataCheckSchema: GenMessage<StoredDataCheck> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 40);
+  messageDesc(file_millrace_v1alpha1_cluster, 49);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaStatus
@@ -1435,7 +1667,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
  * Use `create(ReplicaStatusSchema)` to create a new message.
  */
 export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 41);
+  messageDesc(file_millrace_v1alpha1_cluster, 50);
 
 /**
  * Progress of restoring a replica's lost state from another replica.
@@ -1475,7 +1707,7 @@ export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
  * Use `create(StateRepairSchema)` to create a new message.
  */
 export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 42);
+  messageDesc(file_millrace_v1alpha1_cluster, 51);
 
 /**
  * The unreadable ranges of a log, and the progress of their repair from other replicas.
@@ -1515,7 +1747,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
  * Use `create(LogDamageSchema)` to create a new message.
  */
 export const LogDamageSchema: GenMessage<LogDamage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 43);
+  messageDesc(file_millrace_v1alpha1_cluster, 52);
 
 /**
  * Entries [first, last], by Raft index.
@@ -1539,7 +1771,7 @@ export type LogHole = Message<"millrace.v1alpha1.LogHole"> & {
  * Use `create(LogHoleSchema)` to create a new message.
  */
 export const LogHoleSchema: GenMessage<LogHole> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 44);
+  messageDesc(file_millrace_v1alpha1_cluster, 53);
 
 /**
  * @generated from message millrace.v1alpha1.FollowerStatus
@@ -1606,7 +1838,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
  * Use `create(FollowerStatusSchema)` to create a new message.
  */
 export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 45);
+  messageDesc(file_millrace_v1alpha1_cluster, 54);
 
 /**
  * @generated from message millrace.v1alpha1.SnapshotTransfer
@@ -1637,7 +1869,7 @@ export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
  * Use `create(SnapshotTransferSchema)` to create a new message.
  */
 export const SnapshotTransferSchema: GenMessage<SnapshotTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 46);
+  messageDesc(file_millrace_v1alpha1_cluster, 55);
 
 /**
  * @generated from message millrace.v1alpha1.DiskStatus
@@ -1681,7 +1913,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
  * Use `create(DiskStatusSchema)` to create a new message.
  */
 export const DiskStatusSchema: GenMessage<DiskStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 47);
+  messageDesc(file_millrace_v1alpha1_cluster, 56);
 
 /**
  * @generated from message millrace.v1alpha1.RefusedGroup
@@ -1703,7 +1935,7 @@ export type RefusedGroup = Message<"millrace.v1alpha1.RefusedGroup"> & {
  * Use `create(RefusedGroupSchema)` to create a new message.
  */
 export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 48);
+  messageDesc(file_millrace_v1alpha1_cluster, 57);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipRequest
@@ -1734,7 +1966,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 49);
+  messageDesc(file_millrace_v1alpha1_cluster, 58);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipResponse
@@ -1747,7 +1979,7 @@ export type TransferLeadershipResponse = Message<"millrace.v1alpha1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 50);
+  messageDesc(file_millrace_v1alpha1_cluster, 59);
 
 /**
  * @generated from enum millrace.v1alpha1.StopStage
@@ -1944,6 +2176,46 @@ export const ClusterService: GenService<{
     methodKind: "server_streaming";
     input: typeof BackUpGroupRequestSchema;
     output: typeof BackUpGroupResponseSchema;
+  },
+  /**
+   * Returns a commit index for each Raft group, at which all of them stood at one instant. Makes one attempt.
+   *
+   * @generated from rpc millrace.v1alpha1.ClusterService.TakeCut
+   */
+  takeCut: {
+    methodKind: "unary";
+    input: typeof TakeCutRequestSchema;
+    output: typeof TakeCutResponseSchema;
+  },
+  /**
+   * Stores the time of the last whole backup, for monitoring.
+   *
+   * @generated from rpc millrace.v1alpha1.ClusterService.RecordBackup
+   */
+  recordBackup: {
+    methodKind: "unary";
+    input: typeof RecordBackupRequestSchema;
+    output: typeof RecordBackupResponseSchema;
+  },
+  /**
+   * Node-to-node: the first round of a cut. The node's leaders stop committing.
+   *
+   * @generated from rpc millrace.v1alpha1.ClusterService.HoldCommits
+   */
+  holdCommits: {
+    methodKind: "unary";
+    input: typeof HoldCommitsRequestSchema;
+    output: typeof HoldCommitsResponseSchema;
+  },
+  /**
+   * Node-to-node: the second round of a cut. The leaders resume, and confirm their terms.
+   *
+   * @generated from rpc millrace.v1alpha1.ClusterService.ReleaseCommits
+   */
+  releaseCommits: {
+    methodKind: "unary";
+    input: typeof ReleaseCommitsRequestSchema;
+    output: typeof ReleaseCommitsResponseSchema;
   },
   /**
    * Node-to-node: reads a chunk of a kept file from this node's replica.

@@ -3,7 +3,7 @@
  * partitions are moved and added, topics created and deleted.
  */
 import type { CatalogueContents } from '@millrace/topics/offline'
-import { BackupError } from './backup-error.ts'
+import { BackupError } from '../backup-error.ts'
 import type { ClusterAddresses } from './group-source.ts'
 
 export interface GroupPlan {
@@ -36,21 +36,21 @@ export function chosenTopics(
  * Lists the current partitions of the chosen topics in ascending order. A scheduled record only ever moves to a higher
  * partition, so one that moves during the backup is in the copy of its old partition, its new one, or both.
  *
- * @param topics topic ids in copy order
+ * @param topics topic ids in copy order; undefined selects all
  */
 export function plansOf(
   catalogue: CatalogueContents,
-  topics: ReadonlySet<number>,
+  topics: ReadonlySet<number> | undefined,
   addresses: ClusterAddresses,
 ): readonly GroupPlan[] {
   const urls = new Map(catalogue.nodes.map(({ node, clientUrl }) => [node, clientUrl]))
   for (const { node, url } of addresses.nodes) urls.set(node, url)
   const byId = new Map(catalogue.topics.map(entry => [entry.info.id, entry]))
-  return [...topics]
+  return [...(topics ?? byId.keys())]
     .flatMap(id => byId.get(id) ?? [])
     .flatMap(({ info }) =>
       info.partitions.map(({ partition, group, replicas }) => {
-        // Rotate the replica order by partition, so that all nodes share the load.
+        // Rotate the replica order, so that all nodes share the load.
         const first = partition % replicas.length
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
         const named = order.flatMap(({ node }) => urls.get(node) ?? [])

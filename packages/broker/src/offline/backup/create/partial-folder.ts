@@ -5,14 +5,16 @@ import { createHash } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { errnoOf, lacksSpace, nodeDisk, spaceLack } from '@millrace/log-store'
-import { exists } from '../../base/support/durable-file.ts'
-import { BackupError } from './backup-error.ts'
+import { exists } from '../../../base/support/durable-file.ts'
+import { BackupError } from '../backup-error.ts'
 
 /** Size and checksum of the data that was written. */
 export interface WrittenFile {
   readonly bytes: number
   readonly sha256: string
 }
+
+type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 export class PartialFolder {
   readonly path: string
@@ -43,17 +45,30 @@ export class PartialFolder {
   }
 
   /** Replaces a file. Durable when the promise resolves. */
-  async write(name: string, pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<WrittenFile> {
+  write(name: string, pieces: Pieces): Promise<WrittenFile> {
+    return this.#write(name, 'w', pieces)
+  }
+
+  /** Extends a file. It is durable after the next `sync`. */
+  async append(name: string, pieces: Pieces): Promise<void> {
+    await this.#write(name, 'a', pieces)
+  }
+
+  async sync(name: string): Promise<void> {
+    await this.#write(name, 'r+', [])
+  }
+
+  async #write(name: string, flags: 'w' | 'a' | 'r+', pieces: Pieces): Promise<WrittenFile> {
     const hash = createHash('sha256')
     let bytes = 0
-    const file = await open(join(this.path, name), 'w', 0o600)
+    const file = await open(join(this.path, name), flags, 0o600)
     try {
       for await (const piece of pieces) {
-        hash.update(piece)
+        if (flags === 'w') hash.update(piece)
         await writeAll(file, piece)
         bytes += piece.length
       }
-      await file.sync()
+      if (flags !== 'a') await file.sync()
     } catch (error) {
       if (!lacksSpace(error)) throw error
       const advice = `after ${bytes} bytes of ${name}. The incomplete backup was removed: free some space, or choose another disk`

@@ -12,8 +12,8 @@ import {
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
-import { toMillraceError } from '../../base/support/connect-error.ts'
-import { clusterClient, resultClient } from '../../core/cluster/single-calls.ts'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { clusterClient, resultClient } from '../../../core/cluster/single-calls.ts'
 import type { Receivers } from './copy-order.ts'
 
 /** A call is cancelled after this time without a message. */
@@ -24,7 +24,8 @@ export interface GroupCopy {
   readonly clusterId: string
   readonly version: string
   readonly base: BaseRecord
-  readonly point: LogPosition
+  /** Undefined if only later frames were requested. */
+  readonly point: LogPosition | undefined
   readonly stateHash: number
   /**
    * The replica's serialised state. `state`, `kept` and `frames` share one RPC stream and must be read to their ends in
@@ -38,7 +39,7 @@ export interface GroupCopy {
 
 export interface ClusterAddresses {
   readonly clusterId: string
-  readonly nodes: readonly { readonly node: number; readonly url: string }[]
+  readonly nodes: readonly { readonly node: number; readonly url: string; readonly reachable: boolean }[]
   /**
    * The node that described the cluster, and the URL at which it responded. Behind a port-forward, that differs from
    * its advertised URL.
@@ -48,12 +49,14 @@ export interface ClusterAddresses {
 
 /** A node's URL and the credentials for calling it. */
 export interface BackupSource {
+  /** The URL as it was given or advertised. */
+  readonly name: string
   readonly url: string
   readonly credentials: Credentials
 }
 
 export async function clusterAddresses(
-  { url, credentials }: BackupSource,
+  { name, url, credentials }: BackupSource,
   signal: AbortSignal,
 ): Promise<ClusterAddresses> {
   try {
@@ -61,7 +64,8 @@ export async function clusterAddresses(
       {},
       { signal, timeoutMs: SILENCE_MS },
     )
-    return { clusterId, nodes: nodes.map(({ node, clientUrl }) => ({ node, url: clientUrl })), asked: { node, url } }
+    const addresses = nodes.map(({ node, clientUrl, reachable }) => ({ node, url: clientUrl, reachable }))
+    return { clusterId, nodes: addresses, asked: { node, url: name } }
   } catch (error) {
     throw toMillraceError(error)
   }
@@ -91,6 +95,56 @@ export async function receiversOf(
   return found
 }
 
+/** The commit index of each Raft group at one instant. */
+export interface Cut {
+  readonly timeMs: number
+  readonly indexes: ReadonlyMap<number, number>
+}
+
+/** Makes one attempt. @param topics undefined for all @throws MillraceError */
+export async function takeCut(
+  { url, credentials }: BackupSource,
+  topics: ReadonlySet<number> | undefined,
+  holdMs: number,
+  signal: AbortSignal,
+): Promise<Cut> {
+  try {
+    const request = { topicIds: Array.from(topics ?? [], BigInt), holdMs }
+    const { time, commits } = await clusterClient(url, credentials).takeCut(request, { signal, timeoutMs: SILENCE_MS })
+    return { timeMs: Number(time), indexes: new Map(commits.map(({ group, index }) => [Number(group), Number(index)])) }
+  } catch (error) {
+    throw toMillraceError(error)
+  }
+}
+
+/** @throws MillraceError */
+export async function recordBackup(
+  { url, credentials }: BackupSource,
+  timeMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await clusterClient(url, credentials).recordBackup({ time: BigInt(timeMs) }, { signal, timeoutMs: SILENCE_MS })
+  } catch (error) {
+    throw toMillraceError(error)
+  }
+}
+
+/** The entries after one index, up to another or to the last applied one. */
+export interface FrameRange {
+  readonly after: number
+  readonly until: number | undefined
+}
+
+export interface CopyRequest {
+  readonly group: number
+  /** Undefined for a whole copy. */
+  readonly range: FrameRange | undefined
+  /** Unless 0, the node retains the entries that it has not sent yet. */
+  readonly lease: number
+  readonly onBytes: (bytes: number) => void
+}
+
 /**
  * Opens the backup stream of a Raft group, passes it to `use`, and ends the call.
  *
@@ -98,16 +152,22 @@ export async function receiversOf(
  */
 export async function withGroupCopy<T>(
   { url, credentials }: BackupSource,
-  group: number,
+  { group, range, lease, onBytes }: CopyRequest,
   signal: AbortSignal,
   use: (copy: GroupCopy) => Promise<T>,
 ): Promise<T> {
   const silence = new SilenceTimer()
   const over = new AbortController()
-  const request = create(BackUpGroupRequestSchema, { group: BigInt(group), withKept: true })
+  const request = create(BackUpGroupRequestSchema, {
+    group: BigInt(group),
+    withKept: true,
+    lease,
+    ...(range && { after: BigInt(range.after) }),
+    ...(range?.until !== undefined && { until: BigInt(range.until) }),
+  })
   const options = { signal: AbortSignal.any([signal, silence.signal, over.signal]) }
   const responses = clusterClient(url, credentials).backUpGroup(request, options)[Symbol.asyncIterator]()
-  const parts = new Parts(responses, silence, url)
+  const parts = new Parts(responses, silence, url, onBytes)
   try {
     return await use(await openCopy(parts, url))
   } finally {
@@ -124,7 +184,7 @@ async function openCopy(parts: Parts, url: string): Promise<GroupCopy> {
     clusterId: head.clusterId,
     version: head.version,
     base: baseOf(head),
-    point: positionOf(head.point),
+    point: head.point && decodeLogPosition(head.point),
     stateHash: head.stateHash,
     state: parts.while('state'),
     kept: head.hasKept ? parts.while('kept') : undefined,
@@ -138,10 +198,17 @@ class Parts {
   readonly #responses: AsyncIterator<BackUpGroupResponse>
   readonly #silence: SilenceTimer
   readonly #url: string
+  readonly #onBytes: (bytes: number) => void
   /** A backup message that was read ahead and belongs to the next section: state, kept files or frames. */
   #held: Part | undefined
 
-  constructor(responses: AsyncIterator<BackUpGroupResponse>, silence: SilenceTimer, url: string) {
+  constructor(
+    responses: AsyncIterator<BackUpGroupResponse>,
+    silence: SilenceTimer,
+    url: string,
+    onBytes: (bytes: number) => void,
+  ) {
+    this.#onBytes = onBytes
     this.#responses = responses
     this.#silence = silence
     this.#url = url
@@ -173,6 +240,7 @@ class Parts {
         this.#held = part
         return
       }
+      this.#onBytes(part.value.length)
       yield part.value
     }
   }
@@ -206,6 +274,6 @@ function baseOf(head: BackupHead): BaseRecord {
 }
 
 function positionOf(position: BackupPosition | undefined): LogPosition {
-  if (position === undefined) throw new MillraceError('INTERNAL', 'a backup began without its point')
+  if (position === undefined) throw new MillraceError('INTERNAL', 'a backup began without its base')
   return decodeLogPosition(position)
 }
