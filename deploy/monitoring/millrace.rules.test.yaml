@@ -479,3 +479,16 @@ tests:
               summary: 2 partitions on a hold their jobs after a lost range
               description: '`millrace cluster status` names them. Seek or cancel what was done, then run `millrace cluster lost-range TOPIC PARTITION --resume`.'
       - { alertname: MillraceJobsHeld, eval_time: 20m, exp_alerts: [] }
+  - interval: 5m
+    name: an old backup alerts once for its cluster, and a cluster that never had one does not
+    input_series:
+      - { series: 'millrace_backup_last_timestamp_seconds{job="old",instance="a"}', values: '3600x360' }
+      - { series: 'millrace_backup_last_timestamp_seconds{job="old",instance="b"}', values: '3600x360' }
+      - { series: 'millrace_backup_last_timestamp_seconds{job="never",instance="c"}', values: '0x360' }
+    alert_rule_test:
+      - { alertname: MillraceBackupOld, eval_time: 27h, exp_alerts: [] }
+      - alertname: MillraceBackupOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: { job: old, severity: ticket }
+            exp_annotations: { summary: The last whole backup is 1d 3h 0m 0s old }

@@ -171,6 +171,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires within a day; connections will then fail'
+      - alert: MillraceBackupOld
+        expr: time() - max without (instance, pod, node, zone) (millrace_backup_last_timestamp_seconds > 0) > 26 * 3600
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The last whole backup is {{ $value | humanizeDuration }} old'
       - alert: MillraceProviderAway
         expr: time() - (millrace_openid_away_since_seconds > 0) > 300
         labels: { severity: ticket }
