@@ -4,6 +4,7 @@ import { FEATURE_NAMES, WORKLOAD_NAMES } from '../meetings/cells.ts'
 import { meetDrawn } from '../meetings/drawn.ts'
 import { meet, violationsIn } from '../meetings/meeting.ts'
 import { programsIn, TABLE } from '../meetings/table.ts'
+import { BACKUPS } from './backups.ts'
 import { DAMAGED_FRAMES } from './damaged-frames.ts'
 import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
@@ -31,15 +32,18 @@ const drawn: Scenario = world => {
   return meetDrawn({ random, programs, events: DRAWN_EVENTS, load: 1, report: line => world.log(line) })
 }
 
+function named(prefix: string, schedules: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>>) {
+  return Object.entries(schedules).map(
+    ([name, run]) => [`${prefix}: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
+  )
+}
+
 export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...Object.entries(TABLE)
     .filter(([, { runsIn }]) => runsIn !== 'processes')
     .map(([name, row]) => [`table: ${name}`, () => meet(row, programsIn(row)).then(violationsIn)] as const),
-  ...Object.entries(LASTING_TROUBLES).map(
-    ([name, run]) => [`lasting: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
-  ),
-  ...Object.entries({ ...RECOVERIES, ...DAMAGED_FRAMES, ...FULL_DISKS, ...PLACEMENTS, ...TROUBLED_NODES }).map(
-    ([name, run]) => [`recovery: ${name}`, (world: SimulatedWorld) => run(world).then(() => [])] as const,
-  ),
+  ...named('lasting', LASTING_TROUBLES),
+  ...named('recovery', { ...RECOVERIES, ...DAMAGED_FRAMES }),
+  ...named('operation', { ...BACKUPS, ...FULL_DISKS, ...PLACEMENTS, ...TROUBLED_NODES }),
   ['drawn', drawn],
 ])

@@ -1,6 +1,6 @@
 /** Events after which the programs call a new cluster at the old addresses. Both follow the steps of the manual. */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type NodeProcess, temporaryFolder } from '../../end-to-end/testkit.ts'
 import { since } from '../base/findings.ts'
@@ -9,17 +9,27 @@ import { type Stage, until, VALID_DAYS } from '../base/stage.ts'
 import { changeSettings } from './disks.ts'
 import { addNode, untilThreeVoters } from './replicas.ts'
 
-/** A backup is made under load, and the programs go on. Then all data folders are lost, and restored. */
+/**
+ * A backup is made under load, while a node is killed or not, and the programs go on. Then all data folders are lost, and
+ * restored.
+ */
 export const restore: ClusterEvent = async (stage, programs) => {
   const { cluster } = stage
   using folder = temporaryFolder('backup')
   const backup = join(folder.path, 'backup')
-  const fromMs = Date.now()
-  await stage.millrace('backup', 'create', '--out', backup)
+  const created = stage.millrace('backup', 'create', '--out', backup, '--json')
+  const kill = async (): Promise<void> => {
+    await until('the first copy', () => existsSync(`${backup}.partial/groups/1.frames`) || existsSync(backup), 1)
+    await stage.victim.crash()
+    await stage.victim.restart()
+  }
+  const [manifest] = await Promise.all([created, Math.random() < 0.5 && kill()])
+  const fromMs = Date.parse(JSON.parse(manifest).cutAt)
   await programs.progress()
   await cluster.processes.crash()
   const reach = since(fromMs)
-  assert.match(await stage.millrace('backup', 'verify', backup), /^whole$/m)
+  const { whole, mismatches, lostForks } = JSON.parse(await stage.millrace('backup', 'verify', backup, '--json'))
+  assert.deepEqual({ whole, mismatches, lostForks }, { whole: true, mismatches: [], lostForks: [] })
   const restoreAt = ({ layout }: NodeProcess, ...flags: readonly string[]): Promise<string> =>
     stage.millrace('backup', 'restore', backup, '--config', layout.configFile, '--json', ...flags)
   await assert.rejects(restoreAt(stage.victim), /ended with 2: .*is not empty/)

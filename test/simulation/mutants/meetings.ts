@@ -25,6 +25,18 @@ export const MEETINGS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'cut-at-the-end-of-each-copy',
+    description: 'a backup ends each partition where its copy ends, as without a cut',
+    row: 'a backup is made under load and restored',
+    edits: [
+      {
+        file: 'broker/offline/backup/create/copy-up-to-cut.ts',
+        from: 'const until = indexes.get(plan.group)',
+        to: 'const until = (plan.group > 0 && copies.get(plan.group)?.end.index) || indexes.get(plan.group)',
+      },
+    ],
+  },
+  {
     name: 'retention-removes-one-segment-more',
     description: 'retention removes the first segment that it has to keep',
     row: 'retention or a trim removes records',
