@@ -3,12 +3,16 @@ import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { text } from '@millrace/client'
+import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { temporaryFolder } from '../end-to-end/testkit.ts'
 import { until } from '../meetings/base/stage.ts'
 import { Shop, WAIT_MS } from './shop.ts'
 
-/** One wait for a silent node takes 30 s. */
-const ONE_SILENCE_MS = 45_000
+/** Each node is asked first for more partitions than are copied at once. */
+const PARTITIONS = 24
+/** One wait for a replica that is behind takes 3 s. */
+const ONE_CATCH_UP_MS = 5_000
 
 async function backUp(shop: Shop, ...flags: readonly string[]): Promise<{ cutAt: string; groups: readonly unknown[] }> {
   using folder = temporaryFolder('backup')
@@ -16,16 +20,19 @@ async function backUp(shop: Shop, ...flags: readonly string[]): Promise<{ cutAt:
 }
 
 /** Each fails by throwing. */
-export const BACKUPS: Readonly<Record<string, () => Promise<void>>> = {
-  async 'a backup waits once at most for a silent node'() {
-    const [shop, a] = await Shop.open()
-    await shop.client.topics.create('wide', { partitions: 12 })
-    a.kill('SIGSTOP')
-    await sleep(WAIT_MS)
+export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+  async 'a backup waits only briefly for replicas that a full disk keeps behind'(world) {
+    const [shop] = await Shop.open()
+    await shop.client.topics.create('wide', { partitions: PARTITIONS })
+    await shop.heal()
+    world.host('node-3').freeBytes = 2 ** 20
+    await sleep(2_000)
+    const wide = shop.client.topic('wide', { value: text })
+    await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => wide.append({ partition, value: 'new' })))
     const startedMs = Date.now()
-    const { groups, cutAt } = await backUp(shop)
-    assert.equal(groups.length, 14)
-    assert.ok(Date.parse(cutAt) - startedMs < ONE_SILENCE_MS, `the cut came at ${cutAt}`)
+    await backUp(shop)
+    const tookMs = Date.now() - startedMs
+    assert.ok(tookMs < ONE_CATCH_UP_MS, `the backup took ${tookMs} ms`)
   },
 
   async 'status and metrics show the last whole backup, also after a restart'() {

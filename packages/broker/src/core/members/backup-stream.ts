@@ -20,7 +20,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 /** Backups read whole logs, so only a few run at a time: readers and followers need the disk, too. */
 const BACKUP_STREAMS_MAX = 4
 const PIECE_BYTES = 1_048_576
-/** The time for which a follower may catch up with a cut. */
+/** The time for which a follower may catch up with a cut, or on a full disk. */
 const CATCH_UP_MS = 3_000
 
 /** @param signal fires when the call ends or the node stops */
@@ -35,16 +35,13 @@ export async function* backUpGroup(
   try {
     if (after !== undefined) {
       const range = { after: Number(after), until: until === undefined ? undefined : Number(until) }
-      const later = context.topics.backUpLater(Number(group), range, lease)
-      if (!(await within(CATCH_UP_MS, Promise.allSettled([later]))))
-        throw new MillraceError(
-          'REPLICA_BEHIND',
-          `node ${context.nodeId} has not applied entry ${until} of group ${group}`,
-        )
-      yield response({ case: 'head', value: head(context, await later) })
-      return yield* frameParts(context, await later, signal)
+      const later = await caughtUp(context, group, context.topics.backUpLater(Number(group), range, lease))
+      yield response({ case: 'head', value: head(context, later) })
+      return yield* frameParts(context, later, signal)
     }
-    const backup = await context.topics.backUp(Number(group), lease)
+    const opening = context.topics.backUp(Number(group), lease)
+    // A follower on a full disk may stay behind indefinitely.
+    const backup = await (context.logStore?.acceptsAppends === false ? caughtUp(context, group, opening) : opening)
     if (backup.kept !== undefined && !withKept)
       throw new MillraceError(
         'UNSUPPORTED',
@@ -58,6 +55,12 @@ export async function* backUpGroup(
   } finally {
     counters.backupStreams--
   }
+}
+
+/** @throws MillraceError REPLICA_BEHIND if the replica has not applied the necessary entries in time */
+async function caughtUp<T>({ nodeId }: BrokerContext, group: bigint, opening: Promise<T>): Promise<T> {
+  if (await within(CATCH_UP_MS, Promise.allSettled([opening]))) return opening
+  throw new MillraceError('REPLICA_BEHIND', `node ${nodeId} has not applied the newest entries of group ${group}`)
 }
 
 async function* parts(

@@ -1,4 +1,4 @@
-/** The nodes that a backup calls. A node that has failed to answer is asked last from then on. */
+/** The nodes that a backup calls. A node that has failed to answer, or is behind, is asked last from then on. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
 import { MillraceError } from '@millrace/record'
 import { secureUrl } from '../../../base/config/node-tls.ts'
@@ -52,7 +52,7 @@ export class BackupNodes {
       } catch (error) {
         this.#signal.throwIfAborted()
         if (!(error instanceof MillraceError)) throw error
-        if (isSilence(error)) this.silent.add(url)
+        if (isSilence(error) || error.code === 'REPLICA_BEHIND') this.silent.add(url)
         errors.push(error)
       }
     }
