@@ -122,3 +122,11 @@ test('copies a partition again if its next frames are gone, three times at most'
   await expect(backUp()).rejects.toThrow('orders/0 cannot be copied: it was trimmed')
   expect(calls.filter(call => call === 'copy 1')).toHaveLength(4)
 }, 60_000)
+
+test('asks a silent node once in each pass over the copies', async () => {
+  const { backUp } = await original('orders', 'paid', 'sent')
+  hooks.set('cut', () => Promise.reject(new MillraceError('CHANGE_IN_PROGRESS', 'orders/0 has no leader')))
+  hooks.set('extend 1', () => Promise.reject(new MillraceError('CONNECTION_LOST', 'it sent nothing')))
+  await backUp()
+  expect(calls.slice(calls.indexOf('cut'), calls.lastIndexOf('cut'))).toEqual(['cut', 'extend 1', 'copy 0'])
+})

@@ -76,8 +76,14 @@ class CutAttempts {
 
   /** A failure shows again when the copy is completed. */
   async #follow(plans: readonly GroupPlan[]): Promise<void> {
-    const { copies } = this.#run
-    for (const plan of plans) if (copies.get(plan.group) !== undefined) await copies.extend(plan)
+    const { copies, nodes } = this.#run
+    // Waiting for a silent node once for each of its partitions would let the leases on other nodes expire.
+    const failed = new Set<string>()
+    for (const plan of plans) {
+      if (copies.get(plan.group) === undefined || plan.urls.every(url => failed.has(url))) continue
+      if ((await copies.extend(plan)) === undefined) continue
+      for (const url of plan.urls) if (nodes.silent.has(url)) failed.add(url)
+    }
   }
 
   /** @returns the reason if another attempt may succeed */
