@@ -185,7 +185,9 @@ function BalanceDialog({ onClose }: { readonly onClose: () => void }): VNode {
       onClose={onClose}
     >
       <Freshness {...polled} />
-      {polled.data !== undefined && moves.length === 0 && <p>The replicas are spread evenly already.</p>}
+      {polled.data !== undefined && moves.length === 0 && (
+        <p>The replicas are spread evenly already, as far as nodes run and have space.</p>
+      )}
       {moves.length > 0 && (
         <ul class="moves">
           {moves.slice(0, 20).map(({ topic, partition, fromNode, toNode }) => (

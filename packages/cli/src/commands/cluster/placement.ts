@@ -53,7 +53,7 @@ async function balance(terminal: Terminal, { json, dryRun = false, wait, ...flag
   else terminal.note(`${plan.moves.length} replicas move`)
   if (dryRun || !wait) return
   await watchCluster(cluster, terminal, (members, statuses) => waitingFor(unsettledGroups(members, statuses)))
-  terminal.note('the partitions are spread evenly')
+  terminal.note('the partitions are spread evenly, as far as nodes run and have space')
 }
 
 function jsonOf({ topic, partition, fromNode, toNode }: BalanceClusterResponse['moves'][number]): object {
