@@ -64,6 +64,8 @@ export interface Row {
   /** Without cells, the programs of the features do not run. */
   readonly cells?: Readonly<Record<FeatureName, Cell>>
   readonly workloads?: readonly WorkloadName[]
+  /** The features whose programs run, if the event is too costly for all. */
+  readonly only?: readonly FeatureName[]
   /** Default: both, and on real processes only at night. */
   readonly runsIn?: 'simulation' | 'processes' | 'both, for each commit'
   /** Why the event is not drawn. */
@@ -79,8 +81,8 @@ export function cellOf({ cells }: Row, name: ProgramName): Cell {
 }
 
 /** The programs that can undergo a row's event. */
-export function programsOf({ cells, workloads = [] }: Row): ProgramName[] {
-  return [...(cells === undefined ? [] : FEATURE_NAMES), ...workloads]
+export function programsOf({ cells, only = FEATURE_NAMES, workloads = [] }: Row): ProgramName[] {
+  return [...(cells === undefined ? [] : only), ...workloads]
 }
 
 export function runs(...allows: readonly Allowance[]): Cell {

@@ -25,6 +25,7 @@ import { damagedRange, diskAtReserve } from './events/disks.ts'
 import { damagedLastWrite, olderFolder } from './events/forgetting.ts'
 import { GrowingCluster, growth } from './events/growth.ts'
 import { clockSkew, lostAnswers, oneWayCuts, powerCut, slowDisk } from './events/machines.ts'
+import { besideFullDisk, besideSilentNode } from './events/maintenance.ts'
 import { smallHeap } from './events/memory.ts'
 import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
 import { fromSnapshot, nodeBehind, nodeRemoved } from './events/replicas.ts'
@@ -96,6 +97,14 @@ const OUTAGE: Cells = {
 
 /** The workloads lose nothing either. */
 const HARMLESS = { cells: OUTAGE, workloads: WORKLOAD_NAMES }
+
+const FIVE_NODES: Omit<Row, 'event'> = {
+  cells: OUTAGE,
+  only: ['results'],
+  runsIn: 'simulation',
+  notDrawn: 'it needs five nodes',
+  startCluster: options => startCluster({ ...options, nodes: 5 }),
+}
 
 export const TABLE: Readonly<Record<string, Row>> = {
   'retention or a trim removes records': { event: recordsRemoved, cells: REMOVAL },
@@ -292,6 +301,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
     startCluster: options => startCluster({ ...options, nodes: 5, processes: GrowingCluster }),
     workloads: ['jobs'],
   },
+  'an operator works beside a silent node': { ...FIVE_NODES, event: besideSilentNode },
+  'an operator works beside a full disk': { ...FIVE_NODES, event: besideFullDisk, only: ['appends', 'results'] },
   'links are cut in one direction': { ...HARMLESS, event: oneWayCuts, runsIn: 'simulation' },
   'answers are lost after a commit': { ...HARMLESS, event: lostAnswers, runsIn: 'simulation' },
   'one disk is slow': { ...HARMLESS, event: slowDisk, runsIn: 'simulation' },
@@ -325,7 +336,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
  * night, and in drawn runs.
  */
 export function programsIn(row: Row): ProgramName[] {
-  if (isExhaustive() || row.cells === undefined) return programsOf(row)
+  if (isExhaustive() || row.cells === undefined || row.only !== undefined) return programsOf(row)
   const isFolded = row.event === allKilled || row.event === fromSnapshot || row.event === powerCut
   const isLight = (name: FeatureName): boolean => name !== 'compaction' && name !== 'erasing'
   const features = FEATURE_NAMES.filter(name => isFolded || isLight(name) || cellOf(row, name).asks !== undefined)

@@ -1,8 +1,6 @@
-/** Schedules in which replicas are placed while some of five nodes are down, frozen or full. */
+/** Schedules in which replicas are placed while two of five nodes are down. */
 import assert from 'node:assert/strict'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
-import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { startCluster } from '../end-to-end/testkit.ts'
 import { crash, type Opened, restart, Shop } from './shop.ts'
 
@@ -17,7 +15,7 @@ async function nodesOf({ client }: Shop, topic: string): Promise<readonly number
   return [...new Set(partitions.flatMap(({ nodes }) => nodes))].sort()
 }
 
-export const PLACEMENTS: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+export const PLACEMENTS: Readonly<Record<string, () => Promise<void>>> = {
   async 'new partitions and the metadata for Kafka leave out two nodes that are down'() {
     const [shop, , , , d, e] = await openFive()
     await crash(d, e)
@@ -32,20 +30,5 @@ export const PLACEMENTS: Readonly<Record<string, (world: SimulatedWorld) => Prom
     await shop.client.topics.create('later', { partitions: 5 })
     assert.deepEqual(await nodesOf(shop, 'later'), [1, 2, 3, 4, 5])
     assert.deepEqual(await listed(), [1, 2, 3, 4, 5])
-  },
-
-  async 'replicas that are added or moved avoid a frozen node and a full one'(world) {
-    const [shop, , , , , e] = await openFive()
-    world.host('node-4').freeBytes = 2 ** 27
-    await sleep(1_500)
-    e.kill('SIGSTOP')
-    await shop.client.topics.create('orders', { partitions: 6, replication: 1 })
-    await shop.client.topics.alter('orders', { replication: 2 })
-    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 2, 3])
-    await shop.millrace('cluster', 'balance', '--no-wait')
-    await shop.millrace('cluster', 'drain-node', '3', '--no-wait')
-    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 2])
-    await shop.millrace('cluster', 'remove-node', '2', '--no-wait')
-    assert.deepEqual(await nodesOf(shop, 'orders'), [1, 4])
   },
 }

@@ -14,7 +14,7 @@ const BUSY_FLUSH_US = 30_000
 const DARK_MS = 1_500
 const SKEW_MS = 5_000
 
-function hostOf({ node }: NodeProcess): Host {
+export function hostOf({ node }: NodeProcess): Host {
   return currentWorld()!.host(`node-${node}`)
 }
 
