@@ -16,6 +16,7 @@ import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
 import { CallQueues } from './call-queues.ts'
 import { ClusterIdentity } from './cluster-identity.ts'
 import { LatestBatches } from './latest-batches.ts'
+import { LookupQueue } from './lookup-queue.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
 
 /**
@@ -80,6 +81,9 @@ export class ClusterDirectory {
   #hasAnswered = false
   readonly #topics = new Map<string, TopicView>()
   readonly #lookups = new Map<string, Promise<TopicView>>()
+  readonly #lookupQueue = new LookupQueue()
+  /** The request for the node list that is in flight. */
+  #nodesLookup: Promise<void> | undefined
   /** Ids of deleted topics whose names were reused, by name. */
   readonly #replaced = new Map<string, number>()
   /** Round-robin counters, by topic and partition, that choose which replica to ask for the leader. */
@@ -377,11 +381,15 @@ export class ClusterDirectory {
       if (freshness !== 'current' || !answer.mayBeBehind) return answer
       throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
     }
-    const [{ topic, featureLevel }] = await Promise.all([
-      this.call(ask),
-      // The first lookup also needs the node list, so fetch it in parallel.
-      !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
-    ])
+    const { topic, featureLevel } = await this.#lookupQueue.run(name, async settled => {
+      const [answer] = await Promise.all([
+        this.call(ask),
+        // The first lookup also needs the node list, so fetch it in parallel.
+        !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
+      ])
+      if (answer.topic?.partitions.every(({ leaderNode }) => leaderNode !== 0)) settled()
+      return answer
+    })
     if (topic === undefined) throw new MillraceError('INTERNAL', `the broker returned no description of ${name}`)
     const id = Number(topic.id)
     // Reject only the deleted topic's id, not lower ids: a restore can bring an earlier topic back.
@@ -417,7 +425,14 @@ export class ClusterDirectory {
     return view
   }
 
-  async #refreshNodes(): Promise<void> {
+  #refreshNodes(): Promise<void> {
+    this.#nodesLookup ??= this.#fetchNodes().finally(() => {
+      this.#nodesLookup = undefined
+    })
+    return this.#nodesLookup
+  }
+
+  async #fetchNodes(): Promise<void> {
     const { url, answer } = await this.call(async ({ cluster, url: asked }, options) => ({
       url: asked,
       answer: await cluster.describeCluster({}, options),
