@@ -190,6 +190,15 @@ test('callers with unknown tokens share questions to the leader', async () => {
   expect(answers).toHaveLength(2)
 })
 
+test('an answer of the leader counts even if nobody waits for it any more', async () => {
+  const answer = Promise.withResolvers<void>()
+  const contact = new CatalogueContact(() => answer.promise)
+  expect([await contact.refresh(), contact.isCurrent]).toEqual([false, false])
+  answer.resolve()
+  await contact.established
+  expect(contact.isCurrent).toBe(true)
+})
+
 test('contact with the catalogue is over when its leader no longer answers', async () => {
   let isAnswering = true
   const contact = new CatalogueContact(

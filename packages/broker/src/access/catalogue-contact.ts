@@ -53,7 +53,7 @@ export class CatalogueContact {
   refresh(): Promise<boolean> {
     this.#next ??= this.#asked.then(() => {
       this.#next = undefined
-      this.#asked = within(ANSWER_TIMEOUT_MS, this.#waitCatalogue())
+      this.#asked = within(ANSWER_TIMEOUT_MS, this.#confirm())
       return this.#asked
     })
     return this.#next
@@ -61,14 +61,18 @@ export class CatalogueContact {
 
   /** Polls the catalogue leader every second. Never rejects. */
   async watch(): Promise<void> {
-    const askedMs = performance.now()
-    if (await this.refresh()) {
-      this.#confirmedMs = askedMs
-      this.#establish()
-    }
+    await this.refresh()
     if (this.#closed) return
     const waitMs = Number.isFinite(this.#confirmedMs) ? this.#timing.intervalMs : FIRST_INTERVAL_MS
     this.#timer = setTimeout(() => void this.watch(), waitMs)
+  }
+
+  /** An answer counts even if it comes after the timeout, as on an overloaded node: it proves the time of the request. */
+  async #confirm(): Promise<void> {
+    const askedMs = performance.now()
+    await this.#waitCatalogue()
+    this.#confirmedMs = Math.max(this.#confirmedMs, askedMs)
+    this.#establish()
   }
 
   close(): void {

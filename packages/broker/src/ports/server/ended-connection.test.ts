@@ -1,7 +1,7 @@
 /** Clients that end without a word: the system closes their connections, and nobody resets their streams. */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { connect as connectHttp2 } from 'node:http2'
+import { connect as connectHttp2, constants } from 'node:http2'
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { LogService } from '@millrace/proto'
@@ -36,9 +36,8 @@ test.each(['plain', 'encrypted'])('a live read ends with the %s connection of it
   await expect.poll(() => node.context.counters.readStreams).toBe(0)
 })
 
-test('a request that a paused node reads together with the end of its session is not handled', async () => {
-  const handled: unknown[] = []
-  const listener = await listenHttp({
+function listen(handle: (request: { url?: string | undefined }) => void) {
+  return listenHttp({
     name: 'client',
     address: { host: '127.0.0.1', port: 0 },
     tls: undefined,
@@ -46,8 +45,31 @@ test('a request that a paused node reads together with the end of its session is
     streamsPerConnectionMax: 10,
     log: pino({ level: 'silent' }),
     counters: new BrokerCounters(),
-    handle: ({ url }) => void handled.push(url),
+    handle,
   })
+}
+
+test('a burst of slow calls lets other work run, and one that is cancelled meanwhile never starts', async () => {
+  const events: unknown[] = []
+  const listener = await listen(({ url }) => {
+    events.push(url)
+    if (url === '/first') setImmediate(() => events.push('other work'))
+    if (url === '/second') streams.at(-2)!.close(constants.NGHTTP2_CANCEL)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
+  })
+  const session = connectHttp2(`http://127.0.0.1:${listener.address.port}`)
+  const paths = ['/first', '/second', ...Array<string>(6).fill('/more'), '/cancelled', '/last']
+  const streams = paths.map(path => session.request({ ':path': path }).on('error', () => undefined))
+  await expect.poll(() => events).toContain('/last')
+  expect(events.indexOf('other work')).toBeLessThan(events.indexOf('/more'))
+  expect(events).not.toContain('/cancelled')
+  session.destroy()
+  await listener.close(0)
+})
+
+test('a request that a paused node reads together with the end of its session is not handled', async () => {
+  const handled: unknown[] = []
+  const listener = await listen(({ url }) => void handled.push(url))
   const settings = '000000040000000000'
   const getRoot = '000006010500000001828684410161'
   const goAwayWithError = '0000080700000000000000000000000002'

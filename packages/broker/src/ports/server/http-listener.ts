@@ -16,7 +16,9 @@ import { CallerLog } from '../../base/support/caller-log.ts'
 import type { BrokerCounters } from '../../base/support/counters.ts'
 import { http2Options, tuneSession } from '../../base/support/http2-limits.ts'
 import type { NodeRequest, NodeResponse } from '../../base/support/node-http.ts'
+import { isClosed } from '../../base/support/node-http.ts'
 import { StartError } from '../../base/support/start-error.ts'
+import { TimeSlices } from '../../base/support/yield-if-due.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { watchEnd } from './http1-ends.ts'
 import { refusePlain } from './plain-refusal.ts'
@@ -63,8 +65,9 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
   const sockets = new Set<Socket>()
   const sessions = new Set<ServerHttp2Session>()
   const draining = { now: false }
-  const http1 = http1Server(options, draining)
-  const http2 = http2Server(options, sessions)
+  const paced = { ...options, handle: inTimeSlices(options.handle) }
+  const http1 = http1Server(paced, draining)
+  const http2 = http2Server(paced, sessions)
   const count = (): void => {
     if (options.counters !== undefined) options.counters.connections = sockets.size
   }
@@ -117,6 +120,22 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
   }
 }
 
+/**
+ * Starts new calls for one time slice per event loop iteration, so that a burst does not hold up heartbeats and replication.
+ * A call whose client has left meanwhile is dropped.
+ */
+function inTimeSlices(handle: ListenerOptions['handle']): ListenerOptions['handle'] {
+  const slices = new TimeSlices()
+  return (request, response) => {
+    const turn = slices.yieldIfDue()
+    const start = (): void => {
+      if (!isClosed(response)) handle(request, response)
+    }
+    if (turn === undefined) start()
+    else void turn.then(start)
+  }
+}
+
 function tlsAcceptor(files: TlsFiles, secured: (socket: TLSSocket) => void, log: Logger): TlsAcceptor {
   const failures = new HandshakeFailures(log)
   const failed = (socket: Socket, error: Error): void => failures.note(socket, error)
@@ -155,10 +174,7 @@ function http1Server(options: ListenerOptions, draining: { readonly now: boolean
 
 function http2Server(options: ListenerOptions, sessions: Set<ServerHttp2Session>): Http2Server {
   const { log, handle, streamsPerConnectionMax } = options
-  const server = createHttp2Server(http2Options(streamsPerConnectionMax), (request, response) => {
-    // A node that was paused may read a request together with its cancellation. Its caller cannot be identified anymore.
-    if (!request.stream.destroyed) handle(request, response)
-  })
+  const server = createHttp2Server(http2Options(streamsPerConnectionMax), handle)
   server.on('session', session => {
     tuneSession(session)
     sessions.add(session)
