@@ -32,11 +32,11 @@ export class LoopHealth {
 
   /** Detects event loop stalls. Call several times per heartbeat interval, even while no Raft group ticks. */
   check(): void {
-    const { clock, timing } = this.#services
+    const { clock, lateness } = this.#services
     const nowMs = clock.monotonicMs()
     const stallMs = nowMs - this.#lastMs
     this.#lastMs = nowMs
-    if (stallMs >= Math.max(timing.electionTimeoutMinMs, STALL_MS_MIN)) this.#handleStall(stallMs)
+    if (stallMs >= Math.max(lateness.timeoutMs, STALL_MS_MIN)) this.#handleStall(stallMs)
     this.#handOverSome(nowMs)
   }
 

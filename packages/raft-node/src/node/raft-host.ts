@@ -13,6 +13,7 @@ import { DiskSpeeds } from '../consensus/disk-speeds.ts'
 import { ElectionSlots } from '../consensus/election-slots.ts'
 import { openGroup } from '../consensus/group-opening.ts'
 import { InboundCredit } from '../consensus/inbound-credit.ts'
+import { Lateness, ticksPerBatchOf } from '../consensus/lateness.ts'
 import type { GroupFounding } from '../group/group-founding.ts'
 import type { GroupHandle } from '../group/group-handle.ts'
 import type { StateMachine } from '../group/state-machine.ts'
@@ -43,11 +44,6 @@ import { Ticker } from './ticker.ts'
 const QUIET_ELECTION_TICKS_MIN = 8
 /** When a node is silent for this fraction of an election timeout, the quiescent Raft groups shared with it wake. */
 const QUIET_SILENCE_SHARE = 0.4
-/**
- * Maximum Raft ticks that are coalesced when many Raft groups are active. They span at most a third of an election
- * timeout, so that two heartbeats may be lost.
- */
-const TICKS_PER_BATCH_MAX = 3
 
 /**
  * Starts a node: listens for peers and connects to them. Raft groups are opened one by one afterwards.
@@ -142,6 +138,7 @@ class RaftHost implements RaftNode, TransportHandler {
       repairs: new RepairBudget(clock),
       elections: { started: 0, won: 0 },
       electionSlots: new ElectionSlots(),
+      lateness: new Lateness(clock, timing),
       urgentGroups: options.urgentGroups ?? [],
       fetchFrames: (node, request) => options.transport.fetchFrames(node, request),
       fetchState: (node, request) => options.transport.fetchState(node, request),
@@ -164,18 +161,21 @@ class RaftHost implements RaftNode, TransportHandler {
     this.#ticker = new Ticker({
       clock,
       tickMs: services.timing.heartbeatMs,
-      ticksPerBatch: Math.max(1, Math.min(TICKS_PER_BATCH_MAX, Math.floor(electionTicks / 3))),
+      lateness: services.lateness,
+      ticksPerBatch: ticksPerBatchOf(timing),
       groupsTickedSinglyMax: options.groupsTickedSinglyMax,
       replicas: this.#ticking,
       quietTick: () => {
         quiet?.tick()
         witnesses?.tick()
       },
+      quietBeat: () => quiet?.beat(),
       beforeTicks: () => {
+        services.lateness.observeUrgent(services.urgentGroups.some(group => this.#isElecting(group)))
         loopHealth.check()
         health.check()
       },
-      mayTick: replica => health.mayTick(replica),
+      mayTick: replica => health.mayTick(replica) && !replica.election.isHeld,
     })
     options.logStore.watchDamage?.(group => this.#handles.get(group)?.replica.repair.repairIfNeeded())
     const intervalMs = services.timing.checkpointIntervalMs
@@ -328,6 +328,13 @@ class RaftHost implements RaftNode, TransportHandler {
     }
     answer({ term: 0, received: 0, done: false, refused: `group ${offer.group} does not run here` })
     return { chunk: () => undefined, ended: () => undefined }
+  }
+
+  #isElecting(group: number): boolean {
+    const replica = this.#handles.get(group)?.replica
+    if (replica === undefined || replica.halted !== undefined || !this.#ticking.has(replica)) return false
+    const { commit, lastIndex } = replica.status()
+    return replica.leaderless || commit < lastIndex
   }
 
   #reach(node: number, address: string): void {

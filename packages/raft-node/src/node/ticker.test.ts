@@ -2,10 +2,12 @@ import { expect, test } from 'vitest'
 import type { Clock } from '../base/clock.ts'
 import { leaseMsOf } from '../base/lease-duration.ts'
 import { TIMING_DEFAULTS } from '../base/timing.ts'
+import { Lateness } from '../consensus/lateness.ts'
 import type { GroupReplica } from '../replica/group-replica.ts'
 import { GROUPS_TICKED_SINGLY_MAX, TICK_PHASES, Ticker } from './ticker.ts'
 
 const TICK_MS = 100
+const TIMING = { ...TIMING_DEFAULTS, heartbeatMs: TICK_MS, electionTimeoutMinMs: 10 * TICK_MS }
 
 /** A clock that jumps from timer to timer; each fires late by `lateMs`. */
 function jumpingClock(lateMs = () => 0): { clock: Clock; runUntil(ms: number): number } {
@@ -36,12 +38,15 @@ function started(
 ): {
   ticks: Map<number, number[]>
   quiet: number[]
+  beats: number[]
   replicas: Set<GroupReplica>
   runUntil(ms: number): number
 } {
   const { clock, runUntil } = jumpingClock(lateMs)
   const ticks = new Map<number, number[]>()
   const quiet: number[] = []
+  const beats: number[] = []
+  const lateness = new Lateness(clock, TIMING)
   const replicaOf = (group: number): GroupReplica => {
     ticks.set(group, [])
     const tick = (count: number): void => {
@@ -57,10 +62,12 @@ function started(
     ticksPerBatch: 3,
     replicas,
     quietTick,
+    lateness,
+    quietBeat: () => void beats.push(clock.monotonicMs()),
     beforeTicks: () => undefined,
     mayTick: () => true,
   }).start()
-  return { ticks, quiet, replicas, runUntil }
+  return { ticks, quiet, beats, replicas, runUntil }
 }
 
 test('groups that are not quiet tick once per tick, each phase in its quarter', () => {
@@ -89,7 +96,6 @@ test('many groups get three ticks at a time, and as many in total as few groups,
 })
 
 test('a voter under leases counts no election timeout before the lease is over, however late timers are', () => {
-  const timing = { ...TIMING_DEFAULTS, heartbeatMs: TICK_MS, electionTimeoutMinMs: 10 * TICK_MS }
   const leased = [0, 5, 10, 11]
   const many = Array.from({ length: GROUPS_TICKED_SINGLY_MAX + 8 }, (_, group) => group)
   let seed = 7
@@ -110,8 +116,24 @@ test('a voter under leases counts no election timeout before the lease is over, 
     // A message came just before the first of ten ticks.
     const least = Math.min(...times.slice(9).map((ms, i) => ms - times[i]!))
     expect(times.length).toBeGreaterThan(500)
-    expect(least).toBeGreaterThan(leaseMsOf(timing) / 0.8 - 1)
+    expect(least).toBeGreaterThan(leaseMsOf(TIMING) / 0.8 - 1)
   }
+})
+
+test('a late node ticks every group once in the time of a batch, and returns to its phases afterwards', () => {
+  const many = Array.from({ length: GROUPS_TICKED_SINGLY_MAX + 1 }, (_, group) => group)
+  let lateMs = 2 * TICK_MS
+  const { ticks, beats, runUntil } = started(many, { lateMs: () => lateMs })
+  runUntil(20_000)
+  const longestGap = (times: readonly number[]) => Math.max(...times.slice(1).map((ms, i) => ms - times[i]!))
+  // A cycle of twelve phases would take 24 ticks.
+  for (const times of ticks.values()) expect(longestGap(times)).toBeLessThanOrEqual(4 * TICK_MS)
+  expect([ticks.get(5)!.length <= 20_000 / (3 * TICK_MS), longestGap(beats)]).toEqual([true, 2 * TICK_MS])
+  lateMs = 0
+  runUntil(30_000)
+  const before = ticks.get(5)!.length
+  runUntil(39_000)
+  expect(ticks.get(5)!.length - before).toBe(90)
 })
 
 test('where all groups are quiet the process wakes once per tick', () => {

@@ -9,9 +9,14 @@
  *
  * Ticks missed during a process stall are not replayed, so that the stall does not depose a leader. Only the tick after
  * a late one can be early, so any `n` single ticks take at least `n` − 2 intervals.
+ *
+ * On a late node (lateness.ts), a cycle of phases could take longer than its peers' timeouts. So it gives all groups without
+ * leases one tick together, whenever the time of a batch has passed.
  */
 
 import type { Clock } from '../base/clock.ts'
+import type { Lateness } from '../consensus/lateness.ts'
+import { BEAT_TICKS_MAX } from '../peers/quiet-peers.ts'
 import type { GroupReplica } from '../replica/group-replica.ts'
 
 export const TICK_PHASES = 4
@@ -21,6 +26,7 @@ export const GROUPS_TICKED_SINGLY_MAX = 32
 
 export interface TickerOptions {
   readonly clock: Clock
+  readonly lateness: Pick<Lateness, 'isLate' | 'observe'>
   /** The tick interval in milliseconds. */
   readonly tickMs: number
   /** Ticks per batch when many Raft groups are active: a positive integer. */
@@ -31,6 +37,8 @@ export interface TickerOptions {
   readonly replicas: ReadonlySet<GroupReplica>
   /** Called once per tick on behalf of all quiescent Raft groups. */
   readonly quietTick: () => void
+  /** Called between the ticks of a late node, so that its peers leave these groups quiescent. */
+  readonly quietBeat: () => void
   /** Called whenever the timer fires, before any replica is ticked. */
   readonly beforeTicks: () => void
   readonly mayTick: (replica: GroupReplica) => boolean
@@ -46,6 +54,8 @@ export class Ticker {
   /** Number of phases (subdivisions of a tick) by which the timer advances when it next fires. */
   #steps = 1
   #dueMs: number
+  /** The times of the next tick and of the next node-level heartbeat. Undefined unless the node is late. */
+  #late: { tickAtMs: number; beatAtMs: number } | undefined
 
   constructor(options: TickerOptions) {
     this.#options = options
@@ -53,10 +63,13 @@ export class Ticker {
   }
 
   start(): void {
-    const { clock, tickMs } = this.#options
+    const { clock, tickMs, lateness } = this.#options
     const nowMs = clock.monotonicMs()
     this.#steps = this.#stepsToNext()
-    this.#dueMs = Math.max(nowMs, this.#dueMs + (this.#steps * tickMs) / TICK_PHASES)
+    const plannedMs = this.#dueMs + (this.#steps * tickMs) / TICK_PHASES
+    this.#dueMs = Math.max(nowMs, plannedMs)
+    lateness.observe(this.#dueMs - plannedMs)
+    if (lateness.isLate) this.#late ??= { tickAtMs: nowMs, beatAtMs: nowMs }
     this.#timer = clock.setTimer(this.#dueMs - nowMs, () => this.#fire())
   }
 
@@ -80,10 +93,28 @@ export class Ticker {
     for (const replica of replicas) {
       const ticks = replica.leased ? 1 : this.#batchSize
       const phases = TICK_PHASES * ticks
-      if (replica.group % phases === this.#phase % phases && mayTick(replica)) replica.tick(ticks)
+      const isDue = replica.group % phases === this.#phase % phases && (replica.leased || this.#late === undefined)
+      if (isDue && mayTick(replica)) replica.tick(ticks)
     }
-    if (this.#phase % TICK_PHASES === 0) quietTick()
+    if (this.#late !== undefined) this.#tickLate(this.#late)
+    else if (this.#phase % TICK_PHASES === 0) quietTick()
     this.start()
+  }
+
+  #tickLate(late: { tickAtMs: number; beatAtMs: number }): void {
+    const { clock, lateness, tickMs, ticksPerBatch, replicas, mayTick, quietTick, quietBeat } = this.#options
+    const nowMs = clock.monotonicMs()
+    if (nowMs >= late.tickAtMs) {
+      late.tickAtMs = nowMs + ticksPerBatch * tickMs
+      for (const replica of replicas) if (!replica.leased && mayTick(replica)) replica.tick(1)
+      quietTick()
+      // The phases resume right after a tick, so that no heartbeat is left out.
+      if (!lateness.isLate) this.#late = undefined
+    }
+    if (nowMs >= late.beatAtMs) {
+      late.beatAtMs = nowMs + BEAT_TICKS_MAX * tickMs
+      quietBeat()
+    }
   }
 
   /**

@@ -15,7 +15,7 @@ import type { RandomInt } from '@millrace/raft-core'
 import type { QuietBeat } from './transport.ts'
 
 /** Maximum ticks between node-level heartbeats. A follower that has woken reports that in its node's response. */
-const BEAT_TICKS_MAX = 2
+export const BEAT_TICKS_MAX = 2
 
 export interface QuietPeersOptions {
   readonly randomInt: RandomInt
@@ -126,6 +126,12 @@ export class QuietPeers {
       this.#wakeIfSilent(peer.followed)
       if (this.#isDue(peer) && this.#options.isConnected(node)) this.#beat(node, peer)
     }
+  }
+
+  /** Sends node-level heartbeats without counting a tick. */
+  beat(): void {
+    for (const [node, peer] of this.#peers)
+      if (peer.led.groups.size > 0 && this.#options.isConnected(node)) this.#beat(node, peer)
   }
 
   receive(node: number, beat: QuietBeat): void {

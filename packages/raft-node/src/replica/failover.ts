@@ -91,7 +91,7 @@ export class Failover {
    */
   get mayCampaign(): boolean {
     this.#noticeVote()
-    if (this.#replica.stepper.awaitsVotes) return false
+    if (this.#replica.stepper.awaitsVotes || this.#replica.election.isHeld) return false
     const splitTerms = this.#votedTerm - this.#ledTerm - 1
     return this.#replica.services.clock.monotonicMs() - this.#votedMs >= this.#doubled(VOTE_MS, splitTerms)
   }
@@ -122,18 +122,19 @@ export class Failover {
     const ranked = configuration.voters.filter(candidate)
     const at = ranked.indexOf(replicaId)
     if (at < 0) return
-    const { timing, randomInt, clock } = services
+    const { timing, lateness, randomInt, clock } = services
     const rankDelayMs = this.#doubled(timing.campaignRankDelayMs, this.#term - this.#ledTerm)
     // A replica with a damaged log campaigns last, because one with an intact log is a better leader.
     const rank = repair.isNeeded ? ranked.length : (at + group) % ranked.length
     const jitterMs = ranked.length === 1 ? 0 : randomInt(Math.ceil(rankDelayMs / 2))
     const spread = this.#term === BIRTH_TERM && services.urgentGroups.includes(group) ? FOUNDING_RANKS : 1
-    this.#attemptAfter(rank * spread * rankDelayMs + jitterMs, clock.monotonicMs() + timing.electionTimeoutMinMs)
+    this.#attemptAfter(rank * spread * rankDelayMs + jitterMs, clock.monotonicMs() + lateness.timeoutMs)
   }
 
   /** Exponential backoff, capped at an election timeout. */
   #doubled(ms: number, times: number): number {
-    return Math.min(ms * 2 ** Math.max(0, times), this.#replica.services.timing.electionTimeoutMinMs)
+    const { slowdown, timeoutMs } = this.#replica.services.lateness
+    return Math.min(slowdown * ms * 2 ** Math.max(0, times), timeoutMs)
   }
 
   /**

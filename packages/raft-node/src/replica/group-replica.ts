@@ -291,14 +291,14 @@ export class GroupReplica {
   turn(): void {
     if (this.#halted !== undefined) return
     this.#guard('consensus failed', () => {
-      const { clock, timing } = this.services
+      const { clock, lateness } = this.services
       const nowMs = clock.monotonicMs()
       this.gate.check()
       this.state.followLosses()
       const ticks = this.stepper.stepInbox()
       this.#campaignIfDue()
       const ask = (context: number): StepResult => this.stepper.step({ type: 'readIndex', context })
-      this.reads.flush(ask, nowMs + timing.electionTimeoutMinMs)
+      this.reads.flush(ask, nowMs + lateness.timeoutMs)
       this.stepper.drain()
       this.election.advance()
       if (ticks === 0) return

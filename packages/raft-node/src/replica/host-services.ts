@@ -8,6 +8,7 @@ import type { NodeTiming } from '../base/timing.ts'
 import type { DiskSpeeds } from '../consensus/disk-speeds.ts'
 import type { ElectionSlots } from '../consensus/election-slots.ts'
 import type { InboundCredit } from '../consensus/inbound-credit.ts'
+import type { Lateness } from '../consensus/lateness.ts'
 import type { EntryTime } from '../consensus/log-tail.ts'
 import type { EntryPayload } from '../group/entry-frame.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
@@ -32,6 +33,7 @@ export interface HostServices {
   /** Election counts of all Raft groups since the node started. */
   readonly elections: { started: number; won: number }
   readonly electionSlots: ElectionSlots
+  readonly lateness: Lateness
   /** Raft groups exempt from the limit on concurrent elections. */
   readonly urgentGroups: readonly number[]
   /** The cluster's feature level, or this version's if the application tracks none. */

@@ -36,6 +36,12 @@ export class LimitedElection {
     this.#replica = replica
   }
 
+  /** Whether the replica must not campaign yet, because a late node elects its urgent Raft groups first. */
+  get isHeld(): boolean {
+    const { group, services } = this.#replica
+    return services.lateness.holdsElections && this.#replica.leaderless && !services.urgentGroups.includes(group)
+  }
+
   /**
    * @returns whether the pre-vote response is held back until an election slot is free, and must not reach the core now
    */
@@ -77,12 +83,12 @@ export class LimitedElection {
   #hasEnded(sinceMs: number): boolean {
     const { leadership, stepper, services } = this.#replica
     if (leadership.role !== 'candidate' && leadership.role !== 'leader') return true
-    return stepper.idle && services.clock.monotonicMs() - sinceMs > SLOT_TIMEOUTS * services.timing.electionTimeoutMinMs
+    return stepper.idle && services.clock.monotonicMs() - sinceMs > SLOT_TIMEOUTS * services.lateness.timeoutMs
   }
 
   #forgetOldGrants(): void {
     const { leadership, places, services } = this.#replica
-    const oldestMs = services.clock.monotonicMs() - GRANT_TIMEOUTS * services.timing.electionTimeoutMinMs
+    const oldestMs = services.clock.monotonicMs() - GRANT_TIMEOUTS * services.lateness.timeoutMs
     for (const [from, { message, atMs }] of this.#grants) {
       const isAwaited = leadership.role === 'preCandidate' && message.term === leadership.term + 1
       if (!isAwaited || atMs < oldestMs || services.isGone(places.nodeOf(from))) this.#grants.delete(from)

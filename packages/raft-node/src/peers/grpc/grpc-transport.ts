@@ -54,7 +54,7 @@ export interface GrpcTransportOptions {
   readonly controlQueueBytesMax?: number
   /** The feature level that this node reports. Default: that of this software, without holding the cluster back. */
   readonly level?: KnownLevel
-  /** How long a vote call may take. Default 1,000. */
+  /** How long a vote call may take. Default 5,000, so that a late node still gets its responses. */
   readonly voteDeadlineMs?: number
   /** Interval and timeout of keepalive pings, in milliseconds. Default 3,000. */
   readonly keepaliveMs?: number
@@ -79,7 +79,9 @@ export interface GrpcTransport extends Transport {
 
 const APPEND_QUEUE_BYTES_MAX = 64 * 1024 * 1024
 const CONTROL_QUEUE_BYTES_MAX = 4 * 1024 * 1024
-const VOTE_DEADLINE_MS = 1_000
+const VOTE_DEADLINE_MS = 5_000
+/** How long a voter keeps a vote call open for responses. Later ones take the heartbeat stream. */
+const VOTE_WINDOW_MS = 500
 
 /** Creates a transport that connects nodes over gRPC. It listens once it is started. */
 export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
@@ -144,7 +146,7 @@ class PeerTransport implements GrpcTransport {
       keepaliveMs: options.keepaliveMs ?? KEEPALIVE_MS,
       security: this.#security,
       queueBytesMax: options.controlQueueBytesMax ?? CONTROL_QUEUE_BYTES_MAX,
-      voteWindowMs: (options.voteDeadlineMs ?? VOTE_DEADLINE_MS) / 2,
+      voteWindowMs: Math.min(VOTE_WINDOW_MS, (options.voteDeadlineMs ?? VOTE_DEADLINE_MS) / 2),
       decodeAppends: (fromNode, bytes) =>
         decodeAppends(bytes, (group, reason) => this.#corrupt(fromNode, group, reason)),
       decodeControl: decodeHeartbeats,
