@@ -10,6 +10,7 @@ import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
 import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
+import { STARVED } from './starved.ts'
 import { TROUBLED_NODES } from './troubled-node.ts'
 
 /** @returns what is wrong */
@@ -44,6 +45,6 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     .map(([name, row]) => [`table: ${name}`, () => meet(row, programsIn(row)).then(violationsIn)] as const),
   ...named('lasting', LASTING_TROUBLES),
   ...named('recovery', { ...RECOVERIES, ...DAMAGED_FRAMES }),
-  ...named('operation', { ...BACKUPS, ...FULL_DISKS, ...PLACEMENTS, ...TROUBLED_NODES }),
+  ...named('operation', { ...BACKUPS, ...FULL_DISKS, ...PLACEMENTS, ...STARVED, ...TROUBLED_NODES }),
   ['drawn', drawn],
 ])
