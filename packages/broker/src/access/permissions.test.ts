@@ -1,5 +1,6 @@
 import {
   AccessService,
+  BackupService,
   ClusterService,
   ErasureService,
   FlowService,
@@ -18,6 +19,7 @@ import { ANY, isGranted, NO_TARGET } from './permissions.ts'
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER, KNOW_TOPIC, KNOWN, NODE, JOIN } = Permission
 const SERVICES = [
   AccessService,
+  BackupService,
   ClusterService,
   GroupService,
   LogService,

@@ -15,6 +15,7 @@ import {
 } from '@bufbuild/protobuf'
 import {
   AccessService,
+  BackupService,
   ClusterService,
   ErasureService,
   FlowService,
@@ -88,6 +89,7 @@ describe('in calls', () => {
   const methods = [
     LogService,
     TopicService,
+    BackupService,
     ClusterService,
     GroupService,
     AccessService,

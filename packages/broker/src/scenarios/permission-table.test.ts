@@ -25,6 +25,7 @@ import { APIS, type Api, KafkaError } from '@millrace/kafka'
 import { ProtocolClient } from '@millrace/kafka/testing'
 import {
   AccessService,
+  BackupService,
   ClusterService,
   ConsoleService,
   ErasureService,
@@ -400,6 +401,7 @@ const SERVICES = [
   TopicService,
   GroupService,
   StreamService,
+  BackupService,
   ClusterService,
   AccessService,
   ConsoleService,

@@ -12,6 +12,7 @@ import {
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import {
   AccessService,
+  BackupService,
   ClusterService,
   ConsoleService,
   ErasureService,
@@ -31,6 +32,7 @@ export const METHODS: readonly DescMethod[] = [
   LogService,
   ClusterService,
   AccessService,
+  BackupService,
   ConsoleService,
   StreamService,
   ResultService,

@@ -2,7 +2,7 @@
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
-import { ClusterService, ResultService } from '@millrace/proto'
+import { BackupService, ClusterService, ResultService } from '@millrace/proto'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 
 /** Message size limit, larger than any backup chunk, which may be one maximum-size frame. */
@@ -11,6 +11,10 @@ const MESSAGE_BYTES_MAX = 64 * 1_048_576
 /** Creates a ClusterService client, which re-reads the credentials' headers for each call. */
 export function clusterClient(url: string, credentials: Credentials): Client<typeof ClusterService> {
   return createClient(ClusterService, transportTo(url, credentials))
+}
+
+export function backupClient(url: string, credentials: Credentials): Client<typeof BackupService> {
+  return createClient(BackupService, transportTo(url, credentials))
 }
 
 export function resultClient(url: string, credentials: Credentials): Client<typeof ResultService> {

@@ -3,14 +3,14 @@
  * leader coordinates. See docs/internals/backup-cut.md.
  */
 import { randomInt } from 'node:crypto'
-import { ClusterService } from '@millrace/proto'
+import { BackupService } from '@millrace/proto'
 import { Condition, MillraceError } from '@millrace/record'
 import { CATALOGUE_GROUP, CUT_LEVEL, type TopicInfo } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { Handler } from '../cluster/node-call.ts'
 
-type Calls = typeof ClusterService.method
+type Calls = typeof BackupService.method
 
 /** A leader's answer in the first round. */
 interface Held {
@@ -35,13 +35,13 @@ export const takeCut: Handler<Calls['takeCut']> = async (context, { topicIds, ho
   const held = new Map<number, Held>()
   const answered = new Condition()
   const hold = async (node: number): Promise<void> => {
-    const { commits } = await call(ClusterService.method.holdCommits, { node, cut, topicIds, holdMs })
+    const { commits } = await call(BackupService.method.holdCommits, { node, cut, topicIds, holdMs })
     for (const { group, term, index } of commits)
       if (term > (held.get(Number(group))?.term ?? 0n)) held.set(Number(group), { node, term, index })
     answered.notify()
   }
   const release = async (node: number): Promise<ReadonlySet<number>> =>
-    new Set((await call(ClusterService.method.releaseCommits, { node, cut })).groups.map(Number))
+    new Set((await call(BackupService.method.releaseCommits, { node, cut })).groups.map(Number))
 
   const others = directory.nodes.flatMap(({ node }) => (node !== nodeId && isConnected(node) ? node : []))
   const holds = new Map([nodeId, ...others].map(node => [node, hold(node)]))

@@ -13,7 +13,7 @@ import {
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
-import { clusterClient, resultClient } from '../../../core/cluster/single-calls.ts'
+import { backupClient, clusterClient, resultClient } from '../../../core/cluster/single-calls.ts'
 import type { Receivers } from './copy-order.ts'
 
 /** A call is cancelled after this time without a message. */
@@ -110,7 +110,7 @@ export async function takeCut(
 ): Promise<Cut> {
   try {
     const request = { topicIds: Array.from(topics ?? [], BigInt), holdMs }
-    const { time, commits } = await clusterClient(url, credentials).takeCut(request, { signal, timeoutMs: SILENCE_MS })
+    const { time, commits } = await backupClient(url, credentials).takeCut(request, { signal, timeoutMs: SILENCE_MS })
     return { timeMs: Number(time), indexes: new Map(commits.map(({ group, index }) => [Number(group), Number(index)])) }
   } catch (error) {
     throw toMillraceError(error)
@@ -124,7 +124,7 @@ export async function recordBackup(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    await clusterClient(url, credentials).recordBackup({ time: BigInt(timeMs) }, { signal, timeoutMs: SILENCE_MS })
+    await backupClient(url, credentials).recordBackup({ time: BigInt(timeMs) }, { signal, timeoutMs: SILENCE_MS })
   } catch (error) {
     throw toMillraceError(error)
   }

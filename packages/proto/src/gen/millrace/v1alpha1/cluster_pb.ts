@@ -11,7 +11,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/cluster.proto.
  */
 export const file_millrace_v1alpha1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIoEBChJCYWNrVXBHcm91cFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSEQoJd2l0aF9rZXB0GAIgASgIEhIKBWFmdGVyGAMgASgESACIAQESEgoFdW50aWwYBCABKARIAYgBARINCgVsZWFzZRgFIAEoDUIICgZfYWZ0ZXJCCAoGX3VudGlsIjQKDlRha2VDdXRSZXF1ZXN0EhEKCXRvcGljX2lkcxgBIAMoBBIPCgdob2xkX21zGAIgASgNIk8KD1Rha2VDdXRSZXNwb25zZRIMCgR0aW1lGAEgASgDEi4KB2NvbW1pdHMYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5IZWxkQ29tbWl0IiMKE1JlY29yZEJhY2t1cFJlcXVlc3QSDAoEdGltZRgBIAEoAyIWChRSZWNvcmRCYWNrdXBSZXNwb25zZSI4CgpIZWxkQ29tbWl0Eg0KBWdyb3VwGAEgASgEEg0KBWluZGV4GAIgASgEEgwKBHRlcm0YAyABKAQiUwoSSG9sZENvbW1pdHNSZXF1ZXN0EgwKBG5vZGUYASABKA0SCwoDY3V0GAIgASgNEhEKCXRvcGljX2lkcxgDIAMoBBIPCgdob2xkX21zGAQgASgNIkUKE0hvbGRDb21taXRzUmVzcG9uc2USLgoHY29tbWl0cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRDb21taXQiMgoVUmVsZWFzZUNvbW1pdHNSZXF1ZXN0EgwKBG5vZGUYASABKA0SCwoDY3V0GAIgASgNIigKFlJlbGVhc2VDb21taXRzUmVzcG9uc2USDgoGZ3JvdXBzGAEgAygEIn8KE0JhY2tVcEdyb3VwUmVzcG9uc2USLQoEaGVhZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cEhlYWRIABIPCgVzdGF0ZRgCIAEoDEgAEhAKBmZyYW1lcxgDIAEoDEgAEg4KBGtlcHQYBCABKAxIAEIGCgRwYXJ0IocCCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAcSEAoIaGFzX2tlcHQYCSABKAgiZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCL9AQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNEhUKDWthZmthX2FkZHJlc3MYCSABKAkSGQoRb3JpZ2luX2NsdXN0ZXJfaWQYCiABKAkidAoLQ2x1c3Rlck5vZGUSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIRCglyZWFjaGFibGUYBCABKAgSGgoSdW5yZWFjaGFibGVfcmVhc29uGAUgASgJIjAKEU5vZGVTdGF0dXNSZXF1ZXN0EgwKBG5vZGUYASABKA0SDQoFYnJpZWYYAiABKAgiogQKEk5vZGVTdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRISCgpzdGFydGVkX2F0GAQgASgDEjIKCHJlcGxpY2FzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYVN0YXR1cxIrCgRkaXNrGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGlza1N0YXR1cxIwCgdyZWZ1c2VkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVmdXNlZEdyb3VwEhgKEHJlY29yZHNfYXBwZW5kZWQYCCABKAQSFgoOcmVzaWRlbnRfYnl0ZXMYCSABKAQSMAoIcHJvYmxlbXMYCiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRI3CgtzdG9yZWRfZGF0YRgLIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZERhdGFDaGVjaxI1CgpzdG9wX3N0YWdlGAwgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlSACIAQESDgoGY29tbWl0GA0gASgJEhUKDWxldmVsX2hlbGRfYnkYDiADKA0SGAoLYmFja3VwX3RpbWUYDyABKANIAYgBAUINCgtfc3RvcF9zdGFnZUIOCgxfYmFja3VwX3RpbWUiLAoLTm9kZVByb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJImgKD1N0b3JlZERhdGFDaGVjaxIVCg1ieXRlc19jaGVja2VkGAEgASgEEhMKC2J5dGVzX3RvdGFsGAIgASgEEhgKEGxhc3Rfcm91bmRfZW5kZWQYAyABKAMSDwoHZGFtYWdlZBgEIAEoBCL2AwoNUmVwbGljYVN0YXR1cxINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDAoEcm9sZRgEIAEoCRITCgtsZWFkZXJfbm9kZRgFIAEoDRIMCgR0ZXJtGAYgASgEEg4KBmNvbW1pdBgHIAEoBBIPCgdhcHBsaWVkGAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSFgoOaGlnaF93YXRlcm1hcmsYCiABKAQSNAoJZm9sbG93ZXJzGAsgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuRm9sbG93ZXJTdGF0dXMSNgoJcmVjZWl2aW5nGAwgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGA0gASgNEiwKBmRhbWFnZRgOIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0RhbWFnZRItCgVzdGF0ZRgPIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0YXRlUmVwYWlyEiAKE21lbWJlcnNfZmluYWxfdXBfdG8YECABKA1IAIgBARIOCgZoYWx0ZWQYESABKAgSEAoIbG9zdF9lbmQYEiABKAhCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCLMAQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgSDwoHc3RhbGxlZBgJIAEoCCJFChBTbmFwc2hvdFRyYW5zZmVyEg0KBWluZGV4GAEgASgEEg0KBWJ5dGVzGAIgASgEEhMKC2J5dGVzX3RvdGFsGAMgASgEIosBCgpEaXNrU3RhdHVzEhIKCmZyZWVfYnl0ZXMYASABKAQSEgoKdXNlZF9ieXRlcxgCIAEoBBIOCgZmc3luY3MYAyABKAQSFQoNZnN5bmNfbXNfbWVhbhgEIAEoARIXCg9hY2NlcHRzX2FwcGVuZHMYBSABKAgSFQoNcmVzZXJ2ZV9ieXRlcxgGIAEoBCItCgxSZWZ1c2VkR3JvdXASDQoFZ3JvdXAYASABKAQSDgoGcmVhc29uGAIgASgJIk4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3RvX25vZGUYAyABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqVwoJU3RvcFN0YWdlEhoKFlNUT1BfU1RBR0VfVU5TUEVDSUZJRUQQABIWChJTVE9QX1NUQUdFX1dBSVRJTkcQARIWChJTVE9QX1NUQUdFX0xFQVZJTkcQAjKJEAoOQ2x1c3RlclNlcnZpY2USbgoPRGVzY3JpYmVDbHVzdGVyEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlIgTg4BhlEl8KCk5vZGVTdGF0dXMSJC5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXNwb25zZSIE4OAYBRJ3ChJUcmFuc2ZlckxlYWRlcnNoaXASLC5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiBODgGAYSXAoJQWRtaXROb2RlEiMubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlc3BvbnNlIgTg4BgGEmIKC0pvaW5DbHVzdGVyEiUubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXNwb25zZSIE4OAYZxJlCgxSZW5ld1JlcGxpY2ESJi5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuUmVuZXdSZXBsaWNhUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJWCgdUYWtlQ3V0EiEubWlsbHJhY2UudjFhbHBoYTEuVGFrZUN1dFJlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5UYWtlQ3V0UmVzcG9uc2UiBODgGAYSZQoMUmVjb3JkQmFja3VwEiYubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkQmFja3VwUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEJhY2t1cFJlc3BvbnNlIgTg4BgGEmIKC0hvbGRDb21taXRzEiUubWlsbHJhY2UudjFhbHBoYTEuSG9sZENvbW1pdHNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSG9sZENvbW1pdHNSZXNwb25zZSIE4OAYZhJrCg5SZWxlYXNlQ29tbWl0cxIoLm1pbGxyYWNlLnYxYWxwaGExLlJlbGVhc2VDb21taXRzUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJlbGVhc2VDb21taXRzUmVzcG9uc2UiBODgGGYSWQoIUmVhZEtlcHQSIi5taWxscmFjZS52MWFscGhhMS5SZWFkS2VwdFJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5SZWFkS2VwdFJlc3BvbnNlIgTg4BhmQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIoEBChJCYWNrVXBHcm91cFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSEQoJd2l0aF9rZXB0GAIgASgIEhIKBWFmdGVyGAMgASgESACIAQESEgoFdW50aWwYBCABKARIAYgBARINCgVsZWFzZRgFIAEoDUIICgZfYWZ0ZXJCCAoGX3VudGlsIn8KE0JhY2tVcEdyb3VwUmVzcG9uc2USLQoEaGVhZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cEhlYWRIABIPCgVzdGF0ZRgCIAEoDEgAEhAKBmZyYW1lcxgDIAEoDEgAEg4KBGtlcHQYBCABKAxIAEIGCgRwYXJ0IocCCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAcSEAoIaGFzX2tlcHQYCSABKAgiZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCL9AQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNEhUKDWthZmthX2FkZHJlc3MYCSABKAkSGQoRb3JpZ2luX2NsdXN0ZXJfaWQYCiABKAkidAoLQ2x1c3Rlck5vZGUSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIRCglyZWFjaGFibGUYBCABKAgSGgoSdW5yZWFjaGFibGVfcmVhc29uGAUgASgJIjAKEU5vZGVTdGF0dXNSZXF1ZXN0EgwKBG5vZGUYASABKA0SDQoFYnJpZWYYAiABKAgiogQKEk5vZGVTdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRISCgpzdGFydGVkX2F0GAQgASgDEjIKCHJlcGxpY2FzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYVN0YXR1cxIrCgRkaXNrGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGlza1N0YXR1cxIwCgdyZWZ1c2VkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVmdXNlZEdyb3VwEhgKEHJlY29yZHNfYXBwZW5kZWQYCCABKAQSFgoOcmVzaWRlbnRfYnl0ZXMYCSABKAQSMAoIcHJvYmxlbXMYCiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRI3CgtzdG9yZWRfZGF0YRgLIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZERhdGFDaGVjaxI1CgpzdG9wX3N0YWdlGAwgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlSACIAQESDgoGY29tbWl0GA0gASgJEhUKDWxldmVsX2hlbGRfYnkYDiADKA0SGAoLYmFja3VwX3RpbWUYDyABKANIAYgBAUINCgtfc3RvcF9zdGFnZUIOCgxfYmFja3VwX3RpbWUiLAoLTm9kZVByb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJImgKD1N0b3JlZERhdGFDaGVjaxIVCg1ieXRlc19jaGVja2VkGAEgASgEEhMKC2J5dGVzX3RvdGFsGAIgASgEEhgKEGxhc3Rfcm91bmRfZW5kZWQYAyABKAMSDwoHZGFtYWdlZBgEIAEoBCL2AwoNUmVwbGljYVN0YXR1cxINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDAoEcm9sZRgEIAEoCRITCgtsZWFkZXJfbm9kZRgFIAEoDRIMCgR0ZXJtGAYgASgEEg4KBmNvbW1pdBgHIAEoBBIPCgdhcHBsaWVkGAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSFgoOaGlnaF93YXRlcm1hcmsYCiABKAQSNAoJZm9sbG93ZXJzGAsgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuRm9sbG93ZXJTdGF0dXMSNgoJcmVjZWl2aW5nGAwgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGA0gASgNEiwKBmRhbWFnZRgOIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0RhbWFnZRItCgVzdGF0ZRgPIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0YXRlUmVwYWlyEiAKE21lbWJlcnNfZmluYWxfdXBfdG8YECABKA1IAIgBARIOCgZoYWx0ZWQYESABKAgSEAoIbG9zdF9lbmQYEiABKAhCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCLMAQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgSDwoHc3RhbGxlZBgJIAEoCCJFChBTbmFwc2hvdFRyYW5zZmVyEg0KBWluZGV4GAEgASgEEg0KBWJ5dGVzGAIgASgEEhMKC2J5dGVzX3RvdGFsGAMgASgEIosBCgpEaXNrU3RhdHVzEhIKCmZyZWVfYnl0ZXMYASABKAQSEgoKdXNlZF9ieXRlcxgCIAEoBBIOCgZmc3luY3MYAyABKAQSFQoNZnN5bmNfbXNfbWVhbhgEIAEoARIXCg9hY2NlcHRzX2FwcGVuZHMYBSABKAgSFQoNcmVzZXJ2ZV9ieXRlcxgGIAEoBCItCgxSZWZ1c2VkR3JvdXASDQoFZ3JvdXAYASABKAQSDgoGcmVhc29uGAIgASgJIk4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3RvX25vZGUYAyABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqVwoJU3RvcFN0YWdlEhoKFlNUT1BfU1RBR0VfVU5TUEVDSUZJRUQQABIWChJTVE9QX1NUQUdFX1dBSVRJTkcQARIWChJTVE9QX1NUQUdFX0xFQVZJTkcQAjL5DAoOQ2x1c3RlclNlcnZpY2USbgoPRGVzY3JpYmVDbHVzdGVyEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlIgTg4BhlEl8KCk5vZGVTdGF0dXMSJC5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXNwb25zZSIE4OAYBRJ3ChJUcmFuc2ZlckxlYWRlcnNoaXASLC5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiBODgGAYSXAoJQWRtaXROb2RlEiMubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlc3BvbnNlIgTg4BgGEmIKC0pvaW5DbHVzdGVyEiUubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXNwb25zZSIE4OAYZxJlCgxSZW5ld1JlcGxpY2ESJi5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuUmVuZXdSZXBsaWNhUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJZCghSZWFkS2VwdBIiLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVxdWVzdBojLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVzcG9uc2UiBODgGGZCJFoibWlsbHJhY2UvdjFhbHBoYTE7bWlsbHJhY2V2MWFscGhhMWIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.ReadKeptRequest
@@ -878,209 +878,6 @@ export const BackUpGroupRequestSchema: GenMessage<BackUpGroupRequest> = /*@__PUR
   messageDesc(file_millrace_v1alpha1_cluster, 30);
 
 /**
- * @generated from message millrace.v1alpha1.TakeCutRequest
- */
-export type TakeCutRequest = Message<"millrace.v1alpha1.TakeCutRequest"> & {
-  /**
-   * Empty selects all topics. The catalogue is always included.
-   *
-   * @generated from field: repeated uint64 topic_ids = 1;
-   */
-  topicIds: bigint[];
-
-  /**
-   * The longest time for which leaders stop committing. A node allows at most 1,000.
-   *
-   * @generated from field: uint32 hold_ms = 2;
-   */
-  holdMs: number;
-};
-
-/**
- * Describes the message millrace.v1alpha1.TakeCutRequest.
- * Use `create(TakeCutRequestSchema)` to create a new message.
- */
-export const TakeCutRequestSchema: GenMessage<TakeCutRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 31);
-
-/**
- * @generated from message millrace.v1alpha1.TakeCutResponse
- */
-export type TakeCutResponse = Message<"millrace.v1alpha1.TakeCutResponse"> & {
-  /**
-   * Unix milliseconds. The cut includes everything that was acknowledged before this time.
-   *
-   * @generated from field: int64 time = 1;
-   */
-  time: bigint;
-
-  /**
-   * @generated from field: repeated millrace.v1alpha1.HeldCommit commits = 2;
-   */
-  commits: HeldCommit[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.TakeCutResponse.
- * Use `create(TakeCutResponseSchema)` to create a new message.
- */
-export const TakeCutResponseSchema: GenMessage<TakeCutResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 32);
-
-/**
- * @generated from message millrace.v1alpha1.RecordBackupRequest
- */
-export type RecordBackupRequest = Message<"millrace.v1alpha1.RecordBackupRequest"> & {
-  /**
-   * The time of the backup's cut, in Unix milliseconds.
-   *
-   * @generated from field: int64 time = 1;
-   */
-  time: bigint;
-};
-
-/**
- * Describes the message millrace.v1alpha1.RecordBackupRequest.
- * Use `create(RecordBackupRequestSchema)` to create a new message.
- */
-export const RecordBackupRequestSchema: GenMessage<RecordBackupRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 33);
-
-/**
- * @generated from message millrace.v1alpha1.RecordBackupResponse
- */
-export type RecordBackupResponse = Message<"millrace.v1alpha1.RecordBackupResponse"> & {
-};
-
-/**
- * Describes the message millrace.v1alpha1.RecordBackupResponse.
- * Use `create(RecordBackupResponseSchema)` to create a new message.
- */
-export const RecordBackupResponseSchema: GenMessage<RecordBackupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 34);
-
-/**
- * @generated from message millrace.v1alpha1.HeldCommit
- */
-export type HeldCommit = Message<"millrace.v1alpha1.HeldCommit"> & {
-  /**
-   * @generated from field: uint64 group = 1;
-   */
-  group: bigint;
-
-  /**
-   * @generated from field: uint64 index = 2;
-   */
-  index: bigint;
-
-  /**
-   * The term of the leader that has answered.
-   *
-   * @generated from field: uint64 term = 3;
-   */
-  term: bigint;
-};
-
-/**
- * Describes the message millrace.v1alpha1.HeldCommit.
- * Use `create(HeldCommitSchema)` to create a new message.
- */
-export const HeldCommitSchema: GenMessage<HeldCommit> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 35);
-
-/**
- * @generated from message millrace.v1alpha1.HoldCommitsRequest
- */
-export type HoldCommitsRequest = Message<"millrace.v1alpha1.HoldCommitsRequest"> & {
-  /**
-   * @generated from field: uint32 node = 1;
-   */
-  node: number;
-
-  /**
-   * Identifies the attempt.
-   *
-   * @generated from field: uint32 cut = 2;
-   */
-  cut: number;
-
-  /**
-   * @generated from field: repeated uint64 topic_ids = 3;
-   */
-  topicIds: bigint[];
-
-  /**
-   * @generated from field: uint32 hold_ms = 4;
-   */
-  holdMs: number;
-};
-
-/**
- * Describes the message millrace.v1alpha1.HoldCommitsRequest.
- * Use `create(HoldCommitsRequestSchema)` to create a new message.
- */
-export const HoldCommitsRequestSchema: GenMessage<HoldCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 36);
-
-/**
- * @generated from message millrace.v1alpha1.HoldCommitsResponse
- */
-export type HoldCommitsResponse = Message<"millrace.v1alpha1.HoldCommitsResponse"> & {
-  /**
-   * @generated from field: repeated millrace.v1alpha1.HeldCommit commits = 1;
-   */
-  commits: HeldCommit[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.HoldCommitsResponse.
- * Use `create(HoldCommitsResponseSchema)` to create a new message.
- */
-export const HoldCommitsResponseSchema: GenMessage<HoldCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 37);
-
-/**
- * @generated from message millrace.v1alpha1.ReleaseCommitsRequest
- */
-export type ReleaseCommitsRequest = Message<"millrace.v1alpha1.ReleaseCommitsRequest"> & {
-  /**
-   * @generated from field: uint32 node = 1;
-   */
-  node: number;
-
-  /**
-   * @generated from field: uint32 cut = 2;
-   */
-  cut: number;
-};
-
-/**
- * Describes the message millrace.v1alpha1.ReleaseCommitsRequest.
- * Use `create(ReleaseCommitsRequestSchema)` to create a new message.
- */
-export const ReleaseCommitsRequestSchema: GenMessage<ReleaseCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 38);
-
-/**
- * @generated from message millrace.v1alpha1.ReleaseCommitsResponse
- */
-export type ReleaseCommitsResponse = Message<"millrace.v1alpha1.ReleaseCommitsResponse"> & {
-  /**
-   * The Raft groups that have committed nothing since the hold.
-   *
-   * @generated from field: repeated uint64 groups = 1;
-   */
-  groups: bigint[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.ReleaseCommitsResponse.
- * Use `create(ReleaseCommitsResponseSchema)` to create a new message.
- */
-export const ReleaseCommitsResponseSchema: GenMessage<ReleaseCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 39);
-
-/**
  * @generated from message millrace.v1alpha1.BackUpGroupResponse
  */
 export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse"> & {
@@ -1125,7 +922,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
  * Use `create(BackUpGroupResponseSchema)` to create a new message.
  */
 export const BackUpGroupResponseSchema: GenMessage<BackUpGroupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 40);
+  messageDesc(file_millrace_v1alpha1_cluster, 31);
 
 /**
  * @generated from message millrace.v1alpha1.BackupHead
@@ -1186,7 +983,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 41);
+  messageDesc(file_millrace_v1alpha1_cluster, 32);
 
 /**
  * A log's position after an entry.
@@ -1225,7 +1022,7 @@ export type BackupPosition = Message<"millrace.v1alpha1.BackupPosition"> & {
  * Use `create(BackupPositionSchema)` to create a new message.
  */
 export const BackupPositionSchema: GenMessage<BackupPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 42);
+  messageDesc(file_millrace_v1alpha1_cluster, 33);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterRequest
@@ -1238,7 +1035,7 @@ export type DescribeClusterRequest = Message<"millrace.v1alpha1.DescribeClusterR
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 43);
+  messageDesc(file_millrace_v1alpha1_cluster, 34);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterResponse
@@ -1311,7 +1108,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 44);
+  messageDesc(file_millrace_v1alpha1_cluster, 35);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterNode
@@ -1352,7 +1149,7 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 45);
+  messageDesc(file_millrace_v1alpha1_cluster, 36);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusRequest
@@ -1379,7 +1176,7 @@ export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> &
  * Use `create(NodeStatusRequestSchema)` to create a new message.
  */
 export const NodeStatusRequestSchema: GenMessage<NodeStatusRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 46);
+  messageDesc(file_millrace_v1alpha1_cluster, 37);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusResponse
@@ -1478,7 +1275,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
  * Use `create(NodeStatusResponseSchema)` to create a new message.
  */
 export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 47);
+  messageDesc(file_millrace_v1alpha1_cluster, 38);
 
 /**
  * @generated from message millrace.v1alpha1.NodeProblem
@@ -1504,7 +1301,7 @@ export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
  * Use `create(NodeProblemSchema)` to create a new message.
  */
 export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 48);
+  messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
  * Progress of the background scrub, which finds damaged segments before their records are needed.
@@ -1544,7 +1341,7 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
  * Use `create(StoredDataCheckSchema)` to create a new message.
  */
 export const StoredDataCheckSchema: GenMessage<StoredDataCheck> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 49);
+  messageDesc(file_millrace_v1alpha1_cluster, 40);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaStatus
@@ -1667,7 +1464,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
  * Use `create(ReplicaStatusSchema)` to create a new message.
  */
 export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 50);
+  messageDesc(file_millrace_v1alpha1_cluster, 41);
 
 /**
  * Progress of restoring a replica's lost state from another replica.
@@ -1707,7 +1504,7 @@ export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
  * Use `create(StateRepairSchema)` to create a new message.
  */
 export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 51);
+  messageDesc(file_millrace_v1alpha1_cluster, 42);
 
 /**
  * The unreadable ranges of a log, and the progress of their repair from other replicas.
@@ -1747,7 +1544,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
  * Use `create(LogDamageSchema)` to create a new message.
  */
 export const LogDamageSchema: GenMessage<LogDamage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 52);
+  messageDesc(file_millrace_v1alpha1_cluster, 43);
 
 /**
  * Entries [first, last], by Raft index.
@@ -1771,7 +1568,7 @@ export type LogHole = Message<"millrace.v1alpha1.LogHole"> & {
  * Use `create(LogHoleSchema)` to create a new message.
  */
 export const LogHoleSchema: GenMessage<LogHole> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 53);
+  messageDesc(file_millrace_v1alpha1_cluster, 44);
 
 /**
  * @generated from message millrace.v1alpha1.FollowerStatus
@@ -1838,7 +1635,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
  * Use `create(FollowerStatusSchema)` to create a new message.
  */
 export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 54);
+  messageDesc(file_millrace_v1alpha1_cluster, 45);
 
 /**
  * @generated from message millrace.v1alpha1.SnapshotTransfer
@@ -1869,7 +1666,7 @@ export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
  * Use `create(SnapshotTransferSchema)` to create a new message.
  */
 export const SnapshotTransferSchema: GenMessage<SnapshotTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 55);
+  messageDesc(file_millrace_v1alpha1_cluster, 46);
 
 /**
  * @generated from message millrace.v1alpha1.DiskStatus
@@ -1913,7 +1710,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
  * Use `create(DiskStatusSchema)` to create a new message.
  */
 export const DiskStatusSchema: GenMessage<DiskStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 56);
+  messageDesc(file_millrace_v1alpha1_cluster, 47);
 
 /**
  * @generated from message millrace.v1alpha1.RefusedGroup
@@ -1935,7 +1732,7 @@ export type RefusedGroup = Message<"millrace.v1alpha1.RefusedGroup"> & {
  * Use `create(RefusedGroupSchema)` to create a new message.
  */
 export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 57);
+  messageDesc(file_millrace_v1alpha1_cluster, 48);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipRequest
@@ -1966,7 +1763,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 58);
+  messageDesc(file_millrace_v1alpha1_cluster, 49);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipResponse
@@ -1979,7 +1776,7 @@ export type TransferLeadershipResponse = Message<"millrace.v1alpha1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 59);
+  messageDesc(file_millrace_v1alpha1_cluster, 50);
 
 /**
  * @generated from enum millrace.v1alpha1.StopStage
@@ -2176,46 +1973,6 @@ export const ClusterService: GenService<{
     methodKind: "server_streaming";
     input: typeof BackUpGroupRequestSchema;
     output: typeof BackUpGroupResponseSchema;
-  },
-  /**
-   * Returns a commit index for each Raft group, at which all of them stood at one instant. Makes one attempt.
-   *
-   * @generated from rpc millrace.v1alpha1.ClusterService.TakeCut
-   */
-  takeCut: {
-    methodKind: "unary";
-    input: typeof TakeCutRequestSchema;
-    output: typeof TakeCutResponseSchema;
-  },
-  /**
-   * Stores the time of the last whole backup, for monitoring.
-   *
-   * @generated from rpc millrace.v1alpha1.ClusterService.RecordBackup
-   */
-  recordBackup: {
-    methodKind: "unary";
-    input: typeof RecordBackupRequestSchema;
-    output: typeof RecordBackupResponseSchema;
-  },
-  /**
-   * Node-to-node: the first round of a cut. The node's leaders stop committing.
-   *
-   * @generated from rpc millrace.v1alpha1.ClusterService.HoldCommits
-   */
-  holdCommits: {
-    methodKind: "unary";
-    input: typeof HoldCommitsRequestSchema;
-    output: typeof HoldCommitsResponseSchema;
-  },
-  /**
-   * Node-to-node: the second round of a cut. The leaders resume, and confirm their terms.
-   *
-   * @generated from rpc millrace.v1alpha1.ClusterService.ReleaseCommits
-   */
-  releaseCommits: {
-    methodKind: "unary";
-    input: typeof ReleaseCommitsRequestSchema;
-    output: typeof ReleaseCommitsResponseSchema;
   },
   /**
    * Node-to-node: reads a chunk of a kept file from this node's replica.
