@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { promisify } from 'node:util'
 import { createClient } from '@connectrpc/connect'
@@ -83,6 +83,30 @@ describe('serve and init', () => {
     const node = await serveNode({ ...config, listen }, { onFatal, log })
     await node.close()
     expect(lines.join('')).toContain('listen.client 0.0.0.0:0 is open to the network')
+  })
+
+  test('a node with too little memory warns, and serves', async () => {
+    const config = await oneConfig()
+    await initNode(config)
+    using _limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(256 * 1_048_576)
+    const lines: string[] = []
+    const log = pino({ level: 'warn' }, { write: line => lines.push(line) })
+    await using node = await serveNode(config, { onFatal, log })
+    expect((await fetch(`${node.url}/livez`)).status).toBe(200)
+    expect(lines.filter(line => line.includes('the memory limit is only 256 MiB'))).toHaveLength(1)
+  })
+
+  test('a node whose data folder is on tmpfs warns, and serves', async ({ skip, onTestFinished }) => {
+    if (!existsSync('/dev/shm') || statfsSync('/dev/shm').type !== 0x01021994) skip('/dev/shm is no tmpfs')
+    const dataDir = mkdtempSync('/dev/shm/millrace-test-')
+    onTestFinished(() => rmSync(dataDir, { recursive: true }))
+    const config = { ...(await oneConfig()), dataDir }
+    await initNode(config)
+    const lines: string[] = []
+    const log = pino({ level: 'warn' }, { write: line => lines.push(line) })
+    await using node = await serveNode(config, { onFatal, log })
+    expect((await fetch(`${node.url}/livez`)).status).toBe(200)
+    expect(lines.filter(line => line.includes(`${dataDir} is on tmpfs`))).toHaveLength(1)
   })
 
   test.each(['client', 'peer', 'admin'] as const)(

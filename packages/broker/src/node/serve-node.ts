@@ -17,6 +17,7 @@ import { checkPlaintext } from '../base/config/plaintext.ts'
 import { BrokerCounters } from '../base/support/counters.ts'
 import { StartError } from '../base/support/start-error.ts'
 import { checkIntent, foundingOf, mayJoin } from '../core/storage/founding.ts'
+import { hostWarnings, inspectHost } from '../core/storage/host-warnings.ts'
 import { lockStorage } from '../core/storage/node-storage.ts'
 import { bind } from '../ports/server/http-listener.ts'
 import { joinInstead } from './init-node.ts'
@@ -57,6 +58,7 @@ export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<
   checkOptions('serveNode()', hooks, ['onFatal', 'onRemoved', 'signal', 'log', 'foldThread'])
   const log = hooks.log ?? nodeLog(config.log.level, config.node)
   for (const warning of checkPlaintext(config)) log.warn(warning)
+  for (const warning of hostWarnings(inspectHost(config.dataDir))) log.warn(warning)
   checkListed(config)
   const failed = (error: unknown): void => {
     const message = `the node could not start again to rebuild its replicas: ${String(error)}`
