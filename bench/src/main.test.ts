@@ -20,6 +20,10 @@ test('a benchmark that is asked for help, or for what it does not have, measures
     status: 2,
     text: expect.stringContaining('unknown option --fast'),
   })
+  expect(bench('soak', '--resources', '--only', 'disks')).toMatchObject({
+    status: 2,
+    text: expect.stringContaining('there is no disks, only starts, shapes, smallest'),
+  })
   expect(bench('streams', '--systems', 'kafka')).toMatchObject({
     status: 2,
     text: expect.stringContaining('there is no kafka, only millrace'),

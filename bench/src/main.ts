@@ -70,8 +70,8 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
         run: benchErasure,
       },
       '--resources': {
-        what: 'time to the first append, processor and memory when idle (5 min; --quick)',
-        options: ['--quick'],
+        what: 'what a node takes: processor, memory, open files and disk (6 min; --quick, --only starts|shapes|smallest)',
+        options: ['--quick', '--only'],
         run: benchResources,
       },
     },
