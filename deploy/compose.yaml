@@ -39,6 +39,8 @@ x-node: &node
   restart: unless-stopped
   # Longer than shutdownMs, in which leaderships move to other nodes.
   stop_grace_period: 30s
+  # See docs/operate/sizing.md. Without a limit, each node would size its budgets as if it had the machine to itself.
+  mem_limit: 2g
   ulimits: { nofile: 65536 }
   healthcheck:
     test: [CMD, node, /opt/millrace/healthcheck.mjs, "127.0.0.1:7090/readyz"]

@@ -59,6 +59,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          # See docs/operate/sizing.md. A node uses about one core, and needs at least 512Mi.
           resources: &resources
             requests: { cpu: "1", memory: 1Gi }
             limits: { memory: 2Gi }
