@@ -70,7 +70,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
         run: benchErasure,
       },
       '--resources': {
-        what: 'what a node takes: processor, memory, open files and disk (6 min; --quick, --only starts|shapes|smallest)',
+        what: 'what a node takes: processor, memory, open files and disk (6 to 15 min; --quick, --only starts|shapes|smallest)',
         options: ['--quick', '--only'],
         run: benchResources,
       },

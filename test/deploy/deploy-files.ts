@@ -31,6 +31,8 @@ export interface ComposeService {
   readonly environment?: Readonly<Record<string, string | number>>
   readonly volumes: readonly string[]
   readonly stop_grace_period?: string
+  readonly mem_limit?: string
+  readonly ulimits?: { readonly nofile: number }
   readonly depends_on?: Readonly<Record<string, { readonly condition: string }>>
 }
 
