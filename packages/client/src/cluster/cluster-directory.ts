@@ -1,7 +1,7 @@
 /**
  * The client's metadata cache: nodes, topics, partitions and leaders. It is filled from any responding node and from
- * NOT_LEADER errors. Stale metadata costs a redirect, never correctness. Concurrent callers share one lookup per topic,
- * except in `current`.
+ * NOT_LEADER errors. Stale metadata costs a redirect, never correctness. Concurrent callers share one lookup per topic;
+ * in `current`, only one that has not started.
  */
 import type { DescribeTopicResponse, Partition } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
@@ -81,7 +81,9 @@ export class ClusterDirectory {
   #hasAnswered = false
   readonly #topics = new Map<string, TopicView>()
   readonly #lookups = new Map<string, Promise<TopicView>>()
-  readonly #lookupQueue = new LookupQueue()
+  readonly #lookupQueue = new LookupQueue<DescribeTopicResponse>(
+    ({ topic }) => !topic?.partitions.some(({ leaderNode }) => leaderNode === 0),
+  )
   /** The request for the node list that is in flight. */
   #nodesLookup: Promise<void> | undefined
   /** Ids of deleted topics whose names were reused, by name. */
@@ -381,13 +383,12 @@ export class ClusterDirectory {
       if (freshness !== 'current' || !answer.mayBeBehind) return answer
       throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
     }
-    const { topic, featureLevel } = await this.#lookupQueue.run(name, async settled => {
+    const { topic, featureLevel } = await this.#lookupQueue.run(`${freshness} ${name}`, async () => {
       const [answer] = await Promise.all([
         this.call(ask),
         // The first lookup also needs the node list, so fetch it in parallel.
         !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
       ])
-      if (answer.topic?.partitions.every(({ leaderNode }) => leaderNode !== 0)) settled()
       return answer
     })
     if (topic === undefined) throw new MillraceError('INTERNAL', `the broker returned no description of ${name}`)
