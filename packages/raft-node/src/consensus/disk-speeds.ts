@@ -40,6 +40,7 @@ export class DiskSpeeds {
   readonly #peers = new Map<number, Peer>()
   #syncs = 0
   #syncMsTotal = 0
+  #syncedMs = Number.NEGATIVE_INFINITY
   #slowUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -60,10 +61,16 @@ export class DiskSpeeds {
     const { fsyncs, fsyncMsTotal, stuckMs } = this.#store.stats()
     const syncs = fsyncs - this.#syncs
     const syncMs = syncs > 0 ? (fsyncMsTotal - this.#syncMsTotal) / syncs : 0
+    if (syncs > 0) this.#syncedMs = this.#clock.monotonicMs()
     this.#syncs = fsyncs
     this.#syncMsTotal = fsyncMsTotal
     if (Math.max(syncMs, stuckMs) >= this.#slowMs) this.#slowUntilMs = this.#clock.monotonicMs() + SLOW_KNOWN_MS
     return stuckMs
+  }
+
+  /** The time since any write of this node was seen to finish. */
+  get silentMs(): number {
+    return this.#clock.monotonicMs() - this.#syncedMs
   }
 
   /** Whether this node's disk is slow, or was in the last minute. */

@@ -18,6 +18,17 @@ test('a node that misses a fifth of its time is not late', () => {
   expect([lateness.isLate, lateness.timeoutMs]).toEqual([false, 1_500])
 })
 
+test('one stall does not make a node late, but two in a row do', () => {
+  let nowMs = 0
+  const lateness = new Lateness({ monotonicMs: () => nowMs }, TIMING_DEFAULTS)
+  const stall = () => {
+    nowMs += 1_300
+    lateness.observe(1_260)
+    return lateness.isLate
+  }
+  expect([stall(), stall()]).toEqual([false, true])
+})
+
 test('a node that misses more has longer timeouts, for ten seconds at most after it has recovered', () => {
   const { lateness, run } = node()
   run(60_000, 60)

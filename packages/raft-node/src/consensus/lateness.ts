@@ -5,8 +5,8 @@
 import type { Clock } from '../base/clock.ts'
 import { electionTicksOf, type NodeTiming } from '../base/timing.ts'
 
-/** A node is late for this multiple of the time that it has missed. */
-const LATE_FACTOR = 4
+/** A node is late for this multiple of the time that it has missed. One stall counts as one heartbeat interval at most. */
+const LATE_FACTOR = 3
 /** The bounds of that period, in heartbeat intervals. A shorter one is ignored. */
 const LATE_TICKS_MIN = 4
 const LATE_TICKS_MAX = 64
@@ -23,7 +23,9 @@ export class Lateness {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #timing: Required<NodeTiming>
   #isLate = false
-  #untilMs = Number.NEGATIVE_INFINITY
+  /** The time without a miss after which the node is no longer late. */
+  #leftMs = 0
+  #observedMs = Number.NEGATIVE_INFINITY
   /** When this node was first late during the running election of an urgent Raft group. */
   #holdsSinceMs: number | undefined
 
@@ -56,8 +58,10 @@ export class Lateness {
   observe(missedMs: number): void {
     const { heartbeatMs } = this.#timing
     const nowMs = this.#clock.monotonicMs()
-    const leftMs = Math.max(0, this.#untilMs - nowMs) + LATE_FACTOR * missedMs
-    this.#untilMs = nowMs + Math.min(leftMs, LATE_TICKS_MAX * heartbeatMs)
+    const punctualMs = Math.max(0, nowMs - this.#observedMs - missedMs)
+    const leftMs = Math.max(0, this.#leftMs - punctualMs) + LATE_FACTOR * Math.min(missedMs, heartbeatMs)
+    this.#observedMs = nowMs
+    this.#leftMs = Math.min(leftMs, LATE_TICKS_MAX * heartbeatMs)
     this.#isLate = leftMs > (this.#isLate ? 0 : LATE_TICKS_MIN * heartbeatMs)
   }
 

@@ -11,8 +11,6 @@ import { HandOver } from './hand-over.ts'
 
 /** Minimum interval between warnings that all nodes' disks are slow. */
 const REPORT_MS = 60_000
-/** On a late node a write may take this many election timeouts, since each of its steps waits for the event loop. */
-const LATE_TIMEOUTS = 10
 
 export class DiskHealth {
   readonly #services: HostServices
@@ -35,11 +33,12 @@ export class DiskHealth {
 
   /** Checks whether the disk is stuck. Call several times per heartbeat interval. */
   check(): void {
-    const stuckMs = this.#services.disks.observe()
-    const { timing, lateness } = this.#services
+    const { timing, lateness, disks } = this.#services
+    const stuckMs = disks.observe()
+    // On a late node each step of a write waits for the event loop, so only a disk that finishes nothing is stuck.
+    const isStuck = !lateness.isLate || Math.min(stuckMs, disks.silentMs) >= lateness.timeoutMs
     if (stuckMs < timing.electionTimeoutMinMs) this.#recovered()
-    else if (!lateness.isLate || stuckMs >= LATE_TIMEOUTS * timing.electionTimeoutMinMs)
-      this.#transferLeaderships(stuckMs)
+    else if (isStuck) this.#transferLeaderships(stuckMs)
   }
 
   /** @returns false for a leader with a stuck disk that is waiting for its successor to be elected */

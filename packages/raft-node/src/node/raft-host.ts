@@ -175,7 +175,7 @@ class RaftHost implements RaftNode, TransportHandler {
         loopHealth.check()
         health.check()
       },
-      mayTick: replica => health.mayTick(replica) && !replica.election.isHeld,
+      mayTick: replica => health.mayTick(replica),
     })
     options.logStore.watchDamage?.(group => this.#handles.get(group)?.replica.repair.repairIfNeeded())
     const intervalMs = services.timing.checkpointIntervalMs

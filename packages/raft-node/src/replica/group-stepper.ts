@@ -155,7 +155,8 @@ export class GroupStepper {
     const ticks = inbox.takeTicks()
     if (ticks > 0 && this.quiescence.isQuiescent) this.quiescence.wake()
     const nowMs = ticks > 0 ? services.leaseClock.nowMs() : 0
-    const timePasses = ticks > 0 && this.#replica.gate.isOpen && !(this.#replica.leaderless && this.awaitsVotes)
+    const { gate, leaderless, election } = this.#replica
+    const timePasses = ticks > 0 && gate.isOpen && !(leaderless && (this.awaitsVotes || election.isHeld))
     for (let i = 0; timePasses && i < ticks; i++) this.#core.step({ type: 'tick', nowMs })
     for (const input of inbox.takeInputs()) this.step(input)
     for (const message of inbox.takeMessages()) this.#stepMessage(message as Message<EntryPayload>)
