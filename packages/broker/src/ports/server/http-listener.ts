@@ -13,6 +13,7 @@ import type { UnauthenticatedConnections } from '../../access/unauthenticated-co
 import { type Address, formatAddress } from '../../base/config/address.ts'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 import { CallerLog } from '../../base/support/caller-log.ts'
+import { socketOf } from '../../base/support/connection.ts'
 import type { BrokerCounters } from '../../base/support/counters.ts'
 import { http2Options, tuneSession } from '../../base/support/http2-limits.ts'
 import type { NodeRequest, NodeResponse } from '../../base/support/node-http.ts'
@@ -129,7 +130,7 @@ function inTimeSlices(handle: ListenerOptions['handle']): ListenerOptions['handl
   return (request, response) => {
     const turn = slices.yieldIfDue()
     const start = (): void => {
-      if (!isClosed(response)) handle(request, response)
+      if (!isClosed(response) && socketOf(request)?.destroyed === false) handle(request, response)
     }
     if (turn === undefined) start()
     else void turn.then(start)
