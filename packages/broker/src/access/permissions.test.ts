@@ -7,6 +7,7 @@ import {
   GroupService,
   LogService,
   Permission,
+  RebuildService,
   ResultService,
   StreamService,
   TopicService,
@@ -20,6 +21,7 @@ const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER, KNOW_TOPIC, KNOWN, N
 const SERVICES = [
   AccessService,
   BackupService,
+  RebuildService,
   ClusterService,
   GroupService,
   LogService,

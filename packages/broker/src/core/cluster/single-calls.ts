@@ -2,7 +2,7 @@
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
-import { BackupService, ClusterService, ResultService } from '@millrace/proto'
+import { BackupService, ClusterService, RebuildService, ResultService } from '@millrace/proto'
 import type { NodeTls } from '../../base/config/node-tls.ts'
 
 /** Message size limit, larger than any backup chunk, which may be one maximum-size frame. */
@@ -46,7 +46,10 @@ export function peerClient(
   url: string,
   node: number | undefined,
   tls: NodeTls | undefined,
-): Client<typeof ClusterService> {
-  if (tls === undefined) return clusterClient(url, new Credentials())
-  return clusterClient(tls.dialledUrl(url), node === undefined ? tls.credentials : tls.credentialsFor(node))
+): Client<typeof ClusterService> & Client<typeof RebuildService> {
+  const transport =
+    tls === undefined
+      ? transportTo(url, new Credentials())
+      : transportTo(tls.dialledUrl(url), node === undefined ? tls.credentials : tls.credentialsFor(node))
+  return { ...createClient(ClusterService, transport), ...createClient(RebuildService, transport) }
 }

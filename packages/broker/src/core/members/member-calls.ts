@@ -1,5 +1,5 @@
 /** Changes and describes the members of the cluster. */
-import type { ClusterService, JoinClusterRequest } from '@millrace/proto'
+import type { ClusterService, JoinClusterRequest, RebuildService } from '@millrace/proto'
 import { definedOnly, FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import type { NodeChanges } from '@millrace/topics'
 import { parseAddress } from '../../base/config/address.ts'
@@ -8,7 +8,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, Handler } from '../cluster/node-call.ts'
 import { describeCluster } from './describe-cluster.ts'
 
-type Calls = typeof ClusterService.method
+type Calls = typeof ClusterService.method & typeof RebuildService.method
 
 /** @throws MillraceError INVALID_ARGUMENT, for example if the node to be replaced is still running */
 export const admitNode: Handler<Calls['admitNode']> = async (context, { node, replace }) => {

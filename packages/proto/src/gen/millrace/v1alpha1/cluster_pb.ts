@@ -11,7 +11,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/cluster.proto.
  */
 export const file_millrace_v1alpha1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiZwoTUmVuZXdSZXBsaWNhUmVxdWVzdBIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDgoGZm9sZGVyGAMgASgJEg0KBWdyb3VwGAQgASgEEg8KB3JlcGxpY2EYBSABKA0iZgoUUmVuZXdSZXBsaWNhUmVzcG9uc2USDwoHcmVwbGljYRgBIAEoDRIOCgZpc19uZXcYAiABKAgSLQoFbm9kZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIoEBChJCYWNrVXBHcm91cFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSEQoJd2l0aF9rZXB0GAIgASgIEhIKBWFmdGVyGAMgASgESACIAQESEgoFdW50aWwYBCABKARIAYgBARINCgVsZWFzZRgFIAEoDUIICgZfYWZ0ZXJCCAoGX3VudGlsIn8KE0JhY2tVcEdyb3VwUmVzcG9uc2USLQoEaGVhZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cEhlYWRIABIPCgVzdGF0ZRgCIAEoDEgAEhAKBmZyYW1lcxgDIAEoDEgAEg4KBGtlcHQYBCABKAxIAEIGCgRwYXJ0IocCCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAcSEAoIaGFzX2tlcHQYCSABKAgiZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCL9AQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNEhUKDWthZmthX2FkZHJlc3MYCSABKAkSGQoRb3JpZ2luX2NsdXN0ZXJfaWQYCiABKAkidAoLQ2x1c3Rlck5vZGUSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIRCglyZWFjaGFibGUYBCABKAgSGgoSdW5yZWFjaGFibGVfcmVhc29uGAUgASgJIjAKEU5vZGVTdGF0dXNSZXF1ZXN0EgwKBG5vZGUYASABKA0SDQoFYnJpZWYYAiABKAgiogQKEk5vZGVTdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRISCgpzdGFydGVkX2F0GAQgASgDEjIKCHJlcGxpY2FzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYVN0YXR1cxIrCgRkaXNrGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGlza1N0YXR1cxIwCgdyZWZ1c2VkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVmdXNlZEdyb3VwEhgKEHJlY29yZHNfYXBwZW5kZWQYCCABKAQSFgoOcmVzaWRlbnRfYnl0ZXMYCSABKAQSMAoIcHJvYmxlbXMYCiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRI3CgtzdG9yZWRfZGF0YRgLIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZERhdGFDaGVjaxI1CgpzdG9wX3N0YWdlGAwgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlSACIAQESDgoGY29tbWl0GA0gASgJEhUKDWxldmVsX2hlbGRfYnkYDiADKA0SGAoLYmFja3VwX3RpbWUYDyABKANIAYgBAUINCgtfc3RvcF9zdGFnZUIOCgxfYmFja3VwX3RpbWUiLAoLTm9kZVByb2JsZW0SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJImgKD1N0b3JlZERhdGFDaGVjaxIVCg1ieXRlc19jaGVja2VkGAEgASgEEhMKC2J5dGVzX3RvdGFsGAIgASgEEhgKEGxhc3Rfcm91bmRfZW5kZWQYAyABKAMSDwoHZGFtYWdlZBgEIAEoBCL2AwoNUmVwbGljYVN0YXR1cxINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDAoEcm9sZRgEIAEoCRITCgtsZWFkZXJfbm9kZRgFIAEoDRIMCgR0ZXJtGAYgASgEEg4KBmNvbW1pdBgHIAEoBBIPCgdhcHBsaWVkGAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSFgoOaGlnaF93YXRlcm1hcmsYCiABKAQSNAoJZm9sbG93ZXJzGAsgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuRm9sbG93ZXJTdGF0dXMSNgoJcmVjZWl2aW5nGAwgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGA0gASgNEiwKBmRhbWFnZRgOIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkxvZ0RhbWFnZRItCgVzdGF0ZRgPIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0YXRlUmVwYWlyEiAKE21lbWJlcnNfZmluYWxfdXBfdG8YECABKA1IAIgBARIOCgZoYWx0ZWQYESABKAgSEAoIbG9zdF9lbmQYEiABKAhCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCLMAQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgSDwoHc3RhbGxlZBgJIAEoCCJFChBTbmFwc2hvdFRyYW5zZmVyEg0KBWluZGV4GAEgASgEEg0KBWJ5dGVzGAIgASgEEhMKC2J5dGVzX3RvdGFsGAMgASgEIosBCgpEaXNrU3RhdHVzEhIKCmZyZWVfYnl0ZXMYASABKAQSEgoKdXNlZF9ieXRlcxgCIAEoBBIOCgZmc3luY3MYAyABKAQSFQoNZnN5bmNfbXNfbWVhbhgEIAEoARIXCg9hY2NlcHRzX2FwcGVuZHMYBSABKAgSFQoNcmVzZXJ2ZV9ieXRlcxgGIAEoBCItCgxSZWZ1c2VkR3JvdXASDQoFZ3JvdXAYASABKAQSDgoGcmVhc29uGAIgASgJIk4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3RvX25vZGUYAyABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqVwoJU3RvcFN0YWdlEhoKFlNUT1BfU1RBR0VfVU5TUEVDSUZJRUQQABIWChJTVE9QX1NUQUdFX1dBSVRJTkcQARIWChJTVE9QX1NUQUdFX0xFQVZJTkcQAjL5DAoOQ2x1c3RlclNlcnZpY2USbgoPRGVzY3JpYmVDbHVzdGVyEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlIgTg4BhlEl8KCk5vZGVTdGF0dXMSJC5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXNwb25zZSIE4OAYBRJ3ChJUcmFuc2ZlckxlYWRlcnNoaXASLC5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiBODgGAYSXAoJQWRtaXROb2RlEiMubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVxdWVzdBokLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlc3BvbnNlIgTg4BgGEmIKC0pvaW5DbHVzdGVyEiUubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuSm9pbkNsdXN0ZXJSZXNwb25zZSIE4OAYZxJlCgxSZW5ld1JlcGxpY2ESJi5taWxscmFjZS52MWFscGhhMS5SZW5ld1JlcGxpY2FSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuUmVuZXdSZXBsaWNhUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJZCghSZWFkS2VwdBIiLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVxdWVzdBojLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVzcG9uc2UiBODgGGZCJFoibWlsbHJhY2UvdjFhbHBoYTE7bWlsbHJhY2V2MWFscGhhMWIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSJQCg9SZWFkS2VwdFJlcXVlc3QSDQoFZ3JvdXAYASABKAQSDAoEZmlsZRgCIAEoCRIQCghwb3NpdGlvbhgDIAEoDRIOCgZsZW5ndGgYBCABKA0iIAoQUmVhZEtlcHRSZXNwb25zZRIMCgRkYXRhGAEgASgMIigKFVVwZ3JhZGVDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIInMKFlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2USFQoNZmVhdHVyZV9sZXZlbBgBIAEoDRIOCgZ0YXJnZXQYAiABKA0SMgoFbm9kZXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5Ob2RlRmVhdHVyZUxldmVsIj4KEE5vZGVGZWF0dXJlTGV2ZWwSDAoEbm9kZRgBIAEoDRINCgVrbm93bhgCIAEoDRINCgVob2xkcxgDIAEoCCJxChJHaXZlVXBSYW5nZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB3dpdGhvdXQYAyADKA0SGAoQYWNjZXB0X2RhdGFfbG9zcxgEIAEoCBIOCgZyZXN1bWUYBSABKAgilgEKCEhlbGRKb2JzEjEKBmdyb3VwcxgBIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRKb2JzLkdyb3VwEhkKEXNjaGVkdWxlZF9yZWNvcmRzGAIgASgEEhUKDXdhaXRpbmdfZmxvd3MYAyABKAQaJQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZvZmZzZXQYAiABKAQirQEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJEikKBGhlbGQYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5IZWxkSm9icyIxChBBZG1pdE5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCCITChFBZG1pdE5vZGVSZXNwb25zZSKiAQoSSm9pbkNsdXN0ZXJSZXF1ZXN0EgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJEhIKCmNsdXN0ZXJfaWQYBSABKAkSHAoPcmVwbGFjZWRfZm9sZGVyGAYgASgJSACIAQFCEgoQX3JlcGxhY2VkX2ZvbGRlciJfChNKb2luQ2x1c3RlclJlc3BvbnNlEhkKEWNhdGFsb2d1ZV9yZXBsaWNhGAEgASgNEi0KBW5vZGVzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUiIQoRUmVtb3ZlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDSIUChJSZW1vdmVOb2RlUmVzcG9uc2UiLgoQRHJhaW5Ob2RlUmVxdWVzdBIMCgRub2RlGAEgASgNEgwKBHVuZG8YAiABKAgiEwoRRHJhaW5Ob2RlUmVzcG9uc2UicAoTQW5ub3VuY2VTdG9wUmVxdWVzdBIMCgRub2RlGAEgASgNEisKBXN0YWdlGAIgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuU3RvcFN0YWdlEg4KBnJlYXNvbhgDIAEoCRIOCgZyZW5ld3MYBCABKAgiFgoUQW5ub3VuY2VTdG9wUmVzcG9uc2UikQEKEVVwZGF0ZU5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SFwoKY2xpZW50X3VybBgCIAEoCUgAiAEBEhkKDHBlZXJfYWRkcmVzcxgDIAEoCUgBiAEBEhEKBHJhY2sYBCABKAlIAogBAUINCgtfY2xpZW50X3VybEIPCg1fcGVlcl9hZGRyZXNzQgcKBV9yYWNrIhQKElVwZGF0ZU5vZGVSZXNwb25zZSIoChVCYWxhbmNlQ2x1c3RlclJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCCJHChZCYWxhbmNlQ2x1c3RlclJlc3BvbnNlEi0KBW1vdmVzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYU1vdmUiUwoLUmVwbGljYU1vdmUSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEhEKCWZyb21fbm9kZRgDIAEoDRIPCgd0b19ub2RlGAQgASgNIhgKFkRlc2NyaWJlTWVtYmVyc1JlcXVlc3QidwoXRGVzY3JpYmVNZW1iZXJzUmVzcG9uc2USLAoFbm9kZXMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5NZW1iZXJOb2RlEi4KBmdyb3VwcxgCIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlckdyb3VwIloKCk1lbWJlck5vZGUSDAoEbm9kZRgBIAEoDRIOCgZhZG1pdHMYAiABKAgSDwoHcmVtb3ZlZBgDIAEoCBIPCgdkcmFpbmVkGAQgASgIEgwKBHJhY2sYBSABKAkicgoLTWVtYmVyR3JvdXASDQoFZ3JvdXAYASABKAQSDQoFdG9waWMYAiABKAkSEQoJcGFydGl0aW9uGAMgASgNEjIKCHJlcGxpY2FzGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyUmVwbGljYSIuCg1NZW1iZXJSZXBsaWNhEg8KB3JlcGxpY2EYASABKA0SDAoEbm9kZRgCIAEoDSKBAQoSQmFja1VwR3JvdXBSZXF1ZXN0Eg0KBWdyb3VwGAEgASgEEhEKCXdpdGhfa2VwdBgCIAEoCBISCgVhZnRlchgDIAEoBEgAiAEBEhIKBXVudGlsGAQgASgESAGIAQESDQoFbGVhc2UYBSABKA1CCAoGX2FmdGVyQggKBl91bnRpbCJ/ChNCYWNrVXBHcm91cFJlc3BvbnNlEi0KBGhlYWQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBIZWFkSAASDwoFc3RhdGUYAiABKAxIABIQCgZmcmFtZXMYAyABKAxIABIOCgRrZXB0GAQgASgMSABCBgoEcGFydCKHAgoKQmFja3VwSGVhZBISCgpjbHVzdGVyX2lkGAEgASgJEg8KB3ZlcnNpb24YAiABKAkSDQoFZ3JvdXAYAyABKAQSLwoEYmFzZRgEIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhoKEmJhc2VfY29uZmlndXJhdGlvbhgFIAEoDBIgChhiYXNlX2NvbmZpZ3VyYXRpb25faW5kZXgYBiABKAQSMAoFcG9pbnQYByABKAsyIS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBQb3NpdGlvbhISCgpzdGF0ZV9oYXNoGAggASgHEhAKCGhhc19rZXB0GAkgASgIImQKDkJhY2t1cFBvc2l0aW9uEg0KBWluZGV4GAEgASgEEgwKBHRlcm0YAiABKAQSDQoFY2hhaW4YAyABKAcSEQoJdGltZXN0YW1wGAQgASgDEhMKC25leHRfb2Zmc2V0GAUgASgEIhgKFkRlc2NyaWJlQ2x1c3RlclJlcXVlc3Qi/QEKF0Rlc2NyaWJlQ2x1c3RlclJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoDRItCgVub2RlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkNsdXN0ZXJOb2RlEhQKDHByb3RvY29sX21pbhgEIAEoDRIUCgxwcm90b2NvbF9tYXgYBSABKA0SDwoHdmVyc2lvbhgGIAEoCRILCgNub3cYByABKAMSFQoNZmVhdHVyZV9sZXZlbBgIIAEoDRIVCg1rYWZrYV9hZGRyZXNzGAkgASgJEhkKEW9yaWdpbl9jbHVzdGVyX2lkGAogASgJInQKC0NsdXN0ZXJOb2RlEgwKBG5vZGUYASABKA0SEgoKY2xpZW50X3VybBgCIAEoCRIUCgxwZWVyX2FkZHJlc3MYAyABKAkSEQoJcmVhY2hhYmxlGAQgASgIEhoKEnVucmVhY2hhYmxlX3JlYXNvbhgFIAEoCSIwChFOb2RlU3RhdHVzUmVxdWVzdBIMCgRub2RlGAEgASgNEg0KBWJyaWVmGAIgASgIIqIEChJOb2RlU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoDRISCgpjbHVzdGVyX2lkGAIgASgJEg8KB3ZlcnNpb24YAyABKAkSEgoKc3RhcnRlZF9hdBgEIAEoAxIyCghyZXBsaWNhcxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlJlcGxpY2FTdGF0dXMSKwoEZGlzaxgGIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkRpc2tTdGF0dXMSMAoHcmVmdXNlZBgHIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlZnVzZWRHcm91cBIYChByZWNvcmRzX2FwcGVuZGVkGAggASgEEhYKDnJlc2lkZW50X2J5dGVzGAkgASgEEjAKCHByb2JsZW1zGAogAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTm9kZVByb2JsZW0SNwoLc3RvcmVkX2RhdGEYCyABKAsyIi5taWxscmFjZS52MWFscGhhMS5TdG9yZWREYXRhQ2hlY2sSNQoKc3RvcF9zdGFnZRgMIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLlN0b3BTdGFnZUgAiAEBEg4KBmNvbW1pdBgNIAEoCRIVCg1sZXZlbF9oZWxkX2J5GA4gAygNEhgKC2JhY2t1cF90aW1lGA8gASgDSAGIAQFCDQoLX3N0b3Bfc3RhZ2VCDgoMX2JhY2t1cF90aW1lIiwKC05vZGVQcm9ibGVtEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJoCg9TdG9yZWREYXRhQ2hlY2sSFQoNYnl0ZXNfY2hlY2tlZBgBIAEoBBITCgtieXRlc190b3RhbBgCIAEoBBIYChBsYXN0X3JvdW5kX2VuZGVkGAMgASgDEg8KB2RhbWFnZWQYBCABKAQi9gMKDVJlcGxpY2FTdGF0dXMSDQoFZ3JvdXAYASABKAQSDQoFdG9waWMYAiABKAkSEQoJcGFydGl0aW9uGAMgASgNEgwKBHJvbGUYBCABKAkSEwoLbGVhZGVyX25vZGUYBSABKA0SDAoEdGVybRgGIAEoBBIOCgZjb21taXQYByABKAQSDwoHYXBwbGllZBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhYKDmhpZ2hfd2F0ZXJtYXJrGAogASgEEjQKCWZvbGxvd2VycxgLIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkZvbGxvd2VyU3RhdHVzEjYKCXJlY2VpdmluZxgMIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNuYXBzaG90VHJhbnNmZXISDwoHcmVwbGljYRgNIAEoDRIsCgZkYW1hZ2UYDiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Mb2dEYW1hZ2USLQoFc3RhdGUYDyABKAsyHi5taWxscmFjZS52MWFscGhhMS5TdGF0ZVJlcGFpchIgChNtZW1iZXJzX2ZpbmFsX3VwX3RvGBAgASgNSACIAQESDgoGaGFsdGVkGBEgASgIEhAKCGxvc3RfZW5kGBIgASgIQhYKFF9tZW1iZXJzX2ZpbmFsX3VwX3RvIlQKC1N0YXRlUmVwYWlyEg8KB21pc3NpbmcYASABKAgSDQoFbGVhc3QYAiABKAQSEAoIcmVzdG9yZWQYAyABKAQSEwoLbGFzdF9zb3VyY2UYBCABKA0ifgoJTG9nRGFtYWdlEikKBWhvbGVzGAEgAygLMhoubWlsbHJhY2UudjFhbHBoYTEuTG9nSG9sZRIXCg9lbnRyaWVzX21pc3NpbmcYAiABKAQSGAoQZW50cmllc19yZXBhaXJlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSImCgdMb2dIb2xlEg0KBWZpcnN0GAEgASgEEgwKBGxhc3QYAiABKAQizAEKDkZvbGxvd2VyU3RhdHVzEgwKBG5vZGUYASABKA0SDQoFbWF0Y2gYAiABKAQSDQoFc3RhdGUYAyABKAkSCwoDbGFnGAQgASgEEhcKD3JlY2VudGx5X2FjdGl2ZRgFIAEoCBI1CghzbmFwc2hvdBgGIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNuYXBzaG90VHJhbnNmZXISDwoHcmVwbGljYRgHIAEoDRIPCgdsZWFybmVyGAggASgIEg8KB3N0YWxsZWQYCSABKAgiRQoQU25hcHNob3RUcmFuc2ZlchINCgVpbmRleBgBIAEoBBINCgVieXRlcxgCIAEoBBITCgtieXRlc190b3RhbBgDIAEoBCKLAQoKRGlza1N0YXR1cxISCgpmcmVlX2J5dGVzGAEgASgEEhIKCnVzZWRfYnl0ZXMYAiABKAQSDgoGZnN5bmNzGAMgASgEEhUKDWZzeW5jX21zX21lYW4YBCABKAESFwoPYWNjZXB0c19hcHBlbmRzGAUgASgIEhUKDXJlc2VydmVfYnl0ZXMYBiABKAQiLQoMUmVmdXNlZEdyb3VwEg0KBWdyb3VwGAEgASgEEg4KBnJlYXNvbhgCIAEoCSJOChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIPCgd0b19ub2RlGAMgASgNIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlKlcKCVN0b3BTdGFnZRIaChZTVE9QX1NUQUdFX1VOU1BFQ0lGSUVEEAASFgoSU1RPUF9TVEFHRV9XQUlUSU5HEAESFgoSU1RPUF9TVEFHRV9MRUFWSU5HEAIykgwKDkNsdXN0ZXJTZXJ2aWNlEm4KD0Rlc2NyaWJlQ2x1c3RlchIpLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QaKi5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUNsdXN0ZXJSZXNwb25zZSIE4OAYZRJfCgpOb2RlU3RhdHVzEiQubWlsbHJhY2UudjFhbHBoYTEuTm9kZVN0YXR1c1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVzcG9uc2UiBODgGAUSdwoSVHJhbnNmZXJMZWFkZXJzaGlwEiwubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBotLm1pbGxyYWNlLnYxYWxwaGExLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIgTg4BgGElwKCUFkbWl0Tm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVSZXNwb25zZSIE4OAYBhJiCgtKb2luQ2x1c3RlchIlLm1pbGxyYWNlLnYxYWxwaGExLkpvaW5DbHVzdGVyUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkpvaW5DbHVzdGVyUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwARJZCghSZWFkS2VwdBIiLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVxdWVzdBojLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRLZXB0UmVzcG9uc2UiBODgGGZCJFoibWlsbHJhY2UvdjFhbHBoYTE7bWlsbHJhY2V2MWFscGhhMWIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.ReadKeptRequest
@@ -393,78 +393,6 @@ export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__P
   messageDesc(file_millrace_v1alpha1_cluster, 11);
 
 /**
- * @generated from message millrace.v1alpha1.RenewReplicaRequest
- */
-export type RenewReplicaRequest = Message<"millrace.v1alpha1.RenewReplicaRequest"> & {
-  /**
-   * @generated from field: uint32 node = 1;
-   */
-  node: number;
-
-  /**
-   * @generated from field: string cluster_id = 2;
-   */
-  clusterId: string;
-
-  /**
-   * Id of the data folder; empty for one from the founding of the cluster.
-   *
-   * @generated from field: string folder = 3;
-   */
-  folder: string;
-
-  /**
-   * @generated from field: uint64 group = 4;
-   */
-  group: bigint;
-
-  /**
-   * Nothing changes unless the catalogue has this id for the node's replica.
-   *
-   * @generated from field: uint32 replica = 5;
-   */
-  replica: number;
-};
-
-/**
- * Describes the message millrace.v1alpha1.RenewReplicaRequest.
- * Use `create(RenewReplicaRequestSchema)` to create a new message.
- */
-export const RenewReplicaRequestSchema: GenMessage<RenewReplicaRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 12);
-
-/**
- * @generated from message millrace.v1alpha1.RenewReplicaResponse
- */
-export type RenewReplicaResponse = Message<"millrace.v1alpha1.RenewReplicaResponse"> & {
-  /**
-   * The id that the catalogue has for the node's replica now; 0 if the node has none.
-   *
-   * @generated from field: uint32 replica = 1;
-   */
-  replica: number;
-
-  /**
-   * Whether this call has assigned the id. Otherwise the folder may have used it before, and must not do so again.
-   *
-   * @generated from field: bool is_new = 2;
-   */
-  isNew: boolean;
-
-  /**
-   * @generated from field: repeated millrace.v1alpha1.ClusterNode nodes = 3;
-   */
-  nodes: ClusterNode[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.RenewReplicaResponse.
- * Use `create(RenewReplicaResponseSchema)` to create a new message.
- */
-export const RenewReplicaResponseSchema: GenMessage<RenewReplicaResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 13);
-
-/**
  * @generated from message millrace.v1alpha1.RemoveNodeRequest
  */
 export type RemoveNodeRequest = Message<"millrace.v1alpha1.RemoveNodeRequest"> & {
@@ -479,7 +407,7 @@ export type RemoveNodeRequest = Message<"millrace.v1alpha1.RemoveNodeRequest"> &
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 14);
+  messageDesc(file_millrace_v1alpha1_cluster, 12);
 
 /**
  * @generated from message millrace.v1alpha1.RemoveNodeResponse
@@ -492,7 +420,7 @@ export type RemoveNodeResponse = Message<"millrace.v1alpha1.RemoveNodeResponse">
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 15);
+  messageDesc(file_millrace_v1alpha1_cluster, 13);
 
 /**
  * @generated from message millrace.v1alpha1.DrainNodeRequest
@@ -516,7 +444,7 @@ export type DrainNodeRequest = Message<"millrace.v1alpha1.DrainNodeRequest"> & {
  * Use `create(DrainNodeRequestSchema)` to create a new message.
  */
 export const DrainNodeRequestSchema: GenMessage<DrainNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 16);
+  messageDesc(file_millrace_v1alpha1_cluster, 14);
 
 /**
  * @generated from message millrace.v1alpha1.DrainNodeResponse
@@ -529,7 +457,7 @@ export type DrainNodeResponse = Message<"millrace.v1alpha1.DrainNodeResponse"> &
  * Use `create(DrainNodeResponseSchema)` to create a new message.
  */
 export const DrainNodeResponseSchema: GenMessage<DrainNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 17);
+  messageDesc(file_millrace_v1alpha1_cluster, 15);
 
 /**
  * @generated from message millrace.v1alpha1.AnnounceStopRequest
@@ -567,7 +495,7 @@ export type AnnounceStopRequest = Message<"millrace.v1alpha1.AnnounceStopRequest
  * Use `create(AnnounceStopRequestSchema)` to create a new message.
  */
 export const AnnounceStopRequestSchema: GenMessage<AnnounceStopRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 18);
+  messageDesc(file_millrace_v1alpha1_cluster, 16);
 
 /**
  * @generated from message millrace.v1alpha1.AnnounceStopResponse
@@ -580,7 +508,7 @@ export type AnnounceStopResponse = Message<"millrace.v1alpha1.AnnounceStopRespon
  * Use `create(AnnounceStopResponseSchema)` to create a new message.
  */
 export const AnnounceStopResponseSchema: GenMessage<AnnounceStopResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 19);
+  messageDesc(file_millrace_v1alpha1_cluster, 17);
 
 /**
  * Changes a node's settings. Absent fields stay unchanged.
@@ -616,7 +544,7 @@ export type UpdateNodeRequest = Message<"millrace.v1alpha1.UpdateNodeRequest"> &
  * Use `create(UpdateNodeRequestSchema)` to create a new message.
  */
 export const UpdateNodeRequestSchema: GenMessage<UpdateNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 20);
+  messageDesc(file_millrace_v1alpha1_cluster, 18);
 
 /**
  * @generated from message millrace.v1alpha1.UpdateNodeResponse
@@ -629,7 +557,7 @@ export type UpdateNodeResponse = Message<"millrace.v1alpha1.UpdateNodeResponse">
  * Use `create(UpdateNodeResponseSchema)` to create a new message.
  */
 export const UpdateNodeResponseSchema: GenMessage<UpdateNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 21);
+  messageDesc(file_millrace_v1alpha1_cluster, 19);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterRequest
@@ -646,7 +574,7 @@ export type BalanceClusterRequest = Message<"millrace.v1alpha1.BalanceClusterReq
  * Use `create(BalanceClusterRequestSchema)` to create a new message.
  */
 export const BalanceClusterRequestSchema: GenMessage<BalanceClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 22);
+  messageDesc(file_millrace_v1alpha1_cluster, 20);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterResponse
@@ -663,7 +591,7 @@ export type BalanceClusterResponse = Message<"millrace.v1alpha1.BalanceClusterRe
  * Use `create(BalanceClusterResponseSchema)` to create a new message.
  */
 export const BalanceClusterResponseSchema: GenMessage<BalanceClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 23);
+  messageDesc(file_millrace_v1alpha1_cluster, 21);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaMove
@@ -695,7 +623,7 @@ export type ReplicaMove = Message<"millrace.v1alpha1.ReplicaMove"> & {
  * Use `create(ReplicaMoveSchema)` to create a new message.
  */
 export const ReplicaMoveSchema: GenMessage<ReplicaMove> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 24);
+  messageDesc(file_millrace_v1alpha1_cluster, 22);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersRequest
@@ -708,7 +636,7 @@ export type DescribeMembersRequest = Message<"millrace.v1alpha1.DescribeMembersR
  * Use `create(DescribeMembersRequestSchema)` to create a new message.
  */
 export const DescribeMembersRequestSchema: GenMessage<DescribeMembersRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 25);
+  messageDesc(file_millrace_v1alpha1_cluster, 23);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersResponse
@@ -732,7 +660,7 @@ export type DescribeMembersResponse = Message<"millrace.v1alpha1.DescribeMembers
  * Use `create(DescribeMembersResponseSchema)` to create a new message.
  */
 export const DescribeMembersResponseSchema: GenMessage<DescribeMembersResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 26);
+  messageDesc(file_millrace_v1alpha1_cluster, 24);
 
 /**
  * @generated from message millrace.v1alpha1.MemberNode
@@ -771,7 +699,7 @@ export type MemberNode = Message<"millrace.v1alpha1.MemberNode"> & {
  * Use `create(MemberNodeSchema)` to create a new message.
  */
 export const MemberNodeSchema: GenMessage<MemberNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 27);
+  messageDesc(file_millrace_v1alpha1_cluster, 25);
 
 /**
  * @generated from message millrace.v1alpha1.MemberGroup
@@ -805,7 +733,7 @@ export type MemberGroup = Message<"millrace.v1alpha1.MemberGroup"> & {
  * Use `create(MemberGroupSchema)` to create a new message.
  */
 export const MemberGroupSchema: GenMessage<MemberGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 28);
+  messageDesc(file_millrace_v1alpha1_cluster, 26);
 
 /**
  * @generated from message millrace.v1alpha1.MemberReplica
@@ -827,7 +755,7 @@ export type MemberReplica = Message<"millrace.v1alpha1.MemberReplica"> & {
  * Use `create(MemberReplicaSchema)` to create a new message.
  */
 export const MemberReplicaSchema: GenMessage<MemberReplica> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 29);
+  messageDesc(file_millrace_v1alpha1_cluster, 27);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupRequest
@@ -875,7 +803,7 @@ export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest">
  * Use `create(BackUpGroupRequestSchema)` to create a new message.
  */
 export const BackUpGroupRequestSchema: GenMessage<BackUpGroupRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 30);
+  messageDesc(file_millrace_v1alpha1_cluster, 28);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupResponse
@@ -922,7 +850,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
  * Use `create(BackUpGroupResponseSchema)` to create a new message.
  */
 export const BackUpGroupResponseSchema: GenMessage<BackUpGroupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 31);
+  messageDesc(file_millrace_v1alpha1_cluster, 29);
 
 /**
  * @generated from message millrace.v1alpha1.BackupHead
@@ -983,7 +911,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 32);
+  messageDesc(file_millrace_v1alpha1_cluster, 30);
 
 /**
  * A log's position after an entry.
@@ -1022,7 +950,7 @@ export type BackupPosition = Message<"millrace.v1alpha1.BackupPosition"> & {
  * Use `create(BackupPositionSchema)` to create a new message.
  */
 export const BackupPositionSchema: GenMessage<BackupPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 33);
+  messageDesc(file_millrace_v1alpha1_cluster, 31);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterRequest
@@ -1035,7 +963,7 @@ export type DescribeClusterRequest = Message<"millrace.v1alpha1.DescribeClusterR
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 34);
+  messageDesc(file_millrace_v1alpha1_cluster, 32);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterResponse
@@ -1108,7 +1036,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 35);
+  messageDesc(file_millrace_v1alpha1_cluster, 33);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterNode
@@ -1149,7 +1077,7 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 36);
+  messageDesc(file_millrace_v1alpha1_cluster, 34);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusRequest
@@ -1176,7 +1104,7 @@ export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> &
  * Use `create(NodeStatusRequestSchema)` to create a new message.
  */
 export const NodeStatusRequestSchema: GenMessage<NodeStatusRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 37);
+  messageDesc(file_millrace_v1alpha1_cluster, 35);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusResponse
@@ -1275,7 +1203,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
  * Use `create(NodeStatusResponseSchema)` to create a new message.
  */
 export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 38);
+  messageDesc(file_millrace_v1alpha1_cluster, 36);
 
 /**
  * @generated from message millrace.v1alpha1.NodeProblem
@@ -1301,7 +1229,7 @@ export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
  * Use `create(NodeProblemSchema)` to create a new message.
  */
 export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 39);
+  messageDesc(file_millrace_v1alpha1_cluster, 37);
 
 /**
  * Progress of the background scrub, which finds damaged segments before their records are needed.
@@ -1341,7 +1269,7 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
  * Use `create(StoredDataCheckSchema)` to create a new message.
  */
 export const StoredDataCheckSchema: GenMessage<StoredDataCheck> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 40);
+  messageDesc(file_millrace_v1alpha1_cluster, 38);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaStatus
@@ -1464,7 +1392,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
  * Use `create(ReplicaStatusSchema)` to create a new message.
  */
 export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 41);
+  messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
  * Progress of restoring a replica's lost state from another replica.
@@ -1504,7 +1432,7 @@ export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
  * Use `create(StateRepairSchema)` to create a new message.
  */
 export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 42);
+  messageDesc(file_millrace_v1alpha1_cluster, 40);
 
 /**
  * The unreadable ranges of a log, and the progress of their repair from other replicas.
@@ -1544,7 +1472,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
  * Use `create(LogDamageSchema)` to create a new message.
  */
 export const LogDamageSchema: GenMessage<LogDamage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 43);
+  messageDesc(file_millrace_v1alpha1_cluster, 41);
 
 /**
  * Entries [first, last], by Raft index.
@@ -1568,7 +1496,7 @@ export type LogHole = Message<"millrace.v1alpha1.LogHole"> & {
  * Use `create(LogHoleSchema)` to create a new message.
  */
 export const LogHoleSchema: GenMessage<LogHole> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 44);
+  messageDesc(file_millrace_v1alpha1_cluster, 42);
 
 /**
  * @generated from message millrace.v1alpha1.FollowerStatus
@@ -1635,7 +1563,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
  * Use `create(FollowerStatusSchema)` to create a new message.
  */
 export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 45);
+  messageDesc(file_millrace_v1alpha1_cluster, 43);
 
 /**
  * @generated from message millrace.v1alpha1.SnapshotTransfer
@@ -1666,7 +1594,7 @@ export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
  * Use `create(SnapshotTransferSchema)` to create a new message.
  */
 export const SnapshotTransferSchema: GenMessage<SnapshotTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 46);
+  messageDesc(file_millrace_v1alpha1_cluster, 44);
 
 /**
  * @generated from message millrace.v1alpha1.DiskStatus
@@ -1710,7 +1638,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
  * Use `create(DiskStatusSchema)` to create a new message.
  */
 export const DiskStatusSchema: GenMessage<DiskStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 47);
+  messageDesc(file_millrace_v1alpha1_cluster, 45);
 
 /**
  * @generated from message millrace.v1alpha1.RefusedGroup
@@ -1732,7 +1660,7 @@ export type RefusedGroup = Message<"millrace.v1alpha1.RefusedGroup"> & {
  * Use `create(RefusedGroupSchema)` to create a new message.
  */
 export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 48);
+  messageDesc(file_millrace_v1alpha1_cluster, 46);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipRequest
@@ -1763,7 +1691,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 49);
+  messageDesc(file_millrace_v1alpha1_cluster, 47);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipResponse
@@ -1776,7 +1704,7 @@ export type TransferLeadershipResponse = Message<"millrace.v1alpha1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 50);
+  messageDesc(file_millrace_v1alpha1_cluster, 48);
 
 /**
  * @generated from enum millrace.v1alpha1.StopStage
@@ -1870,16 +1798,6 @@ export const ClusterService: GenService<{
     methodKind: "unary";
     input: typeof JoinClusterRequestSchema;
     output: typeof JoinClusterResponseSchema;
-  },
-  /**
-   * Assigns a new replica id to a node whose replica of a Raft group must be rebuilt.
-   *
-   * @generated from rpc millrace.v1alpha1.ClusterService.RenewReplica
-   */
-  renewReplica: {
-    methodKind: "unary";
-    input: typeof RenewReplicaRequestSchema;
-    output: typeof RenewReplicaResponseSchema;
   },
   /**
    * Moves the replicas of a node to others, and takes it out of the cluster.
