@@ -1,6 +1,7 @@
 /** One node is in trouble or gets a new replica, and the operator reads the status. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes } from '@millrace/client'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
@@ -25,6 +26,27 @@ async function problemsIn({ cluster }: Shop): Promise<string> {
 
 /** Each fails by throwing. */
 export const TROUBLED_NODES: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+  async 'a node that was paused during a write does not blame its disk'(world) {
+    const [shop, ...nodes] = await Shop.open()
+    const [leader] = await shop.cluster.leaders('orders')
+    const node = nodes[leader! - 1]!
+    const host = world.host(`node-${leader}`)
+    const { flushUs } = host
+    // The write ends during the pause, but after the next tick is due.
+    host.flushUs = 1_000_000
+    const appended = shop.append('second')
+    await sleep(10)
+    node.kill('SIGSTOP')
+    host.flushUs = flushUs
+    await sleep(WAIT_MS)
+    const logged = mock.method(world, 'log')
+    node.kill('SIGCONT')
+    await Promise.all([appended, shop.heal()])
+    const log = logged.mock.calls.map(call => call.arguments[0]).join('\n')
+    assert.match(log, /the event loop stalled/)
+    assert.doesNotMatch(log, /has not finished a write/)
+  },
+
   async 'a new replica catches up with appends above the limit, and gets its old data at the limit'() {
     const settings = { 'snapshots.bytesPerSecondMax': MIB / 2 }
     const shop = new Shop(await startCluster({ nodes: 2, secure: false, settings }))

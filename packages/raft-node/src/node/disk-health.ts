@@ -11,6 +11,8 @@ import { HandOver } from './hand-over.ts'
 
 /** Minimum interval between warnings that all nodes' disks are slow. */
 const REPORT_MS = 60_000
+/** The election timeouts without a check that mean a pause. The peers have elected other leaders by then. */
+const PAUSE_TIMEOUTS = 2
 
 export class DiskHealth {
   readonly #services: HostServices
@@ -24,6 +26,9 @@ export class DiskHealth {
    */
   readonly #probedAfterMs = new Map<number, number>()
   #reportAtMs = Number.NEGATIVE_INFINITY
+  /** When the process last resumed after a pause, and when it last checked its disk. */
+  #resumedMs = Number.NEGATIVE_INFINITY
+  #checkedMs = Number.POSITIVE_INFINITY
 
   constructor(services: HostServices, replicas: () => Iterable<GroupReplica>) {
     this.#services = services
@@ -34,7 +39,7 @@ export class DiskHealth {
   /** Checks whether the disk is stuck. Call several times per heartbeat interval. */
   check(): void {
     const { timing, lateness, disks } = this.#services
-    const stuckMs = disks.observe()
+    const stuckMs = this.#withoutPauses(disks.observe())
     // On a late node each step of a write waits for the event loop, so only a disk that finishes nothing is stuck.
     const isStuck = !lateness.isLate || Math.min(stuckMs, disks.silentMs) >= lateness.timeoutMs
     if (stuckMs < timing.electionTimeoutMinMs) this.#recovered()
@@ -44,6 +49,15 @@ export class DiskHealth {
   /** @returns false for a leader with a stuck disk that is waiting for its successor to be elected */
   mayTick(replica: GroupReplica): boolean {
     return replica.leadership.role !== 'leader' || !this.#leaving.has(replica)
+  }
+
+  /** A write that was running when the process was paused says nothing about the disk. */
+  #withoutPauses(stuckMs: number): number {
+    const { clock, timing } = this.#services
+    const nowMs = clock.monotonicMs()
+    if (nowMs - this.#checkedMs >= PAUSE_TIMEOUTS * timing.electionTimeoutMinMs) this.#resumedMs = nowMs
+    this.#checkedMs = nowMs
+    return Math.min(stuckMs, nowMs - this.#resumedMs)
   }
 
   #recovered(): void {
