@@ -35,7 +35,8 @@ export function decideStop(
   { earlier, isStopping = false }: StopQuestion = {},
 ): StopVerdict {
   const own = reports.find(report => report.node === node)
-  if (own === undefined || !isRunning(own)) return { mayStop: true, reason: 'it is not running', pausing: [] }
+  if (own === undefined || !isRunning(own))
+    return { mayStop: true, reason: 'it is not running, or does not answer', pausing: [] }
   const others = reports.filter(report => report !== own && isRunning(report))
   if (others.length === 0) return { mayStop: true, reason: 'no other node is running', pausing: [] }
   if (isStopping && others.every(hasAnnounced))
@@ -61,7 +62,7 @@ export function decideStop(
   }
   const [first, ...more] = obstacles
   if (first === undefined) return { mayStop: true, reason: 'the others have a majority without it', pausing }
-  return { mayStop: false, reason: more.length === 0 ? first : `${first}, and ${more.length} more`, pausing }
+  return { mayStop: false, reason: more.length === 0 ? first : `${first}, and ${more.length} more like it`, pausing }
 }
 
 export function isRunning({ status, isConnected }: NodeReport): boolean {

@@ -152,7 +152,7 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
       terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
       terminal.note(
-        `before you start the nodes, run on each of the other nodes: millrace backup restore ${dir} --cluster-id ${clusterId}`,
+        `before you start the nodes, run on each of the other nodes: millrace backup restore ${dir}${file === undefined ? '' : ' --config FILE'} --cluster-id ${clusterId}`,
       )
   } finally {
     progress.end()
