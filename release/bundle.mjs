@@ -103,6 +103,19 @@ const withoutJsonEncoder = {
 }
 
 /**
+ * Removes Connect's encoding of calls as GET requests, which the browser SDK does not enable.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const withoutGetRequests = {
+  name: 'without-get-requests',
+  load: {
+    filter: { id: /[\\/]protocol-connect[\\/]get-request\.js$/ },
+    handler: () => "export function transformConnectPostToGetRequest() { throw new Error('calls are POST requests') }",
+  },
+}
+
+/**
  * Writes bundles into `output.dir`.
  *
  * @param {import('rolldown').InputOptions} input
@@ -116,7 +129,7 @@ export async function bundle(input, output) {
       builtConsole,
       builtCommit,
       workspaceSources,
-      input.platform === 'browser' && [textDescriptors, withoutWebSockets, withoutJsonEncoder],
+      input.platform === 'browser' && [textDescriptors, withoutWebSockets, withoutJsonEncoder, withoutGetRequests],
       input.plugins,
     ],
     resolve: { conditionNames: ['millrace-source', input.platform === 'browser' ? 'browser' : 'node'] },
