@@ -49,3 +49,19 @@ test('an item that was taken is free at once, although others stay', async () =>
   await collectGarbage()
   expect(given.flatMap(item => item.deref()?.at ?? [])).toEqual([7, 8, 9])
 })
+
+test('dropping items equals shifting them, also beyond the end', () => {
+  const fifo = new Fifo<number>()
+  for (let i = 0; i < 3_000; i++) fifo.push(i)
+  const after = (count: number) => {
+    fifo.drop(count)
+    return [fifo.first, fifo.length]
+  }
+  expect([0, 10, 2_000, 989, 5].map(after)).toEqual([
+    [0, 3_000],
+    [10, 2_990],
+    [2_010, 990],
+    [2_999, 1],
+    [undefined, 0],
+  ])
+})
