@@ -114,8 +114,8 @@ export const COMPACTION: readonly Mutant[] = [
     edits: [
       {
         file: `${GROUPS}/leader/recent-keys.ts`,
-        from: 'if (records.set.isControl(i))',
-        to: 'if (records.count < records.end - records.first || records.set.isControl(i))',
+        from: 'if (index.hasStreams) for (let i = from; i < to; i++) if (index.isControl(i))',
+        to: 'for (let i = from; i < to; i++) if (records.count < records.end - records.first || index.isControl(i))',
       },
     ],
   },

@@ -31,7 +31,9 @@ export class PendingOffsets {
 
   /** Whichever of the two offset queues starts with the lower offset. */
   get #next(): Fifo<number> {
-    const again = this.#again?.first ?? Number.POSITIVE_INFINITY
-    return again < (this.#inOrder.first ?? Number.POSITIVE_INFINITY) ? this.#again! : this.#inOrder
+    const again = this.#again?.first
+    return again !== undefined && again < (this.#inOrder.first ?? Number.POSITIVE_INFINITY)
+      ? this.#again!
+      : this.#inOrder
   }
 }

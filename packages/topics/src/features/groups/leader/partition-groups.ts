@@ -6,6 +6,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { fenceTimeMs } from '../state/partition-consumers.ts'
 import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
+import { GroupFrames } from './group-frames.ts'
 import { KafkaFetches } from './kafka-fetches.ts'
 import { openMax } from './open-max.ts'
 
@@ -41,6 +42,7 @@ export interface GroupProgress {
 }
 
 export class PartitionGroups {
+  readonly frames: GroupFrames
   readonly kafkaFetches: KafkaFetches
   readonly #replica: PartitionReplica
   readonly #catalogue: Pick<CatalogueMachine, 'state'>
@@ -51,6 +53,7 @@ export class PartitionGroups {
     this.#replica = replica
     this.#catalogue = catalogue
     this.#options = options
+    this.frames = new GroupFrames(replica)
     this.kafkaFetches = new KafkaFetches(replica)
     // Start the host after a loss of entries, so that it reopens the interrupted consumer groups.
     replica.handle.observe(() => replica.machine.losses.ranges.length > 0 && this.catalogueChanged())

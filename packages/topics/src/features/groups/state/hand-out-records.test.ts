@@ -31,3 +31,22 @@ test('every record is found, in any order', () => {
     expect(order.every(isThere)).toBe(true)
   expect([-1, 1, 2, 1_000].some(isThere)).toBe(false)
 })
+
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
+
+test('a run is held only if each of its records is, on both sides of a word of the bitmap', () => {
+  const records = new HandOutRecords(range(100, 200), new Array(100).fill(0))
+  records.deleteRun(range(130, 165))
+  expect([records.size, records.offsets()]).toEqual([65, [...range(100, 130), ...range(165, 200)]])
+  const held = [range(100, 130), range(165, 200)]
+  const others = [range(100, 131), range(164, 200), range(99, 102), range(199, 201), [100, 102], []]
+  expect([held.every(run => records.hasRun(run)), others.some(run => records.hasRun(run))]).toEqual([true, false])
+  expect(records.among(range(128, 167))).toEqual([128, 129, 165, 166])
+  records.deleteRun(range(100, 130))
+  expect(records.offsets()).toEqual(range(165, 200))
+})
+
+test('a hand-out with a gap has no runs', () => {
+  const records = new HandOutRecords([1, 3, 4], [0, 0, 0])
+  expect([records.hasRun([3, 4]), records.among([1, 2, 3])]).toEqual([false, [1, 3]])
+})

@@ -23,3 +23,26 @@ test('it is a map, whatever happens to it', () => {
   map.clear()
   expect([map.size, map.get(0), [...map.keys()]]).toEqual([0, undefined, []])
 })
+
+test('a range has the effect of its single offsets, also across blocks', () => {
+  const random = seededRandom(8)
+  const [map, model] = [new OffsetMap(), new OffsetMap()]
+  for (let i = 0; i < 600; i++) {
+    const from = 5_000_000_000 + Math.floor(random() * 3_000)
+    const to = from + Math.floor(random() ** 3 * 2_500)
+    const offsets = Array.from({ length: to - from }, (_, at) => from + at)
+    const value = i % 3
+    expect([map.countIn(from, to), map.countIn(from, to, value)]).toEqual([
+      offsets.filter(offset => model.has(offset)).length,
+      offsets.filter(offset => model.get(offset) === value).length,
+    ])
+    if (random() < 0.4) {
+      map.setRange(from, to, value)
+      for (const offset of offsets) model.set(offset, value)
+    } else {
+      map.deleteRange(from, to)
+      for (const offset of offsets) model.delete(offset)
+    }
+    expect([map.size, map.bytes]).toEqual([model.size, model.bytes])
+  }
+})

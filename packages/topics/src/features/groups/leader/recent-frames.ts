@@ -3,7 +3,6 @@
  * which would otherwise be read and decoded once per member.
  */
 import { type Frame, FrameCodec, FrameRecords, nextOffsetAfter } from '@millrace/record'
-import type { Partition } from '@millrace/topics'
 
 /** Separate cache limit for decompressed data, since a few kilobytes may expand to megabytes. */
 const UNPACKED_BYTES_MAX = 32 * 1_048_576
@@ -47,9 +46,14 @@ export class OpenedFrame {
   }
 }
 
+/** The partition that frames were read from. The cache compares it by identity. */
+export interface FrameSource {
+  readonly compactedBelow: number
+}
+
 /** Contiguous frames from one read. */
-interface Run {
-  readonly partition: Partition
+interface CachedRead {
+  readonly partition: FrameSource
   /** The partition's compaction boundary when the frames were read. A later fold invalidates them. */
   readonly compactedBelow: number
   readonly frames: readonly Frame[]
@@ -61,38 +65,51 @@ interface Run {
 }
 
 const BYTES_MAX = 16 * 1_048_576
-const RUNS_MAX = 64
+const READS_MAX = 64
+/** Frames that end more than this many records before a hand-out probably serve another consumer group. */
+const PASSED_RECORDS_MAX = 16_384
 
 export class RecentFrames {
   /** Cached sequences of contiguous frames, least recently used first. */
-  readonly #runs: Run[] = []
+  readonly #reads: CachedRead[] = []
   #bytes = 0
 
   /** The cached frame that contains `offset`, if any. */
-  find(partition: Partition, offset: number): OpenedFrame | undefined {
-    const at = this.#runs.findLastIndex(
-      run =>
-        run.partition === partition &&
-        offset >= run.start &&
-        offset < run.end &&
-        run.compactedBelow === partition.compactedBelow,
+  find(partition: FrameSource, offset: number): OpenedFrame | undefined {
+    const at = this.#reads.findLastIndex(
+      read =>
+        read.partition === partition &&
+        offset >= read.start &&
+        offset < read.end &&
+        read.compactedBelow === partition.compactedBelow,
     )
-    const run = this.#runs[at]
-    if (run === undefined) return undefined
-    if (at < this.#runs.length - 1) this.#runs.push(...this.#runs.splice(at, 1))
-    const { frames, opened } = run
+    const read = this.#reads[at]
+    if (read === undefined) return undefined
+    if (at < this.#reads.length - 1) this.#reads.push(...this.#reads.splice(at, 1))
+    const { frames, opened } = read
     const i = lastUpTo(frames, offset)
     opened[i] ??= new OpenedFrame(frames[i]!)
     return opened[i]
   }
 
+  /**
+   * Drops one cached read that a fast member has just passed. Frames that stay until they are the oldest reach V8's old
+   * generation, and then keep their buffers until a full collection.
+   */
+  dropBefore(partition: FrameSource, offset: number): void {
+    const at = this.#reads.findIndex(
+      read => read.partition === partition && read.end <= offset && read.end > offset - PASSED_RECORDS_MAX,
+    )
+    if (at >= 0) this.#bytes -= this.#reads.splice(at, 1)[0]!.bytes
+  }
+
   /** @param frames the contiguous result of one partition read */
-  add(partition: Partition, frames: readonly Frame[]): void {
+  add(partition: FrameSource, frames: readonly Frame[]): void {
     const [first] = frames
     if (first === undefined) return
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     const end = nextOffsetAfter(frames.at(-1)!.header)
-    this.#runs.push({
+    this.#reads.push({
       partition,
       compactedBelow: partition.compactedBelow,
       frames,
@@ -102,8 +119,8 @@ export class RecentFrames {
       bytes,
     })
     this.#bytes += bytes
-    while (this.#runs.length > RUNS_MAX || (this.#bytes > BYTES_MAX && this.#runs.length > 1))
-      this.#bytes -= this.#runs.shift()!.bytes
+    while (this.#reads.length > READS_MAX || (this.#bytes > BYTES_MAX && this.#reads.length > 1))
+      this.#bytes -= this.#reads.shift()!.bytes
   }
 }
 

@@ -1,9 +1,8 @@
 import { type Frame, FrameKind } from '@millrace/record'
-import type { Partition } from '@millrace/topics'
 import { expect, test } from 'vitest'
 import { RecentFrames } from './recent-frames.ts'
 
-const [one, two] = [{} as Partition, {} as Partition]
+const [one, two] = [{ compactedBelow: 0 }, { compactedBelow: 0 }]
 
 function frame(baseOffset: number, bytes = 100): Frame {
   const header = { baseOffset, recordCount: 10, kind: FrameKind.records }
@@ -39,4 +38,13 @@ test('forgets the reads that were not used for longest, by number and by bytes',
   recent.add(one, [frame(2_000, 16 * 1_048_576)])
   expect([recent.find(one, 0), recent.find(one, 1_000)]).toEqual([undefined, undefined])
   expect(recent.find(one, 2_000)).toBeDefined()
+})
+
+test('forgets the read that a member has just passed, but not that of a group far behind', () => {
+  const recent = new RecentFrames()
+  for (const offset of [0, 100_000, 100_010]) recent.add(one, [frame(offset)])
+  recent.add(two, [frame(100_000)])
+  for (let i = 0; i < 3; i++) recent.dropBefore(one, 100_015)
+  expect([0, 100_000, 100_010].map(offset => recent.find(one, offset) !== undefined)).toEqual([true, false, true])
+  expect(recent.find(two, 100_000)).toBeDefined()
 })

@@ -1,0 +1,52 @@
+/**
+ * Reads a partition's frames for its consumer groups. The leader reads a backlog first for its keys, and then for the
+ * members' records. The second read usually finds the frames in the cache.
+ */
+import type { Frame } from '@millrace/record'
+import type { PartitionReplica } from '../../partition-replica.ts'
+import { OpenedFrame, RecentFrames } from './recent-frames.ts'
+
+/** Bytes of frames that are read at a time. */
+const READ_BYTES = 262_144
+/** One cache serves all instances, so that its memory does not grow with the number of partitions. */
+const RECENT = new RecentFrames()
+
+export class GroupFrames {
+  readonly #replica: Pick<PartitionReplica, 'read' | 'compactedBelow'>
+
+  constructor(replica: Pick<PartitionReplica, 'read' | 'compactedBelow'>) {
+    this.#replica = replica
+  }
+
+  /**
+   * Reads consecutive frames, from the one that contains `offset`.
+   * @throws MillraceError if the partition cannot be read
+   */
+  async read(offset: number, isCached = true): Promise<readonly Frame[]> {
+    const { compactedBelow } = this.#replica
+    const { frames } = await this.#replica.read(offset, READ_BYTES)
+    // Read again if a fold finished meanwhile: the frames may predate it.
+    if (compactedBelow !== this.#replica.compactedBelow) return await this.read(offset, isCached)
+    if (isCached) RECENT.add(this.#replica, frames)
+    return frames
+  }
+
+  /** The frame that contains `offset`, if it is cached. */
+  cached(offset: number): OpenedFrame | undefined {
+    return RECENT.find(this.#replica, offset)
+  }
+
+  /**
+   * Reads the frame that contains `offset`.
+   * @throws MillraceError if the partition cannot be read
+   */
+  async open(offset: number): Promise<OpenedFrame> {
+    const frames = await this.read(offset)
+    return this.cached(offset) ?? new OpenedFrame(frames[0]!)
+  }
+
+  /** Notes that one member gets the whole frame at `offset`, so that earlier frames are probably no longer needed. */
+  passed(offset: number): void {
+    RECENT.dropBefore(this.#replica, offset)
+  }
+}
