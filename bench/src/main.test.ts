@@ -28,5 +28,10 @@ test('a benchmark that is asked for help, or for what it does not have, measures
     status: 2,
     text: expect.stringContaining('there is no kafka, only millrace'),
   })
+  expect(bench('against')).toMatchObject({ status: 2, text: expect.stringContaining('name one commit') })
+  expect(bench('against', 'no-such-tag')).toMatchObject({
+    status: 2,
+    text: expect.stringContaining('has no commit no-such-tag'),
+  })
   expect(bench('none')).toMatchObject({ status: 2, text: expect.stringContaining('no benchmark none') })
 })

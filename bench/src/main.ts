@@ -1,5 +1,6 @@
 /** `pnpm bench NAME`: runs one benchmark and prints its figures. They are ratios of this machine on this day. */
 import { setFlagsFromString } from 'node:v8'
+import { benchAgainst } from './against.ts'
 import { benchCatchUp } from './catch-up.ts'
 import { benchCompaction } from './compaction.ts'
 import { benchCounts } from './counts.ts'
@@ -28,6 +29,10 @@ interface Benchmark extends Part {
 const KAFKA_WORKLOADS = ['--workloads', 'W1,W3,W8', '--durability', 'same'] as const
 
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
+  against: {
+    what: 'COMMIT: the checkout beside an earlier commit, with spreads (15 min; --turns N, --only NAMES, --port N)',
+    run: benchAgainst,
+  },
   peers: { what: 'Millrace beside NATS, Kafka and bare processes (1 h; --quick), see docs', run: benchPeers },
   kafka: {
     what: 'Kafka clients with Millrace and with Kafka (15 min with --turns 1; options as peers)',

@@ -34,6 +34,7 @@ const world = (...args: readonly string[]): Command => [
   '--single-threaded-gc',
   ...script('test/world/main.ts', ...args).slice(1),
 ]
+const costs: Command = [process.execPath, '--single-threaded', ...script('test/costs/main.ts').slice(1)]
 const mutants = (...names: readonly string[]): Command => script('test/simulation/mutants.ts', ...names)
 
 const commit = commitHash()
@@ -64,6 +65,7 @@ export const SUITES: readonly Suite[] = [
   { name: 'lasting', run: 'slow', command: world('lasting:'), background: true },
   { name: 'recovery', run: 'slow', command: world('recovery:', 'operation:'), background: true },
   { name: 'replay', run: 'slow', command: world('drawn', 'table: a group is moved back', '--twice'), background: true },
+  { name: 'costs', run: 'slow', command: costs, background: true },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {
     name: 'simulation-extra',
