@@ -1,7 +1,7 @@
 /** Runs workloads with the SDK of an installed package. Its argument is a {@link ClientSetup} as JSON. */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { Answer } from '../catch-up/asked-process.ts'
+import { answerRequests } from '../catch-up/asked-process.ts'
 import { type Target, WORKLOADS } from './workloads.ts'
 
 export interface ClientSetup {
@@ -43,15 +43,4 @@ async function carryOut({ workload, step }: ClientRequest): Promise<TurnResult |
   return undefined
 }
 
-function answer(message: Answer): void {
-  process.send?.(message)
-}
-
-process.on('message', ({ id, ...request }: ClientRequest & { readonly id: number }) => {
-  carryOut(request).then(
-    result => answer({ id, result }),
-    (error: unknown) => answer({ id, error: String(error) }),
-  )
-})
-process.on('disconnect', () => process.exit(0))
-answer({ id: 0 })
+answerRequests(carryOut)

@@ -8,6 +8,19 @@ export interface Answer {
   readonly error?: string
 }
 
+/** The child's side: answers each request with the result of `carryOut`, and exits with its parent. */
+export function answerRequests<Request>(carryOut: (request: Request) => Promise<unknown>): void {
+  const answer = (message: Answer): void => void process.send?.(message)
+  process.on('message', ({ id, ...request }: { readonly id: number }) => {
+    carryOut(request as Request).then(
+      result => answer({ id, result }),
+      (error: unknown) => answer({ id, error: String(error) }),
+    )
+  })
+  process.on('disconnect', () => process.exit(0))
+  answer({ id: 0 })
+}
+
 export class AskedProcess {
   readonly #child: ChildProcess
   readonly #waiting = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>()

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, text } from '@millrace/client'
-import type { Answer } from '../catch-up/asked-process.ts'
+import { answerRequests } from '../catch-up/asked-process.ts'
 import { monotonicMs } from '../peers/process-figures.ts'
 
 export interface FirstAppend {
@@ -36,15 +36,4 @@ async function untilDone(what: () => Promise<unknown>): Promise<void> {
   }
 }
 
-function answer(message: Answer): void {
-  process.send?.(message)
-}
-
-process.on('message', ({ id, ...request }: FirstAppend & { readonly id: number }) => {
-  firstAppend(request).then(
-    result => answer({ id, result }),
-    (error: unknown) => answer({ id, error: String(error) }),
-  )
-})
-process.on('disconnect', () => process.exit(0))
-answer({ id: 0 })
+answerRequests(firstAppend)
