@@ -1,6 +1,6 @@
 /** Compares measured costs with recorded ones. */
 
-/** What the whole system spends on one record. */
+/** The costs of one record, summed over the nodes and the SDK. */
 export interface Costs {
   readonly bytes: number
   readonly promises: number
