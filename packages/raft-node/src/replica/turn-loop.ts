@@ -49,6 +49,10 @@ export class TurnLoop {
   stop(): void {
     this.#stopped = true
     this.#next = []
+    this.#cancelCommitUpdate()
+  }
+
+  #cancelCommitUpdate(): void {
     this.#commitUpdate?.cancel()
     this.#commitUpdate = undefined
   }
@@ -70,6 +74,8 @@ export class TurnLoop {
       replica.turn()
     }
     if (this.#sendQueues.flush(this.#transport)) this.#scheduleCommitUpdate()
+    // A timer that outlives its update would send the next one early.
+    else this.#cancelCommitUpdate()
     let bytes = 0
     for (const replica of replicas) {
       if (bytes < APPLY_BYTES_PER_TURN_MAX) bytes += replica.apply()
