@@ -2,13 +2,6 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  type ConsumeEvent,
-  ConsumeEventSchema,
-  ConsumeResponseSchema,
-  HandedOutSchema,
-  HandOutPartSchema,
-} from './gen/millrace/v1alpha1/groups_pb.ts'
-import {
   type AppendStreamRequest,
   AppendStreamRequestSchema,
   ClientHelloSchema,
@@ -17,7 +10,7 @@ import {
   ProducerPositionSchema,
   ReadResponseSchema,
 } from './gen/millrace/v1alpha1/log_pb.ts'
-import { appendStreamRequestParts, consumeResponseParts, frameBatchParts } from './message-parts.ts'
+import { appendStreamRequestParts, frameBatchParts } from './message-parts.ts'
 
 const u32 = fc.nat(0xffffffff)
 const u64 = fc.bigInt({ min: 0n, max: 2n ** 53n - 1n })
@@ -70,30 +63,6 @@ describe('message parts', () => {
         const message = create(ReadResponseSchema, { event: { case: 'frames', value } })
         expect(Buffer.concat(parts)).toEqual(Buffer.from(toBinary(ReadResponseSchema, message)))
         for (const frame of list) expect(parts).toContain(frame)
-      }),
-    )
-  })
-  test('a ConsumeResponse is read as it was, with the frames of each hand-out by reference', async () => {
-    const frames = fc.uint8Array({ maxLength: 300 })
-    const events = fc.array(fc.record({ partition: u32, fence: u64, frames, more: fc.boolean() }), { maxLength: 4 })
-    await fc.assert(
-      fc.property(events, u64, fc.option(u32, { nil: undefined }), (list, pong, withdrawn) => {
-        const response = create(ConsumeResponseSchema, {
-          events: list.map(({ partition, fence, ...rest }): ConsumeEvent => {
-            const handedOut = {
-              case: 'handedOut',
-              value: create(HandedOutSchema, { fence, locks: [7], ...rest }),
-            } as const
-            const ended = { case: 'ended', value: create(HandOutPartSchema, { fence }) } as const
-            return create(ConsumeEventSchema, { partition, term: 3n, event: partition % 3 === 0 ? ended : handedOut })
-          }),
-          pong,
-          ...(withdrawn !== undefined && { withdrawn }),
-        })
-        const parts = consumeResponseParts(response)
-        expect(fromBinary(ConsumeResponseSchema, Uint8Array.from(Buffer.concat(parts)))).toEqual(response)
-        for (const { event } of response.events)
-          if (event.case === 'handedOut' && event.value.frames.length > 0) expect(parts).toContain(event.value.frames)
       }),
     )
   })

@@ -4,13 +4,6 @@
  */
 import { toBinary } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import {
-  type ConsumeEvent,
-  ConsumeEventSchema,
-  type ConsumeResponse,
-  ConsumeResponseSchema,
-  HandedOutSchema,
-} from './gen/millrace/v1alpha1/groups_pb.ts'
 import { type AppendStreamRequest, AppendStreamRequestSchema } from './gen/millrace/v1alpha1/log_pb.ts'
 
 /** Consecutive buffers of a message. They must not be changed until they are sent. */
@@ -49,38 +42,7 @@ export function frameBatchParts(frames: readonly Uint8Array[], highWatermark: nu
   return tail.length === 0 ? [outer, ...frames] : [outer, ...frames, tail]
 }
 
-/** Encodes a ConsumeResponse. If it has frames, its events are written last, regardless of field order. */
-export function consumeResponseParts(response: ConsumeResponse): MessageParts {
-  const hasFrames = ({ event }: ConsumeEvent): boolean => event.case === 'handedOut' && event.value.frames.length > 0
-  if (!response.events.some(hasFrames)) return [toBinary(ConsumeResponseSchema, response)]
-  return [toBinary(ConsumeResponseSchema, { ...response, events: [] }), ...response.events.flatMap(eventParts)]
-}
-
-/** Encodes one item of `ConsumeResponse.events`. */
-function eventParts(event: ConsumeEvent): MessageParts {
-  const { number } = ConsumeResponseSchema.field.events
-  const { case: name, value } = event.event
-  if (name !== 'handedOut') {
-    const whole = toBinary(ConsumeEventSchema, event)
-    return [payloadHead(NOTHING, number, whole.length), whole]
-  }
-  const { frames } = value
-  const others = toBinary(HandedOutSchema, { ...value, frames: NOTHING })
-  const inner = payloadHead(others, HandedOutSchema.field.frames.number, frames.length)
-  const own = toBinary(ConsumeEventSchema, { ...event, event: { case: undefined } })
-  const head = payloadHead(own, ConsumeEventSchema.field.handedOut.number, inner.length + frames.length)
-  const length = head.length + inner.length + frames.length
-  return [
-    new BinaryWriter()
-      .raw(payloadHead(NOTHING, number, length))
-      .raw(head)
-      .raw(inner)
-      .finish(),
-    frames,
-  ]
-}
-
 /** @returns `before`, followed by the tag and length of a payload field of `length` bytes */
-function payloadHead(before: Uint8Array, field: number, length: number): Uint8Array {
+export function payloadHead(before: Uint8Array, field: number, length: number): Uint8Array {
   return new BinaryWriter().raw(before).tag(field, WireType.LengthDelimited).uint32(length).finish()
 }

@@ -259,19 +259,27 @@ function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset
  */
 export function recordMessage(record: RecordData, offset: number, timestamp: number): ReadRecord {
   const { key, value, contentType, createTime, headers, scheduledFor, id, partOf } = record
-  const message = create(ReadRecordSchema, {
+  // A literal takes a fraction of the time of `create`, which looks up each field of the schema.
+  const message: ReadRecord = {
+    $typeName: ReadRecordSchema.typeName,
     offset: BigInt(offset),
     timestamp: BigInt(timestamp),
     createTime: BigInt(createTime),
     contentType,
-    ...encodeHeaders(headers),
-  })
+    headers: {},
+    headerList: [],
+    isControl: record.isControl === true,
+  }
+  if (headers.length > 0) {
+    const encoded = create(ReadRecordSchema, encodeHeaders(headers))
+    message.headers = encoded.headers
+    message.headerList = encoded.headerList
+  }
   if (key !== null) message.key = key
   if (value !== null) message.value = value
   if (scheduledFor !== undefined) message.scheduledFor = BigInt(scheduledFor)
   if (id !== undefined) message.id = id
   if (partOf !== undefined) message.partOf = create(ReadRecord_FlowNameSchema, partOf)
-  if (record.isControl) message.isControl = true
   return message
 }
 

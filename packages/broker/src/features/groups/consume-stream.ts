@@ -46,7 +46,7 @@ import { notLeader } from '../../core/cluster/not-leader.ts'
 import { countReads } from '../../core/read/open-reads.ts'
 import { keptRequest, ReadBudget } from '../../core/read/read-budget.ts'
 import { ensureGroup } from './group-admin.ts'
-import { handedOutParts, type Withheld } from './handed-out.ts'
+import { handedOutBytes, handedOutParts, type Withheld } from './handed-out.ts'
 import { LaterRequests } from './later-requests.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
 import { keepReport } from './reports.ts'
@@ -424,7 +424,7 @@ class MemberStream {
       for await (const part of this.#records(partition, message.handOut)) {
         this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))
         events.push(create(ConsumeEventSchema, { ...head, event: { case: 'handedOut', value: part } }))
-        bytes += messageBytes(part)
+        bytes += handedOutBytes(part)
         if (!part.more && bytes < RESPONSE_BYTES) continue
         this.#hold?.resize(bytes)
         yield create(ConsumeResponseSchema, { events })

@@ -26,7 +26,7 @@ import {
   StreamLeaderService,
   StreamService,
 } from '@millrace/proto'
-import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
+import type { MessageParts } from '@millrace/proto/message-parts'
 import { FRAME_PADDING, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../../access/call-access.ts'
 import { needToBegin } from '../../access/needs.ts'
@@ -46,6 +46,7 @@ import { runSteps } from '../../features/streams/local-steps.ts'
 import { appendToStreams } from '../../features/streams/shared-appends.ts'
 import { whileAllowed } from './call-permissions.ts'
 import { type ConnectHandler, MESSAGE_BYTES_MAX } from './connect-handler.ts'
+import { consumeResponseParts } from './consume-parts.ts'
 import { RequestDecoder } from './request-decoder.ts'
 
 /** Bytes of requests that each stream may read ahead. */

@@ -1,0 +1,53 @@
+import { create, fromBinary } from '@bufbuild/protobuf'
+import { ConsumeResponseSchema, ReadRecordSchema } from '@millrace/proto'
+import * as fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { consumeResponseParts } from './consume-parts.ts'
+
+const u32 = fc.nat(0xffffffff)
+const u64 = fc.bigInt({ min: 0n, max: 2n ** 53n - 1n })
+const bytes = fc.uint8Array({ maxLength: 160, size: 'max' })
+const text = fc.string({ unit: 'grapheme', maxLength: 40, size: 'max' })
+
+const PLAIN = { offset: u64, timestamp: u64, createTime: u64, key: bytes, value: bytes, contentType: text }
+const RARE = {
+  headers: fc.dictionary(fc.constantFrom('a', 'b'), bytes, { noNullPrototype: true }),
+  headerList: fc.array(fc.record({ name: text, value: bytes }, { noNullPrototype: true }), { maxLength: 2 }),
+  scheduledFor: u64,
+  isControl: fc.boolean(),
+  id: text,
+  partOf: fc.record({ topic: text, id: text }, { noNullPrototype: true }),
+}
+
+const optional = fields => fc.record(fields, { requiredKeys: [], noNullPrototype: true })
+/** Each rare field occurs alone, so that no other one hides its loss. */
+const records = fc.oneof(
+  optional(PLAIN),
+  ...Object.entries(RARE).map(([name, all]) => optional({ ...PLAIN, [name]: all })),
+)
+
+test('the generated records have all fields of the schema', () => {
+  expect(Object.keys({ ...PLAIN, ...RARE }).sort()).toEqual(Object.keys(ReadRecordSchema.field).sort())
+})
+
+test('a ConsumeResponse is read as it was, with the frames of each hand-out by reference', () => {
+  const handOuts = { fence: u64, frames: bytes, records: fc.array(records, { maxLength: 6 }), more: fc.boolean() }
+  const events = fc.array(fc.record({ partition: u32, ...handOuts }), { maxLength: 4 })
+  fc.assert(
+    fc.property(events, u64, fc.option(u32, { nil: undefined }), (list, pong, withdrawn) => {
+      const response = create(ConsumeResponseSchema, {
+        events: list.map(({ partition, fence, ...rest }) => {
+          const handedOut = { case: 'handedOut', value: { fence, locks: [7], ...rest } } as const
+          const ended = { case: 'ended', value: { fence } } as const
+          return { partition, term: 3n, event: partition % 3 === 0 ? ended : handedOut }
+        }),
+        pong,
+        ...(withdrawn !== undefined && { withdrawn }),
+      })
+      const parts = consumeResponseParts(response)
+      expect(fromBinary(ConsumeResponseSchema, Uint8Array.from(Buffer.concat(parts)))).toEqual(response)
+      for (const { event } of response.events)
+        if (event.case === 'handedOut' && event.value.frames.length > 0) expect(parts).toContain(event.value.frames)
+    }),
+  )
+})
