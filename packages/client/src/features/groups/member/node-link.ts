@@ -22,6 +22,7 @@ import { afterInput, elapsedMs, runningMs, timeLimit } from '../../../base/runni
 import type { ReadLease } from '../../../transport/connection.ts'
 import { rpcError } from '../../../transport/rpc-error.ts'
 import type { HandledAs, HeldRecord, Notice, SettledRecord } from './held-record.ts'
+import { OffsetsByFence } from './offsets-by-fence.ts'
 import { type Report, ReportQueue } from './report-queue.ts'
 import { UnsentResults } from './unsent-results.ts'
 
@@ -383,32 +384,6 @@ interface LinkNotice extends Notice {
 
 function newNotice(): LinkNotice {
   return { isSent: false, records: 0 }
-}
-
-/** Offsets batched for one message, by partition and fence. */
-class OffsetsByFence {
-  readonly #partitions = new Map<number, Map<number, number[]>>()
-
-  add(partition: number, fence: number, offset: number): void {
-    let fences = this.#partitions.get(partition)
-    if (fences === undefined) {
-      fences = new Map()
-      this.#partitions.set(partition, fences)
-    }
-    const offsets = fences.get(fence)
-    if (offsets === undefined) fences.set(fence, [offset])
-    else offsets.push(offset)
-  }
-
-  get isEmpty(): boolean {
-    return this.#partitions.size === 0
-  }
-
-  *take(): Generator<{ readonly partition: number; readonly fence: number; readonly offsets: readonly number[] }> {
-    for (const [partition, fences] of this.#partitions)
-      for (const [fence, offsets] of fences) yield { partition, fence, offsets: offsets.sort((a, b) => a - b) }
-    this.#partitions.clear()
-  }
 }
 
 function settlement(

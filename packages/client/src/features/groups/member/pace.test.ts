@@ -45,3 +45,14 @@ test('the leader hears at once of all records that quick handlers begin soon', (
   handle(pace, 100, 3, nowMs)
   expect([pace.burst, pace.isQuick(nowMs)]).toEqual([0, false])
 })
+
+test.each([
+  { handlers: 1_000, ms: 1, burst: 512 },
+  { handlers: 16, ms: 1 / 128, burst: 512 },
+  { handlers: 16, ms: 1 / 512, burst: 1_024 },
+  { handlers: 1, ms: 1 / 4_096, burst: 2_000 },
+])('$handlers handlers that take $ms ms announce $burst records at once', ({ handlers, ms, burst }) => {
+  const pace = new Pace(handlers)
+  pace.handled(ms, 1_000)
+  expect(pace.burst).toBe(burst)
+})

@@ -1,0 +1,41 @@
+/** Collects the offsets for one message of a member, by partition and fence. */
+
+interface FenceOffsets {
+  readonly partition: number
+  readonly fence: number
+  readonly offsets: number[]
+  isAscending: boolean
+}
+
+export class OffsetsByFence {
+  readonly #partitions = new Map<number, Map<number, FenceOffsets>>()
+  /** The most recently used list, which usually serves the next call too. */
+  #last: FenceOffsets | undefined
+
+  add(partition: number, fence: number, offset: number): void {
+    if (this.#last?.fence !== fence || this.#last.partition !== partition) this.#last = this.#listOf(partition, fence)
+    const { offsets } = this.#last
+    if (offsets.length > 0 && offsets[offsets.length - 1]! > offset) this.#last.isAscending = false
+    offsets.push(offset)
+  }
+
+  get isEmpty(): boolean {
+    return this.#partitions.size === 0
+  }
+
+  /** Removes and returns all lists, each in ascending order. */
+  take(): readonly Readonly<FenceOffsets>[] {
+    const lists = [...this.#partitions.values()].flatMap(fences => [...fences.values()])
+    for (const { offsets, isAscending } of lists) if (!isAscending) offsets.sort((a, b) => a - b)
+    this.#partitions.clear()
+    this.#last = undefined
+    return lists
+  }
+
+  #listOf(partition: number, fence: number): FenceOffsets {
+    const fences = this.#partitions.get(partition) ?? new Map<number, FenceOffsets>()
+    const list = fences.get(fence) ?? { partition, fence, offsets: [], isAscending: true }
+    this.#partitions.set(partition, fences.set(fence, list))
+    return list
+  }
+}
