@@ -7,12 +7,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { GCProfiler, getHeapSpaceStatistics, promiseHooks } from 'node:v8'
 import { bytes } from '@millrace/client'
-import { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { startCluster } from '../end-to-end/testkit.ts'
 import { type Findings, printVerdicts, type Run } from '../runner/verdicts.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import '../world/scripts.ts'
 import { type Costs, deviations } from './deviations.ts'
+import { SteadyWorld } from './steady-world.ts'
 import { WORKLOADS, type Workload } from './workloads.ts'
 
 const RECORDED = new URL('recorded.json', import.meta.url)
@@ -53,7 +53,7 @@ async function promisesOf(work: () => Promise<void>): Promise<number> {
 
 async function measure({ records, prepare, round }: Workload): Promise<Costs> {
   let systemCalls = 0
-  const world = new SimulatedWorld(SEED, { trace: line => SYSTEM_CALL.test(line) && systemCalls++ })
+  const world = new SteadyWorld(SEED, { trace: line => SYSTEM_CALL.test(line) && systemCalls++ })
   const costs = await world.run(async () => {
     await using cluster = await startCluster({ nodes: 3, secure: false })
     await using client = cluster.connect()
