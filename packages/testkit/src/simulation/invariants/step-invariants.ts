@@ -8,6 +8,7 @@ import { invariant } from './violation.ts'
 /** Checks all invariants of this file except {@link checkDurable}, which also needs the state of the disk. */
 export function checkStep(observed: Observed, history: GroupHistory, before: GroupStatus, now: GroupStatus): void {
   checkMonotonic(observed, before, now)
+  checkLostTail(observed, before, now)
   checkElectionTimeout(observed, history, now)
   if (now.role === 'leader') {
     const isNew = before.role !== 'leader' || before.term !== now.term
@@ -31,6 +32,17 @@ function checkMonotonic(observed: Observed, before: GroupStatus, now: GroupStatu
   invariant(now.commit >= before.commit, 'commit is monotonic', who)
   invariant(now.applied >= before.applied, 'applied is monotonic', who)
   invariant(now.applied <= now.applying && now.applying <= now.commit && now.commit <= now.lastIndex, 'log order', who)
+}
+
+/** Conditional votes hide most effects of a vote by such a replica, so leader completeness alone would not show it. */
+function checkLostTail(observed: Observed, before: GroupStatus, now: GroupStatus): void {
+  if (now.uncertainUntil === undefined || now.uncertainUntil.isDoubt === true) return
+  const hasVoted = now.vote !== 0 && (now.vote !== before.vote || now.term !== before.term)
+  invariant(
+    now.role === 'follower' && !hasVoted,
+    'a replica that has lost entries neither votes nor campaigns',
+    () => `replica ${observed.id} went from ${summary(before)} to ${summary(now)}`,
+  )
 }
 
 /**
