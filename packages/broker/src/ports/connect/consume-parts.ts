@@ -3,7 +3,6 @@
  * keys gets thousands a second, are written directly, because protobuf-es converts each 64-bit field slowly.
  */
 import { toBinary } from '@bufbuild/protobuf'
-import { WireType } from '@bufbuild/protobuf/wire'
 import {
   type ConsumeEvent,
   ConsumeEventSchema,
@@ -14,12 +13,15 @@ import {
   ReadRecordSchema,
 } from '@millrace/proto'
 import { type MessageParts, payloadHead } from '@millrace/proto/message-parts'
-import { ByteSink } from '@millrace/record'
+import { ByteSink, WireType } from '@millrace/record'
 
 const NOTHING = new Uint8Array(0)
 const FIELDS = ReadRecordSchema.field
-/** Room for a plain record's numbers, tags and a usual content type. */
-const RECORD_HEAD_BYTES = 64
+const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER)
+
+/** The encoded records of one hand-out, and the current record up to its value. Both are empty between calls. */
+const items = new ByteSink()
+const head = new ByteSink()
 
 /** If the response has a hand-out, its events are written last, regardless of field order. */
 export function consumeResponseParts(response: ConsumeResponse): MessageParts {
@@ -42,60 +44,68 @@ function eventParts(event: ConsumeEvent): MessageParts {
   const inner = payloadHead(others, HandedOutSchema.field.frames.number, frames.length)
   const innerLength = inner.length + frames.length + records.length
   const own = toBinary(ConsumeEventSchema, { ...event, event: { case: undefined } })
-  const head = payloadHead(own, ConsumeEventSchema.field.handedOut.number, innerLength)
-  const heads = Buffer.concat([payloadHead(NOTHING, number, head.length + innerLength), head, inner])
+  const outer = payloadHead(own, ConsumeEventSchema.field.handedOut.number, innerLength)
+  const heads = Buffer.concat([payloadHead(NOTHING, number, outer.length + innerLength), outer, inner])
   return [heads, frames, records].filter(part => part.length > 0)
 }
 
 /** Encodes all items of `HandedOut.records`. */
 function encodeRecords(records: readonly ReadRecord[]): Uint8Array {
   if (records.length === 0) return NOTHING
-  const { number } = HandedOutSchema.field.records
-  const sink = new ByteSink(
-    records.reduce((sum, { key, value }) => sum + RECORD_HEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0), 0),
-  )
-  const head = new ByteSink(RECORD_HEAD_BYTES)
-  for (const record of records) {
-    head.clear()
-    const rest = isPlain(record) ? writeHead(head, record) : toBinary(ReadRecordSchema, record)
-    writeLength(sink, number, head.length + rest.length)
-    sink.append(head.view())
-    sink.append(rest)
+  try {
+    for (const record of records) {
+      if (isPlain(record)) writePlain(record)
+      else writeItem(toBinary(ReadRecordSchema, record))
+    }
+    // The sink may have borrowed a far larger buffer, which a stalled member would retain.
+    return items.view().slice()
+  } finally {
+    items.clear()
   }
-  return sink.view()
 }
 
-/** Whether the record has only the fields that {@link writeHead} knows. */
+/** Whether the record has only the fields and numbers that {@link writePlain} can write. */
 function isPlain(record: ReadRecord): boolean {
   for (const _name in record.headers) return false
-  const { headerList, scheduledFor, id, partOf, isControl, $unknown } = record
-  return headerList.length === 0 && !isControl && (scheduledFor ?? id ?? partOf ?? $unknown) === undefined
+  const { offset, timestamp, createTime, headerList, scheduledFor, id, partOf, isControl, $unknown } = record
+  if (headerList.length > 0 || isControl || (scheduledFor ?? id ?? partOf ?? $unknown) !== undefined) return false
+  return isSafe(offset) && isSafe(timestamp) && isSafe(createTime)
 }
 
-/** Writes a plain record up to the bytes of its value. @returns those bytes */
-function writeHead(sink: ByteSink, { offset, timestamp, createTime, key, value, contentType }: ReadRecord): Uint8Array {
-  writeNumber(sink, FIELDS.offset.number, offset)
-  writeNumber(sink, FIELDS.timestamp.number, timestamp)
-  writeNumber(sink, FIELDS.createTime.number, createTime)
+function isSafe(value: bigint): boolean {
+  return value >= 0n && value <= SAFE_MAX
+}
+
+function writePlain({ offset, timestamp, createTime, key, value, contentType }: ReadRecord): void {
+  writeNumber(FIELDS.offset.number, offset)
+  writeNumber(FIELDS.timestamp.number, timestamp)
+  writeNumber(FIELDS.createTime.number, createTime)
   if (contentType !== '') {
-    writeLength(sink, FIELDS.contentType.number, Buffer.byteLength(contentType))
-    sink.text(contentType)
+    writeLength(head, FIELDS.contentType.number, Buffer.byteLength(contentType))
+    head.text(contentType)
   }
   if (key !== undefined) {
-    writeLength(sink, FIELDS.key.number, key.length)
-    sink.append(key)
+    writeLength(head, FIELDS.key.number, key.length)
+    head.append(key)
   }
-  if (value !== undefined) writeLength(sink, FIELDS.value.number, value.length)
-  return value ?? NOTHING
+  if (value !== undefined) writeLength(head, FIELDS.value.number, value.length)
+  writeItem(value ?? NOTHING)
 }
 
-/** @param value an offset or a time, so a safe integer from 0 on */
-function writeNumber(sink: ByteSink, field: number, value: bigint): void {
-  sink.varint((field << 3) | WireType.Varint)
-  sink.varint(Number(value))
+/** Moves the content of `head`, followed by `rest`, into a new item. */
+function writeItem(rest: Uint8Array): void {
+  writeLength(items, HandedOutSchema.field.records.number, head.length + rest.length)
+  items.append(head.view())
+  items.append(rest)
+  head.clear()
+}
+
+function writeNumber(field: number, value: bigint): void {
+  head.varint((field << 3) | WireType.varint)
+  head.varint(Number(value))
 }
 
 function writeLength(sink: ByteSink, field: number, length: number): void {
-  sink.varint((field << 3) | WireType.LengthDelimited)
+  sink.varint((field << 3) | WireType.bytes)
   sink.varint(length)
 }
