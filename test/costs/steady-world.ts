@@ -1,5 +1,5 @@
 /**
- * A simulated world in which each delay equals its mean. Drawn delays decide which messages share an entry or a read, so
+ * A simulated world whose network, disks and processors have constant delays. Drawn delays decide which messages share an entry or a read, so
  * a harmless change that shifts the random numbers would move the counts of a group by up to a fifth.
  */
 import { RandomStream } from '../../packages/testkit/src/simulation/base/random-stream.ts'
