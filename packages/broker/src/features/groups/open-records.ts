@@ -12,7 +12,13 @@ import {
 } from '@millrace/proto'
 import { reasonOf } from '@millrace/record'
 import type { RecordReport } from '@millrace/topics'
-import { type ConsumerGroupState, fenceTimeMs, type HandOut, type ListedRecord } from '@millrace/topics/consumers'
+import {
+  type ConsumerGroupState,
+  failureCounts,
+  fenceTimeMs,
+  type HandOut,
+  type ListedRecord,
+} from '@millrace/topics/consumers'
 
 export interface OpenRecord {
   readonly offset: number
@@ -72,8 +78,9 @@ function heldRecord(
   return { offset, attempts, deaths, state, dueMs: undefined, error: '', sinceMs: fenceTimeMs(fence), member, fence }
 }
 
-function listedRecord(offset: number, { attempts, deaths, dueMs, waitMs, error, parkedMs }: ListedRecord): OpenRecord {
-  const failed = { offset, attempts, deaths, dueMs, error, member: 0, fence: 0 }
+function listedRecord(offset: number, record: ListedRecord): OpenRecord {
+  const { dueMs, waitMs, error, parkedMs } = record
+  const failed = { offset, ...failureCounts(record), dueMs, error, member: 0, fence: 0 }
   if (dueMs === undefined) return { ...failed, state: OpenRecordState.PARKED, sinceMs: parkedMs }
   return { ...failed, state: OpenRecordState.WAITING, sinceMs: dueMs - waitMs }
 }

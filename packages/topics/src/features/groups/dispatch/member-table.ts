@@ -15,6 +15,7 @@ import type { ConsumerGroupState, HandOut } from '../state/consumer-group-state.
 import type { OpenRecord } from '../state/hand-out-records.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { MemberCapacity } from './holders.ts'
+import { lastDeathReason } from './last-death.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
 /** Describes a member for operators. */
@@ -403,8 +404,7 @@ function deathsOf(
   deathsMax: number,
 ): readonly HandOutEnd[] {
   const isLast = ({ deaths }: OpenRecord): boolean => deaths + 1 >= deathsMax
-  const lost = deathsMax === 1 ? '1 member was' : `${deathsMax} members were`
-  const error = `${lost} lost while ${deathsMax === 1 ? 'it' : 'they'} held it`
+  const error = lastDeathReason(deathsMax)
   const parked = records.filter(([, record]) => isLast(record)).map(([offset]) => offset)
   const died = records.filter(([, record]) => !isLast(record)).map(([offset]) => offset)
   const ends: HandOutEnd[] = []
