@@ -13,6 +13,12 @@ export function flattenGetters({ project }: Context): void {
   for (const member of Object.values(project.reflections).filter(each => each.isDeclaration())) {
     const { type, comment } = member.getSignature ?? {}
     if (type === undefined) continue
-    Object.assign(member, { kind: ReflectionKind.Property, type, comment, getSignature: undefined })
+    Object.assign(member, {
+      kind: ReflectionKind.Property,
+      type,
+      comment,
+      getSignature: undefined,
+      setSignature: undefined,
+    })
   }
 }
