@@ -10,7 +10,7 @@ import { countOptions, type HotPathOptions } from './profile/options.ts'
 import { SystemCallCount, type SystemCalls, whyNoSystemCalls } from './profile/system-calls.ts'
 import { grouped } from './statistics.ts'
 
-/** `pnpm bench profile --counts W1 [--only TEXT] [--seconds 5] [--rows 8] [--dir FOLDER]` */
+/** `pnpm bench profile --counts append [--only TEXT] [--seconds 5] [--rows 8] [--dir FOLDER]` */
 export async function benchCounts(args: readonly string[]): Promise<void> {
   await benchHotPath('profile --counts', () => countOptions(args), count)
 }

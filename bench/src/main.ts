@@ -26,24 +26,24 @@ interface Benchmark extends Part {
   readonly instead?: Readonly<Record<string, Part>>
 }
 
-const KAFKA_WORKLOADS = ['--workloads', 'W1,W3,W8', '--durability', 'same'] as const
+const KAFKA_WORKLOADS = ['--workloads', 'append,read,group', '--durability', 'same'] as const
 
 const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   against: {
     what: 'COMMIT: the checkout beside an earlier commit, with spreads (15 min; --turns N, --only NAMES, --port N)',
     run: benchAgainst,
   },
-  peers: { what: 'Millrace beside NATS, Kafka and bare processes (1 h; --quick), see docs', run: benchPeers },
+  peers: { what: 'Millrace beside NATS, Kafka and bare processes (2 h; --quick), see docs', run: benchPeers },
   kafka: {
     what: 'Kafka clients with Millrace and with Kafka (15 min with --turns 1; options as peers)',
     run: args => benchPeers(['--systems', 'millrace,kafka-port,kafka', ...KAFKA_WORKLOADS, ...args]),
   },
   profile: {
-    what: 'where the time goes: CPU profiles of leader, follower, client; W1, W2, W3 or W5',
+    what: 'where the time goes: CPU profiles of leader, follower, client; append, single, read or partitions',
     run: benchProfile,
     instead: {
       '--counts': {
-        what: 'copies, promises, messages and system calls for each record; W1, W2 or W5',
+        what: 'copies, promises, messages and system calls for each record; append, single or partitions',
         run: benchCounts,
       },
     },

@@ -145,7 +145,7 @@ function isBad(row: Row): boolean {
 /** Where it is not, records out of order are shown, and are no failure. */
 function promisesOrder({ system, way, workload }: Row): boolean {
   // Order per key, with several workers.
-  if (workload === 'W7' || workload === 'W12' || workload === 'join')
+  if (workload === 'workers' || workload === 'chains' || workload === 'join')
     return system === 'millrace' || system === 'secure'
   // Producers of Kafka that are not idempotent, with several requests in flight.
   return !isKafkaClient(system) || way.startsWith('java')
@@ -215,7 +215,7 @@ async function hold(
     for (const [at, entry] of entries.entries()) {
       const result = results[at]!
       if (result.notRun !== undefined) continue
-      progress(`${workload} ${title}: ${entry.system}, ${entry.way} (${turn} of ${turns})`)
+      progress(`${workload}, ${title}: ${entry.system}, ${entry.way} (${turn} of ${turns})`)
       try {
         result.turns.push(await takeTurn(entry, contestants, dir, signal))
       } catch (error) {

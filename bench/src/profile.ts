@@ -18,7 +18,7 @@ const MAIN_THREAD = 'MainThread'
 
 type Threads = ReadonlyMap<string, ThreadCpu>
 
-/** `pnpm bench profile W1 [--only TEXT] [--seconds 5] [--interval-us 500] [--rows 25] [--out DIR] [--dir FOLDER]` */
+/** `pnpm bench profile append [--only TEXT] [--seconds 5] [--interval-us 500] [--rows 25] [--out DIR] [--dir FOLDER]` */
 export async function benchProfile(args: readonly string[]): Promise<void> {
   await benchHotPath('profile', () => profileOptions(args), profile)
 }

@@ -185,7 +185,7 @@ interface Kind {
 }
 
 const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[]>> = {
-  W1: limits => [
+  append: limits => [
     ...[SMALL_BYTES, KIB].flatMap((bytes): readonly Kind[] => [
       {
         title: `append ${bytes} B, batches`,
@@ -208,28 +208,28 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       }),
     ),
   ],
-  W2: limits => [
+  single: limits => [
     {
       title: `append ${SMALL_BYTES} B, one in flight`,
       of: ways => ways.singles,
       order: way => ({ ...append(way, SMALL_BYTES, 1, limits), callsInFlight: 1 }),
     },
   ],
-  W3: limits =>
+  read: limits =>
     [SMALL_BYTES, KIB].map(bytes => ({
       title: `catch-up read ${bytes} B`,
       once: true,
       of: ways => ways.reads,
       order: (way, system) => read(way, system, bytes, limits),
     })),
-  W4: limits => [
+  follow: limits => [
     {
       title: `end to end, ${PACE_PER_SECOND}/s of ${KIB} B`,
       of: ways => ways.singles,
       order: way => pace(way, limits),
     },
   ],
-  W5: limits => [
+  partitions: limits => [
     {
       title: `append ${KIB} B to ${PARTITIONS} partitions`,
       of: ways => ways.spread,
@@ -243,7 +243,7 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       order: way => append(way, KIB, MANY_PARTITIONS, limits),
     },
   ],
-  W6: () => [
+  failover: () => [
     {
       title: 'leader killed: time to the next acknowledgement',
       once: true,
@@ -258,7 +258,7 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       order: way => ({ type: 'failover', recordBytes: KIB, way }),
     },
   ],
-  W7: ({ warmUpMs, durationMs, bytesMax }) => [
+  workers: ({ warmUpMs, durationMs, bytesMax }) => [
     {
       title: `jobs of ${SMALL_BYTES} B, ${WORKERS} workers × ${HANDLERS}`,
       of: ({ workers = [] }) => workers,
@@ -276,7 +276,7 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       }),
     },
   ],
-  W8: limits => [
+  group: limits => [
     {
       title: `catch-up of a group of one, ${SMALL_BYTES} B`,
       once: true,
@@ -290,7 +290,7 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       order: (way, system) => read(way, system, SMALL_BYTES, limits),
     },
   ],
-  W9: limits => [
+  handle: limits => [
     {
       title: `append to handler, ${PACE_PER_SECOND}/s of ${KIB} B`,
       of: ({ workers = [] }, system) => (system === 'bullmq' ? [] : workers),
@@ -303,9 +303,9 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
       order: (_way, system) => pace(WAYS[system].singles[0]!, limits),
     },
   ],
-  W10: limits => [later('scheduled jobs, all due at once', 0, limits)],
-  W11: limits => [later('scheduled jobs, due over ten seconds: how late they start', 10_000, limits)],
-  W12: ({ warmUpMs, durationMs, bytesMax }) =>
+  due: limits => [later('scheduled jobs, all due at once', 0, limits)],
+  lateness: limits => [later('scheduled jobs, due over ten seconds: how late they start', 10_000, limits)],
+  chains: ({ warmUpMs, durationMs, bytesMax }) =>
     [false, true].map(backlog => ({
       title: `chains of two steps, ${backlog ? 'of a backlog' : 'added and done'}`,
       of: ({ chains = [] }) => chains,
@@ -322,7 +322,7 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
         recordsMax: Math.floor(bytesMax / SMALL_BYTES),
       }),
     })),
-  W13: limits =>
+  throttled: limits =>
     [PARTITIONS, MANY_PARTITIONS].map(partitions => ({
       title: `append ${KIB} B to ${partitions} partitions, ${DISK_WRITES_MAX} disk writes/s`,
       once: true,

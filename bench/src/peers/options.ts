@@ -10,19 +10,19 @@ export const SYSTEMS: readonly SystemName[] = ['millrace', 'secure', 'kafka-port
 const COMPARED = SYSTEMS.filter(system => system !== 'secure' && system !== 'kafka-port')
 export const DURABILITIES: readonly Durability[] = ['same', 'own']
 export const WORKLOADS = [
-  'W1',
-  'W2',
-  'W3',
-  'W4',
-  'W5',
-  'W6',
-  'W7',
-  'W8',
-  'W9',
-  'W10',
-  'W11',
-  'W12',
-  'W13',
+  'append',
+  'single',
+  'read',
+  'follow',
+  'partitions',
+  'failover',
+  'workers',
+  'group',
+  'handle',
+  'due',
+  'lateness',
+  'chains',
+  'throttled',
   'join',
 ] as const
 export type WorkloadName = (typeof WORKLOADS)[number]

@@ -21,8 +21,19 @@ export interface ProfileOptions extends HotPathOptions {
   readonly out: string | undefined
 }
 
-const PROFILED: readonly WorkloadName[] = ['W1', 'W2', 'W3', 'W4', 'W5', 'W7', 'W8', 'W9', 'W12', 'W13']
-const COUNTED: readonly WorkloadName[] = ['W1', 'W2', 'W5']
+const PROFILED: readonly WorkloadName[] = [
+  'append',
+  'single',
+  'read',
+  'follow',
+  'partitions',
+  'workers',
+  'group',
+  'handle',
+  'chains',
+  'throttled',
+]
+const COUNTED: readonly WorkloadName[] = ['append', 'single', 'partitions']
 
 const COMMON = {
   only: { type: 'string', default: '' },
