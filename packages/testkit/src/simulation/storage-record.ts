@@ -176,7 +176,10 @@ export class StorageRecord {
     const isKept =
       (least < 0 && term === this.term && vote === this.vote) ||
       requested.slice(Math.max(0, least)).some(ballot => ballot?.term === term && ballot.vote === vote)
-    const isExpected = this.#forgottenTerm === undefined ? isKept : term > this.#forgottenTerm
+    // A replica that cannot tell where its damaged last write ended moves to the next term.
+    const isUnbounded = this.hasRot && found.uncertainUntil?.index === Number.MAX_SAFE_INTEGER
+    const hasMovedOn = isUnbounded && term > this.term && vote === 0
+    const isExpected = this.#forgottenTerm === undefined ? isKept || hasMovedOn : term > this.#forgottenTerm
     invariant(
       isExpected,
       'term and vote survive',
