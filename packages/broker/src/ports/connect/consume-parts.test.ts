@@ -1,5 +1,5 @@
 import { create, fromBinary } from '@bufbuild/protobuf'
-import { ConsumeResponseSchema, ReadRecordSchema } from '@millrace/proto'
+import { ConsumeEventSchema, ConsumeResponseSchema, ReadRecordSchema } from '@millrace/proto'
 import { ByteSink } from '@millrace/record'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -22,7 +22,8 @@ const RARE = {
   partOf: fc.record({ topic: text, id: text }, { noNullPrototype: true }),
 }
 
-const optional = fields => fc.record(fields, { requiredKeys: [], noNullPrototype: true })
+const optional = (fields: Record<string, fc.Arbitrary<unknown>>): fc.Arbitrary<object> =>
+  fc.record(fields, { requiredKeys: [], noNullPrototype: true })
 /** Each rare field occurs alone, so that no other one hides its loss. */
 const records = fc.oneof(
   optional(PLAIN),
@@ -40,9 +41,9 @@ test('a ConsumeResponse is read as it was, with the frames of each hand-out by r
     fc.property(events, u64, fc.option(u32, { nil: undefined }), (list, pong, withdrawn) => {
       const response = create(ConsumeResponseSchema, {
         events: list.map(({ partition, fence, ...rest }) => {
-          const handedOut = { case: 'handedOut', value: { fence, locks: [7], ...rest } } as const
+          const handedOut = { case: 'handedOut', value: { fence, locks: [7] as number[], ...rest } } as const
           const ended = { case: 'ended', value: { fence } } as const
-          return { partition, term: 3n, event: partition % 3 === 0 ? ended : handedOut }
+          return create(ConsumeEventSchema, { partition, term: 3n, event: partition % 3 === 0 ? ended : handedOut })
         }),
         pong,
         ...(withdrawn !== undefined && { withdrawn }),
@@ -62,7 +63,7 @@ test('encoded records retain only their own bytes', () => {
   const value = { records: Array.from({ length: 200 }, () => ({ headers: { trace: new Uint8Array(200) } })) }
   const part = consumeResponseParts(
     create(ConsumeResponseSchema, { events: [{ event: { case: 'handedOut', value } }] }),
-  ).at(-1)
+  ).at(-1)!
   expect(part.length).toBeGreaterThan(40_000)
   expect(part.buffer.byteLength).toBe(part.length)
 })

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { OffsetsByFence } from './offsets-by-fence.ts'
 
-const taken = lists => lists.take().map(({ partition, fence, offsets }) => [partition, fence, offsets])
+const taken = (lists: OffsetsByFence) =>
+  lists.take().map(({ partition, fence, offsets }) => [partition, fence, offsets])
 
 test('offsets are listed in ascending order for each partition and fence', () => {
   const lists = new OffsetsByFence()
