@@ -93,6 +93,14 @@ test('a record is there again after its lease, unless that is extended', async (
   expect(await call(1, '/jobs/groups/billing/settle', { ack: [receipt] })).toMatchObject({ lost: [receipt] })
 })
 
+test('a record that is parked because its member was lost is listed with a death and no failed attempt', async () => {
+  await append('a')
+  await call(0, '/jobs/groups', { group: 'billing', deathsMax: 1 })
+  expect((await take(0, 'waitMs=5000&leaseMs=1000')).records).toHaveLength(1)
+  const parked = async () => (await call(1, '/jobs/groups/billing/records?state=parked', undefined, 'GET')).records
+  await expect.poll(parked, { timeout: 10_000 }).toMatchObject([{ attempts: 0, deaths: 1 }])
+})
+
 test('failed records say why, and can be parked and released', async () => {
   await append('a')
   const { records } = await take(0)
