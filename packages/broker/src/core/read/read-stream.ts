@@ -12,6 +12,7 @@ import {
   type ReadResponse,
   ReadResponseSchema,
   RecordBatchSchema,
+  RecordHeaderSchema,
   SubscribedSchema,
 } from '@millrace/proto'
 import { frameBatchParts, type MessageParts } from '@millrace/proto/message-parts'
@@ -271,9 +272,9 @@ export function recordMessage(record: RecordData, offset: number, timestamp: num
     isControl: record.isControl === true,
   }
   if (headers.length > 0) {
-    const encoded = create(ReadRecordSchema, encodeHeaders(headers))
+    const encoded = encodeHeaders(headers)
     message.headers = encoded.headers
-    message.headerList = encoded.headerList
+    message.headerList = encoded.headerList.map(header => create(RecordHeaderSchema, header))
   }
   if (key !== null) message.key = key
   if (value !== null) message.value = value
