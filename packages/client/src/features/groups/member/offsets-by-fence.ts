@@ -4,7 +4,6 @@ interface FenceOffsets {
   readonly partition: number
   readonly fence: number
   readonly offsets: number[]
-  isAscending: boolean
 }
 
 export class OffsetsByFence {
@@ -14,9 +13,7 @@ export class OffsetsByFence {
 
   add(partition: number, fence: number, offset: number): void {
     if (this.#last?.fence !== fence || this.#last.partition !== partition) this.#last = this.#listOf(partition, fence)
-    const { offsets } = this.#last
-    if (offsets.length > 0 && offsets[offsets.length - 1]! > offset) this.#last.isAscending = false
-    offsets.push(offset)
+    this.#last.offsets.push(offset)
   }
 
   get isEmpty(): boolean {
@@ -24,9 +21,9 @@ export class OffsetsByFence {
   }
 
   /** Removes and returns all lists, each in ascending order. */
-  take(): readonly Readonly<FenceOffsets>[] {
+  take(): readonly FenceOffsets[] {
     const lists = [...this.#partitions.values()].flatMap(fences => [...fences.values()])
-    for (const { offsets, isAscending } of lists) if (!isAscending) offsets.sort((a, b) => a - b)
+    for (const { offsets } of lists) if (!isAscending(offsets)) offsets.sort((a, b) => a - b)
     this.#partitions.clear()
     this.#last = undefined
     return lists
@@ -34,8 +31,13 @@ export class OffsetsByFence {
 
   #listOf(partition: number, fence: number): FenceOffsets {
     const fences = this.#partitions.get(partition) ?? new Map<number, FenceOffsets>()
-    const list = fences.get(fence) ?? { partition, fence, offsets: [], isAscending: true }
+    const list = fences.get(fence) ?? { partition, fence, offsets: [] }
     this.#partitions.set(partition, fences.set(fence, list))
     return list
   }
+}
+
+/** Most lists are in order already, and this check is much cheaper than `sort`. */
+function isAscending(offsets: readonly number[]): boolean {
+  return offsets.every((offset, i) => i === 0 || offsets[i - 1]! <= offset)
 }
