@@ -7,7 +7,7 @@ import { consumeResponseParts } from './consume-parts.ts'
 
 const u32 = fc.nat(0xffffffff)
 const u64 = fc.bigInt({ min: 0n, max: 2n ** 53n - 1n })
-const bytes = fc.uint8Array({ maxLength: 160, size: 'max' })
+const bytes = fc.uint8Array({ maxLength: 300, size: 'max' })
 const text = fc.string({ unit: 'grapheme', maxLength: 40, size: 'max' })
 
 const time = fc.oneof(u64, u64, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
