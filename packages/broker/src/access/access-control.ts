@@ -15,6 +15,7 @@ import type { Logger } from 'pino'
 import { CallerLog } from '../base/support/caller-log.ts'
 import { type Connection, connectionOf, presentedOn, remoteAddressOf } from '../base/support/connection.ts'
 import { header, type NodeRequest } from '../base/support/node-http.ts'
+import { notAMember } from '../base/support/non-member.ts'
 import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
 import { type Caller, callerOf, hasExpired, type Jwt, tokenInUrl, unverified } from './caller.ts'
@@ -36,7 +37,6 @@ import {
   keyWithdrawn,
   matchesNoLine,
   NO_IDENTITIES,
-  notAMember,
   outOfScope,
   outOfTouch,
   shownAccount,

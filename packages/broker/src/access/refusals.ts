@@ -15,15 +15,6 @@ export function outOfTouch(nodeId: number): string {
   return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot check permissions: try again, or use another node`
 }
 
-/**
- * Error for a call forwarded by a node that is not a cluster member. It is retryable, because it is passed on to the
- * original client, which may succeed through another node.
- */
-export function notAMember(node: number, refusingNode: number): MillraceError {
-  const message = `node ${node} does not belong to the cluster, so node ${refusingNode} refuses its calls: use another node`
-  return new MillraceError('NO_LEADER', message)
-}
-
 /** @param canSignIn whether interactive OpenID login is configured */
 export function unknownCaller({ reason, isAttempt, isUndecided }: UnknownCaller, canSignIn: boolean): MillraceError {
   if (isUndecided === true) return new MillraceError('NO_LEADER', reason)

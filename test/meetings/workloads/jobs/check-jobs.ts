@@ -33,7 +33,10 @@ export function checkJobs(appended: readonly AppendedJob[], logs: readonly Worke
   for (const times of repeated) {
     for (const { job, killedMs, endMs } of times.slice(0, -1)) {
       const isExplained = killedMs !== undefined && killedMs - endMs < UNCONFIRMED_MS
-      if (!isExplained) violations.push(`job ${job} was done twice, and its worker was not killed soon after`)
+      if (!isExplained)
+        violations.push(
+          `job ${job} was done at ${Math.round(endMs)} ms and again, and its worker was not killed soon after`,
+        )
     }
   }
   return [...violations, ...orderViolations(runs)]

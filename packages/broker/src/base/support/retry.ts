@@ -1,5 +1,6 @@
 /** Retries with exponential backoff. */
 import { sleep } from '@millrace/record/real-timers'
+import { isRefusedAsNonMember } from './non-member.ts'
 
 export interface Retries {
   readonly firstMs: number
@@ -19,7 +20,7 @@ export async function retry<T>(
     try {
       return await attempt()
     } catch (error) {
-      if (!mayRetry(error, delayMs)) throw error
+      if (!mayRetry(error, delayMs) || isRefusedAsNonMember(error)) throw error
     }
     await sleep(delayMs, signal)
   }

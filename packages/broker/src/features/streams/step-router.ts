@@ -6,6 +6,7 @@ import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
 import { checkStep, isRepeatable, type StepAnswer, type StreamStep } from '@millrace/topics'
 import { toMillraceError } from '../../base/support/connect-error.ts'
+import { isRefusedAsNonMember } from '../../base/support/non-member.ts'
 import { atLeader, type LastAsked } from '../../core/calls/leader-call.ts'
 import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -74,7 +75,7 @@ export class StepRouter {
         if (error.outcome === 'unknown' && isTransient) uncertain = error
         const isFinal = !isTransient && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'
         if (isFinal) throw uncertain === undefined ? error : refusalAfterUnknownOutcome(step, error)
-        const mayRetry = isTransient && (uncertain === undefined || isRepeatable(step))
+        const mayRetry = isTransient && !isRefusedAsNonMember(error) && (uncertain === undefined || isRepeatable(step))
         if (!mayRetry || performance.now() + delayMs >= deadline) throw answerFor(step, error, uncertain)
       }
       await sleep(delayMs, stopping)
