@@ -6,6 +6,7 @@ import { named } from '../base/records.ts'
 
 /** Long enough that every event finds records that wait. */
 const DELAY_MS = 2_000
+const PARTITIONS = 2
 
 /** The SDK sends a cancel only once, so any outage may fail it. */
 function unlessTransient(error: unknown): false {
@@ -14,7 +15,7 @@ function unlessTransient(error: unknown): false {
 }
 
 export const schedules: Feature = async program => {
-  const topic = await program.createTopic('schedules')
+  const topic = await program.createTopic('schedules', false, PARTITIONS)
   const dueTimes = new Map<string, number>()
   const cancelled = new Map<string, Span>()
 
@@ -34,10 +35,13 @@ export const schedules: Feature = async program => {
 
   return async () => {
     const { records, findings } = await program.compare('schedules', 'missing')
+    // The record of a moved key is released by one leader and stamped by another, whose clock may be behind.
+    const hasMovedKeys = (await program.client.topics.describe('schedules')).partitions.length > PARTITIONS
+    const earlyMs = hasMovedKeys ? 2 * program.stage.skewMs : 0
     const untimely = records.flatMap(({ name, timestamp, scheduledFor }): Finding[] => {
       if (cancelled.has(name)) return [finding('lost', `${name} was cancelled, and has come`, cancelled.get(name))]
       const due = dueTimes.get(name)
-      if (due === undefined || (scheduledFor === due && timestamp >= due)) return []
+      if (due === undefined || (scheduledFor === due && timestamp >= due - earlyMs)) return []
       return [finding('wrong', `${name} was due at ${due}, and came for ${scheduledFor} at ${timestamp}`)]
     })
     return [...findings, ...untimely]
