@@ -389,6 +389,8 @@ test('a read does not wait for the election timeout if every replica has the sam
   await Promise.all(c.nodeIds.map(node => damage(node, index - 1, index)))
   for (const node of c.nodeIds) await c.startNode(node)
   await expect(c.handle(1).log.read(index, index + 1, 1)).rejects.toThrow('are damaged on this disk')
+  // An orderly stop would try to hand over the leadership for an election timeout.
+  for (const node of c.nodeIds) await c.kill(node)
 })
 
 test('a hole with committed and replaced entries is repaired up to the commit index, and then replaced', async () => {

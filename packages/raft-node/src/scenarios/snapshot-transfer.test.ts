@@ -22,6 +22,9 @@ const OPTIONS: SnapshotOptions = {
   snapshotBytesPerSecondMax: 8 * MIB,
 }
 
+/** After a stall of an election timeout, a node hands over its leadership, which would end the transfer. */
+const timing = { electionTimeoutMinMs: 60_000 }
+
 interface Cuttable {
   readonly cluster: SnapshotCluster
   cut(leader: number): void
@@ -32,7 +35,7 @@ function fatal(error: Error): void {
 }
 
 async function overMemory(): Promise<Cuttable> {
-  const cluster = new SnapshotCluster({ snapshots: OPTIONS })
+  const cluster = new SnapshotCluster({ timing, snapshots: OPTIONS })
   onTestFinished(() => cluster.stop())
   return { cluster, cut: leader => void cluster.network.breakSnapshots(leader, 3) }
 }
@@ -43,6 +46,7 @@ async function overGrpc(): Promise<Cuttable> {
   const proxy = await TcpProxy.to(ports[2]!)
   const peers = new Map([...ports.slice(0, 2), proxy.port].map((port, i) => [i + 1, `127.0.0.1:${port}`]))
   const cluster = new SnapshotCluster({
+    timing,
     snapshots: OPTIONS,
     transport: node =>
       createGrpcTransport({ nodeId: node, clusterId: 'test', listen: { port: ports[node - 1]! }, peers }),
@@ -66,12 +70,12 @@ function load(cluster: SnapshotCluster): { stop(): Promise<number> } {
     return count
   }
   const running = run()
-  return {
-    stop: () => {
-      on = false
-      return running
-    },
+  const stop = (): Promise<number> => {
+    on = false
+    return running
   }
+  onTestFinished(async () => void (await stop()))
+  return { stop }
 }
 
 function progressTo3({ handle }: SnapshotNode): number {

@@ -25,6 +25,7 @@ const NODES = [1, 2, 3]
 const TIMING: NodeTiming = { heartbeatMs: 50, electionTimeoutMinMs: 1_000, campaignRankDelayMs: 20 }
 
 export interface SnapshotClusterOptions {
+  readonly timing?: NodeTiming
   readonly snapshots?: SnapshotOptions
   readonly transport?: (node: number) => Transport
   /** Replaces the state machine that would be opened. */
@@ -63,7 +64,7 @@ export class SnapshotCluster {
       nodeId: id,
       logStore: store,
       transport: this.#options.transport?.(id) ?? this.network.transport(id),
-      timing: TIMING,
+      timing: { ...TIMING, ...this.#options.timing },
       snapshots: this.#options.snapshots ?? {},
       log: event => events.push(event),
     })
