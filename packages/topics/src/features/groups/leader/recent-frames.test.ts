@@ -1,4 +1,5 @@
 import { type Frame, FrameKind } from '@millrace/record'
+import { collectGarbage } from '@millrace/record/testing'
 import { expect, test } from 'vitest'
 import { RecentFrames } from './recent-frames.ts'
 
@@ -47,4 +48,12 @@ test('forgets the read that a member has just passed, but not that of a group fa
   for (let i = 0; i < 3; i++) recent.dropBefore(one, 100_015)
   expect([0, 100_000, 100_010].map(offset => recent.find(one, offset) !== undefined)).toEqual([true, false, true])
   expect(recent.find(two, 100_000)).toBeDefined()
+})
+
+test('cached frames do not keep their partition in memory', async () => {
+  const recent = new RecentFrames()
+  const partition = new WeakRef({ compactedBelow: 0 })
+  recent.add(partition.deref()!, [frame(0)])
+  await collectGarbage()
+  expect([partition.deref(), recent.find(one, 0)]).toEqual([undefined, undefined])
 })

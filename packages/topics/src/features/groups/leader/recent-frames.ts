@@ -53,7 +53,7 @@ export interface FrameSource {
 
 /** Contiguous frames from one read. */
 interface CachedRead {
-  readonly partition: FrameSource
+  readonly source: symbol
   /** The partition's compaction boundary when the frames were read. A later fold invalidates them. */
   readonly compactedBelow: number
   readonly frames: readonly Frame[]
@@ -72,13 +72,16 @@ const PASSED_RECORDS_MAX = 16_384
 export class RecentFrames {
   /** Cached sequences of contiguous frames, least recently used first. */
   readonly #reads: CachedRead[] = []
+  /** Stand-ins for the partitions. A reference to one would keep its whole node in memory after the node has stopped. */
+  readonly #sources = new WeakMap<FrameSource, symbol>()
   #bytes = 0
 
   /** The cached frame that contains `offset`, if any. */
   find(partition: FrameSource, offset: number): OpenedFrame | undefined {
+    const source = this.#sources.get(partition)
     const at = this.#reads.findLastIndex(
       read =>
-        read.partition === partition &&
+        read.source === source &&
         offset >= read.start &&
         offset < read.end &&
         read.compactedBelow === partition.compactedBelow,
@@ -97,8 +100,9 @@ export class RecentFrames {
    * generation, and then keep their buffers until a full collection.
    */
   dropBefore(partition: FrameSource, offset: number): void {
+    const source = this.#sources.get(partition)
     const at = this.#reads.findIndex(
-      read => read.partition === partition && read.end <= offset && read.end > offset - PASSED_RECORDS_MAX,
+      read => read.source === source && read.end <= offset && read.end > offset - PASSED_RECORDS_MAX,
     )
     if (at >= 0) this.#bytes -= this.#reads.splice(at, 1)[0]!.bytes
   }
@@ -109,8 +113,10 @@ export class RecentFrames {
     if (first === undefined) return
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     const end = nextOffsetAfter(frames.at(-1)!.header)
+    const source = this.#sources.get(partition) ?? Symbol()
+    this.#sources.set(partition, source)
     this.#reads.push({
-      partition,
+      source,
       compactedBelow: partition.compactedBelow,
       frames,
       opened: [],
