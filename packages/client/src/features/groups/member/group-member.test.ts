@@ -47,6 +47,7 @@ function startMember({
     route: async () => ({ url: 'http://127.0.0.1:7070' }),
     known: () => ({ id: 1 }),
     forget: () => {},
+    forgetLeader: () => {},
     noteAnswer: () => {},
     noteFailure: () => {},
   }
