@@ -6,6 +6,7 @@ export {
   EnvelopeReader,
   EnvelopeTooLongError,
 } from './envelope-reader.ts'
+export { allowLateIteration } from './late-iteration.ts'
 export { type HeldMessages, IncompleteMessageError, MessageReader } from './message-reader.ts'
 export { ConnectionQueue, MessageWriter, PIECE_BYTES } from './message-writer.ts'
 export { CLIENT_SESSION_MEGABYTES_MAX } from './session-memory.ts'

@@ -3,6 +3,7 @@
  * receives GOAWAY. In-flight calls stay on their session.
  */
 import type { ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
+import { allowLateIteration } from '@millrace/connect-stream'
 import type { Credentials } from '@millrace/credentials'
 import { Http2Session, notConnected } from './http2-session.ts'
 
@@ -36,8 +37,8 @@ export class Http2Connection {
   }
 
   /** Opens a stream for connect-node. The stream keeps the process alive while it is open. */
-  request(method: string, path: string, headers: OutgoingHttpHeaders): Promise<ClientHttp2Stream> {
-    return this.open({ ...headers, ':method': method, ':path': path }, true)
+  async request(method: string, path: string, headers: OutgoingHttpHeaders): Promise<ClientHttp2Stream> {
+    return allowLateIteration(await this.open({ ...headers, ':method': method, ':path': path }, true))
   }
 
   /**

@@ -1,9 +1,10 @@
 import { once } from 'node:events'
 import { createServer as createHttp2Server } from 'node:http2'
 import { type AddressInfo, connect, createServer } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { ConnectError } from '@connectrpc/connect'
 import { Credentials } from '@millrace/credentials'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { PeerSessions } from './peer-sessions.ts'
 
@@ -48,4 +49,15 @@ test.each([
     await once(stream, 'readable')
     expect(stream.readableLength).toBeGreaterThan(0)
   }
+})
+
+test('a response can be read after its stream has closed', async () => {
+  const server = createHttp2Server((_, response) => response.end('whole')).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const sessions = new PeerSessions(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}, {})
+  onTestFinished(() => sessions.abort())
+  const stream = (await sessions.request('POST', '/', {}, {})).end()
+  await vi.waitUntil(() => stream.closed)
+  expect(await text(stream)).toBe('whole')
 })

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import { Http2SessionManager } from '@connectrpc/connect-node'
-import { CLIENT_SESSION_MEGABYTES_MAX } from '@millrace/connect-stream'
+import { allowLateIteration, CLIENT_SESSION_MEGABYTES_MAX } from '@millrace/connect-stream'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /**
@@ -54,7 +54,7 @@ export class PeerSessions extends Http2SessionManager {
       // Ignore further errors: the first one has already failed all calls on the connection.
       session.on('error', () => {})
     }
-    return stream
+    return allowLateIteration(stream)
   }
 
   #watch(socket: Duplex, openingMs: number): Duplex {
