@@ -8,6 +8,7 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { Connection } from '../base/support/connection.ts'
+import { isRefusedAsNonMember } from '../base/support/non-member.ts'
 import { shortened } from '../base/support/shortened.ts'
 import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
@@ -238,8 +239,8 @@ export class CallAccess implements CallRights {
   #logRefusal(error: unknown, need: Permission, target: Target): void {
     if (!(error instanceof MillraceError)) return
     const { caller } = this
-    // A non-member node is rejected with NO_LEADER (see `notAMember`), but is logged as a denial.
-    const code = caller.type === 'node' && error.code === 'NO_LEADER' ? 'PERMISSION_DENIED' : error.code
+    // A non-member node is rejected with NO_LEADER, but is logged as a denial.
+    const code = isRefusedAsNonMember(error) ? 'PERMISSION_DENIED' : error.code
     if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
     // An account's open calls routinely end when its token expires; that is not a denial.
     if (caller.type === 'account' && this.#wasAllowed && hasExpired(caller)) return

@@ -10,7 +10,10 @@ test('connect-node can read a response after its stream has closed', async () =>
   const server = createServer((_, response) => response.end('whole')).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')
-  const connection = new Http2Connection(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, new Credentials())
+  const connection = new Http2Connection(
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    new Credentials(),
+  )
   onTestFinished(() => connection.reset(new Error('the test is over')))
   const stream = (await connection.request('POST', '/', {})).end()
   await vi.waitUntil(() => stream.closed)

@@ -4,7 +4,7 @@
  *
  * Layout: docs/internals/compaction.md.
  */
-import { firstWhere } from '../base/first-where.ts'
+import { firstWhere } from '../base/sorted-lists.ts'
 import { type Frame, FrameCodec, FrameKind, framePayload, NO_PRODUCER, sealFrame } from './frame.ts'
 import type { EncodedRecordSet } from './record-set-builder.ts'
 import { RecordSetReader } from './record-set-reader.ts'

@@ -1,4 +1,5 @@
 /** Collects the offsets for one message of a member, by partition and fence. */
+import { isAscending } from '@millrace/record'
 
 interface FenceOffsets {
   readonly partition: number
@@ -35,9 +36,4 @@ export class OffsetsByFence {
     this.#partitions.set(partition, fences.set(fence, list))
     return list
   }
-}
-
-/** Most lists are in order already, and this check is much cheaper than `sort`. */
-function isAscending(offsets: readonly number[]): boolean {
-  return offsets.every((offset, i) => i === 0 || offsets[i - 1]! <= offset)
 }

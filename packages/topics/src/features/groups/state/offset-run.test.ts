@@ -1,11 +1,13 @@
 import { seededRandom } from '@millrace/log-store/testing'
+import { isAscending } from '@millrace/record'
 import { expect, test, vi } from 'vitest'
 import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
 import { ConsumerGroupState } from './consumer-group-state.ts'
 import { HandOutRecords } from './hand-out-records.ts'
-import { isAscending, isRun } from './offset-run.ts'
+import { isRun } from './offset-run.ts'
 
 vi.mock('./offset-run.ts', { spy: true })
+vi.mock('../../../../../record/src/base/sorted-lists.ts', { spy: true })
 
 test('a run has consecutive ascending offsets', () => {
   const lists = [[7], [7, 8, 9], [], [7, 9], [7, 9, 9], [7, 9, 8, 10]]

@@ -12,12 +12,6 @@ export function isRun(offsets: readonly number[]): boolean {
   return true
 }
 
-/** Whether each offset is higher than the one before it. */
-export function isAscending(offsets: readonly number[]): boolean {
-  for (let i = 1; i < offsets.length; i++) if (offsets[i]! <= offsets[i - 1]!) return false
-  return true
-}
-
 export function hasNoLocks(locks: ArrayLike<number>): boolean {
   for (let i = 0; i < locks.length; i++) if (locks[i] !== NO_LOCK) return false
   return true

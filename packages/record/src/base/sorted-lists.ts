@@ -1,3 +1,5 @@
+/** Helpers for lists in ascending order. */
+
 /**
  * Binary search: the first position in [low, high) for which `reached` holds, or `high`. `reached` must be false first,
  * then true.
@@ -11,4 +13,10 @@ export function firstWhere(low: number, high: number, reached: (at: number) => b
     else from = middle + 1
   }
   return from
+}
+
+/** Whether each number is higher than the one before it. The check is much cheaper than sorting a sorted list. */
+export function isAscending(numbers: readonly number[]): boolean {
+  for (let i = 1; i < numbers.length; i++) if (numbers[i]! <= numbers[i - 1]!) return false
+  return true
 }
