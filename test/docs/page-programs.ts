@@ -50,7 +50,11 @@ export const PRINTS: Readonly<Record<string, RegExp>> = {
 }
 
 /** Pages whose second run prints something else, because it builds on the first. */
-const PRINTS_AGAIN: Readonly<Record<string, RegExp>> = { 'docs/concepts/reading.md': /^caught up: 38$/m }
+const PRINTS_AGAIN: Readonly<Record<string, RegExp>> = {
+  'docs/concepts/reading.md': /^caught up: 38$/m,
+  // The first run has scheduled `index`, which comes first if the second run starts late.
+  'docs/concepts/later.md': /^(How was it\?|index)$/m,
+}
 
 /** These have no end, and are killed when they have printed what they should. */
 const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/reading.md']

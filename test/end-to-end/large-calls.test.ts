@@ -167,8 +167,9 @@ const routes = [
 ]
 
 it.each(routes)('$method $path answers large requests', async route => {
-  // A topic without `keys` answers an erasure with 501.
-  const topic = route.path.endsWith('/erase') ? LARGE_STREAMS : 'routes'
+  // A topic without `keys` answers an erasure and a read by key with 501.
+  const needsKeys = route.path.endsWith('/erase') || (route.method === 'GET' && /\/(records|latest)$/.test(route.path))
+  const topic = needsKeys ? LARGE_STREAMS : 'routes'
   const names = { topic, group: LARGE.group, id: 'one', stream: 'one' }
   const calls = await largeRouteCalls(node.cluster, route, names)
   for (const sent of sampleOf(calls, routes.indexOf(route))) await expectAnswer(sent)

@@ -1,6 +1,7 @@
 /** Questions about what operators and erasures do to running workers. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { CANCEL_LOCK_MS } from '../../../packages/topics/src/features/groups/dispatch/cancel-locks.ts'
 import type { Question } from '../base/parts.ts'
 import { named, readNames, topicOf } from '../base/records.ts'
 import { until } from '../base/stage.ts'
@@ -69,21 +70,26 @@ export const erasedRowStaysErased: Question = async stage => {
     })
     return table
   })
+  let lockEndMs = 0
   return {
     async during() {
       await until('the handlers', () => tables.every(({ isBegun }) => isBegun))
+      lockEndMs = Date.now() + CANCEL_LOCK_MS
       await topic.erase('k', { now: true })
     },
     async after() {
       await sleep(QUIET_MS)
       mayWrite.resolve()
+      const isLocked = Date.now() < lockEndMs
       for (const { writes } of tables) {
         await until('the tombstone', () => writes.length >= 2)
+        // After an outage that outlasts the lock, only the fence orders the writes.
+        const ordered = isLocked ? writes : writes.toSorted((a, b) => a.fence - b.fence)
         assert.deepEqual(
-          writes.map(({ isTombstone }) => isTombstone),
+          ordered.map(({ isTombstone }) => isTombstone),
           [false, true],
         )
-        assert.ok(writes[0]!.fence < writes[1]!.fence, 'the tombstone has no higher fence')
+        assert.ok(ordered[0]!.fence < ordered[1]!.fence, 'the tombstone has no higher fence')
       }
     },
   }

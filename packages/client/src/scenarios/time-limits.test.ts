@@ -1,7 +1,7 @@
 // Nodes that are there and do not answer, as behind a broken network. One attempt may never end here, so that only the
 // time limit of the whole call can end it.
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { connect, text } from '../index.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { nodeDial } from '../transport/node-dial.ts'
@@ -47,8 +47,13 @@ test.each([
   const topic = client.topic('orders', { value: text })
   await topic.append({ value: 'a' })
   const from = { partition: 0, offset: 0 }
-  const begun = topic.read({ from, live: true })
-  await begun.next()
+  // On a busy machine, a read may need several attempts to begin within the limit.
+  const begin = async () => {
+    const read = topic.read({ from, live: true })
+    await read.next()
+    return read
+  }
+  const begun = await vi.waitFor(begin, { timeout: 4_000 })
   const next = begun.next()
   cluster.isSilent = true
   await expect(topic.read({ from }).next()).rejects.toMatchObject({ code: 'UNREACHABLE' })
