@@ -38,12 +38,12 @@ function codeOf(error: ConnectError, sent: Sent): ErrorCode {
       return 'FORBIDDEN_ORIGIN'
     case Code.InvalidArgument:
     case Code.NotFound:
-      return 'INVALID_ARGUMENT'
-    default:
-      // Network failures arrive as Canceled, Unavailable, Internal, Aborted or Unknown. Locally cancelled calls are
-      // handled earlier.
-      return sent === 'sent' ? 'CONNECTION_LOST' : 'UNREACHABLE'
+      // Connect raises InvalidArgument locally too, for a truncated response.
+      if (error.isWireError) return 'INVALID_ARGUMENT'
   }
+  // Network failures arrive as Canceled, Unavailable, Internal, Aborted or Unknown. Locally cancelled calls are handled
+  // earlier.
+  return sent === 'sent' ? 'CONNECTION_LOST' : 'UNREACHABLE'
 }
 
 /** Whether the error comes from a broker, and not from a proxy or the network. */

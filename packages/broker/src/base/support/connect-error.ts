@@ -109,7 +109,9 @@ export function fromConnectError(error: ConnectError): MillraceError {
     const message = error.rawMessage || 'the leader runs an older version, which does not know this call'
     return new MillraceError('UNSUPPORTED', message, options)
   }
-  if (error.code === Code.InvalidArgument) return new MillraceError('INVALID_ARGUMENT', error.rawMessage, options)
+  // Connect raises this code locally too, for a truncated response.
+  if (error.code === Code.InvalidArgument && error.isWireError)
+    return new MillraceError('INVALID_ARGUMENT', error.rawMessage, options)
   return new MillraceError('CONNECTION_LOST', `the connection to the other node failed: ${error.rawMessage}`, options)
 }
 

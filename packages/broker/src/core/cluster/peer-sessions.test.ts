@@ -1,9 +1,11 @@
 import { once } from 'node:events'
-import { createServer as createHttp2Server } from 'node:http2'
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { ConnectError } from '@connectrpc/connect'
+import { ConnectError, createClient } from '@connectrpc/connect'
+import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
+import { TopicService } from '@millrace/proto'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { PeerSessions } from './peer-sessions.ts'
@@ -60,4 +62,24 @@ test('a response can be read after its stream has closed', async () => {
   const stream = (await sessions.request('POST', '/', {}, {})).end()
   await vi.waitUntil(() => stream.closed)
   expect(await text(stream)).toBe('whole')
+})
+
+test('a truncated response leaves the outcome of a forwarded write unknown', async () => {
+  const server = createHttp2Server().listen(0, '127.0.0.1')
+  server.on('stream', (stream: ServerHttp2Stream) => {
+    stream.respond({ 'content-type': 'application/proto', 'content-length': 10 })
+    stream.write('half', () => stream.destroy())
+  })
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const baseUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const sessionManager = new PeerSessions(baseUrl, {}, {})
+  onTestFinished(() => sessionManager.abort())
+  const topics = createClient(TopicService, createConnectTransport({ baseUrl, httpVersion: '2', sessionManager }))
+  const error = await topics.deleteTopic({ name: 'orders' }).catch(toMillraceError)
+  expect(error).toMatchObject({
+    code: 'CONNECTION_LOST',
+    outcome: 'unknown',
+    message: expect.stringMatching(/promised/),
+  })
 })
