@@ -93,6 +93,12 @@ export const TROUBLED_NODES: Readonly<Record<string, (world: SimulatedWorld) => 
     await deliver('before')
     await shop.millrace('cluster', 'remove-node', '1')
     await deliver('after')
+    const { partitions } = await connect().groups.describe('orders', 'billing')
+    assert.deepEqual(
+      partitions.map(({ highWatermark }) => highWatermark),
+      [2, 2, 2],
+    )
+    assert.match(await (await shop.cluster.fetch('/readyz')).text(), /was removed/)
   },
 
   async 'a frozen node is one problem'() {

@@ -4,6 +4,7 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import { mapConcurrently } from '../../base/support/map-concurrently.ts'
+import { isRefusedAsNonMember } from '../../base/support/non-member.ts'
 import { retry } from '../../base/support/retry.ts'
 import { within } from '../../base/support/timing.ts'
 import { awaitFeatureLevel } from '../catalogue/level-rise.ts'
@@ -153,13 +154,18 @@ const OTHERS_MS = 1_000
 /** Scatter-gather routing: merges this node's partial response with those of other nodes. */
 export function onAllNodes<M extends DescMethodUnary>(
   method: M,
-  { handle, others, join }: ScatterGatherMethod<M>,
+  { handle, others, isForRouting, join }: ScatterGatherMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const own = await handle(context, request, call)
     if (call.forwarded) return own
     const asked = others(context, own, request).map(node => call.pass(node, request, { timeoutMs: OTHERS_MS }))
     const answers = await Promise.allSettled(asked)
+    // Unlike a silent peer, a refusal means that another node can give the whole response.
+    const refused = answers
+      .filter(answer => answer.status === 'rejected')
+      .find(({ reason }) => isRefusedAsNonMember(reason))
+    if (refused !== undefined && isForRouting !== true) throw refused.reason
     const known = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
     return join(context, request, [own, ...known], call)
   })

@@ -40,6 +40,7 @@ export const describeTopic: ScatterGatherMethod<Calls['describeTopic']> = {
     return create(DescribeTopicResponseSchema, { topic, featureLevel: topics.level.current, mayBeBehind, groupsBehind })
   },
   others: (context, { topic }) => nodesWithRemotePartitions(context, [topic!]),
+  isForRouting: true,
   join: (context, { name }, [own, ...others], call) => {
     own.groupsBehind = knownGroups(
       call,

@@ -96,6 +96,8 @@ export interface ScatterGatherMethod<M extends DescMethodUnary> {
   readonly handle: (context: BrokerContext, request: RequestOf<M>, call: HandledCall) => Promise<AnswerOf<M>>
   /** Selects the other nodes to query in a scatter-gather RPC, given this node's own partial response. */
   readonly others: (context: BrokerContext, own: AnswerOf<M>, request: RequestOf<M>) => readonly number[]
+  /** Whether clients find leaders through the response, so that a node keeps giving its part while it is removed. */
+  readonly isForRouting?: true
   /** Merges the responses. Nodes that failed or timed out are omitted. */
   readonly join: (
     context: BrokerContext,

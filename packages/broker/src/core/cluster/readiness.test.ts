@@ -52,3 +52,18 @@ test('a node is not ready before it can check tokens, however long that takes', 
   await checksTokens.promise
   expect(readiness.reasons()).toEqual([])
 })
+
+test('a node that knows a leader is not ready while it refuses all tokens', async () => {
+  let isRefusing = false
+  const withoutTopics = { ...topics, list: () => [], replicas: () => [] }
+  const readiness = new Readiness({
+    nodeId: 1,
+    topics: withoutTopics,
+    stopping: stop.signal,
+    isOutOfTouch: () => isRefusing,
+  })
+  await readiness.watch()
+  expect(readiness.reasons()).toEqual([])
+  isRefusing = true
+  expect(readiness.reasons()).toEqual(['the catalogue here is not up to date: its leader does not answer'])
+})

@@ -21,6 +21,10 @@ export interface ReadinessOptions {
   readonly unreachable?: () => readonly string[]
   /** Raft groups whose local replica cannot run. Default: none. */
   readonly failedGroups?: () => readonly number[]
+  /** Whether the catalogue says that this node was removed. Default: no. */
+  readonly isRemoved?: () => boolean
+  /** Whether this node refuses tokens because it may have missed a revocation. Default: no. */
+  readonly isOutOfTouch?: (() => boolean) | undefined
   /** Called if the node becomes ready while some of its partitions are unavailable. */
   readonly warn?: (message: string) => void
 }
@@ -78,13 +82,15 @@ export class Readiness {
    * @param mayKnow whether the reasons may name a topic
    */
   reasons(mayKnow: (topic: string) => boolean = () => true): readonly string[] {
-    const { topics, stopping, unreachable } = this.#options
+    const { topics, stopping, unreachable, isRemoved, isOutOfTouch } = this.#options
     if (stopping.aborted) return ['the node is stopping']
+    if (isRemoved?.() === true) return ['the node is being removed from its cluster, or was removed']
     if (!this.#wasReady) this.#starting?.poll(performance.now())
     const reasons: string[] = []
     if (topics.catalogue.leaderNode === 0) {
       reasons.push('the catalogue has no leader that this node knows', ...(unreachable?.() ?? []))
     } else if (this.#starting === undefined) reasons.push('the catalogue here is not up to date yet')
+    else if (isOutOfTouch?.() === true) reasons.push('the catalogue here is not up to date: its leader does not answer')
     if (!this.#wasReady) reasons.push(...described(this.#starting?.waiting(performance.now()) ?? [], mayKnow))
     reasons.push(...this.#waiting)
     if (!this.#wasReady && reasons.length === 0) this.#firstReady()
