@@ -101,6 +101,26 @@ export const TROUBLED_NODES: Readonly<Record<string, (world: SimulatedWorld) => 
     assert.match(await (await shop.cluster.fetch('/readyz')).text(), /was removed/)
   },
 
+  async 'clients learn of changed topics although their first node was removed and still runs'() {
+    const [shop] = await Shop.open(4)
+    await shop.client.topics.create('growing', { partitions: 1 })
+    await shop.client.topics.alter('orders', { replication: 3 })
+    const [describer, read] = [shop.cluster.connect(), new Set<string>()]
+    shop.cluster
+      .connect({ topicAgeMaxMs: 2_000 })
+      .topic('growing', { value: text })
+      .observe({ from: 'earliest' })
+      .pipe(values())
+      .subscribe(value => read.add(value))
+    await shop.millrace('cluster', 'remove-node', '1')
+    await sleep(WAIT_MS)
+    const other = shop.cluster.via(2).connect()
+    await other.topics.alter('growing', { partitions: 2 })
+    await other.topic('growing', { value: text }).append({ partition: 1, value: 'new' })
+    assert.equal((await describer.topics.describe('growing')).partitions.length, 2)
+    await until('the record of the new partition', () => read.has('new'))
+  },
+
   async 'a frozen node is one problem'() {
     const [shop, , , c] = await openWide()
     c.kill('SIGSTOP')

@@ -141,6 +141,17 @@ export class ClusterDirectory {
     return untilAborted(this.#describe(topic, 'current'), signal)
   }
 
+  /** Asks a node for a topic's description. One that may be behind, being cut off or removed, is asked last from then on. */
+  async describeTopic(name: string, freshness: Freshness, signal?: AbortSignal): Promise<DescribeTopicResponse> {
+    const { url, answer } = await this.call(async ({ topics, url: asked }, options) => {
+      const found = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
+      if (freshness !== 'current' || !found.mayBeBehind) return { url: asked, answer: found }
+      throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
+    }, signal)
+    if (answer.mayBeBehind) this.#avoid(url)
+    return answer
+  }
+
   forget(topic: string): void {
     this.#topics.delete(topic)
   }
@@ -253,7 +264,7 @@ export class ClusterDirectory {
     if (why?.code === 'UNREACHABLE' || isCutOff) this.#addresses.noteFailure(url, why.message)
     if (isLeader) view.leaderUrls[partition] = undefined
     // The node may be down, so try it last from now on.
-    if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
+    this.#avoid(url)
   }
 
   /**
@@ -368,6 +379,10 @@ export class ClusterDirectory {
     if (this.#urls[0] !== url) this.#urls = [url, ...this.#urls.filter(other => other !== url)]
   }
 
+  #avoid(url: string): void {
+    if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
+  }
+
   #lookUp(topic: string, freshness: Freshness, signal?: AbortSignal): Promise<TopicView> {
     let lookup = this.#lookups.get(topic)
     if (lookup === undefined) {
@@ -378,14 +393,9 @@ export class ClusterDirectory {
   }
 
   async #describe(name: string, freshness: Freshness): Promise<TopicView> {
-    const ask: AnyCall<DescribeTopicResponse> = async ({ topics }, options) => {
-      const answer = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
-      if (freshness !== 'current' || !answer.mayBeBehind) return answer
-      throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
-    }
     const { topic, featureLevel } = await this.#lookupQueue.run(`${freshness} ${name}`, async () => {
       const [answer] = await Promise.all([
-        this.call(ask),
+        this.describeTopic(name, freshness),
         // The first lookup also needs the node list, so fetch it in parallel.
         !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
       ])

@@ -145,10 +145,10 @@ export class TopicAdmin {
    */
   async describe(name: string, options: CallOptions = {}): Promise<TopicDescription> {
     checkOptions('topics.describe()', options, SIGNAL)
-    const { topic } = await this.#directory.call(
-      ({ topics }, call) => topics.describeTopic({ name }, call),
-      options.signal,
-    )
+    const ask = () => this.#directory.describeTopic(name, 'recent', options.signal)
+    const first = await ask()
+    // The second call goes to another node.
+    const { topic } = first.mayBeBehind ? await ask() : first
     return described(present(topic))
   }
 
