@@ -161,12 +161,11 @@ export function onAllNodes<M extends DescMethodUnary>(
     if (call.forwarded) return own
     const asked = others(context, own, request).map(node => call.pass(node, request, { timeoutMs: OTHERS_MS }))
     const answers = await Promise.allSettled(asked)
-    // Unlike a silent peer, a refusal means that another node can give the whole response.
-    const refused = answers
-      .filter(answer => answer.status === 'rejected')
-      .find(({ reason }) => isRefusedAsNonMember(reason))
-    if (refused !== undefined && isForRouting !== true) throw refused.reason
     const known = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
+    // A removed node fails the call, because a member can give the whole response.
+    if (known.length === 0 && isForRouting !== true)
+      for (const answer of answers)
+        if (answer.status === 'rejected' && isRefusedAsNonMember(answer.reason)) throw answer.reason
     return join(context, request, [own, ...known], call)
   })
 }
