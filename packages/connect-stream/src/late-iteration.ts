@@ -1,4 +1,4 @@
-/** A workaround for https://github.com/nodejs/node/issues/65677, which affects Node.js from 24.20 and 26.3 on. */
+/** A workaround for a regression in Node.js 24.20 and 26.3: https://github.com/nodejs/node/issues/65677 */
 import type { ClientHttp2Stream } from 'node:http2'
 
 /**

@@ -141,7 +141,7 @@ export class ClusterDirectory {
     return untilAborted(this.#describe(topic, 'current'), signal)
   }
 
-  /** Asks a node for a topic's description. One that may be behind, being cut off or removed, is asked last from then on. */
+  /** Fetches a topic's description. A node that may be behind, such as a removed one, is asked last from then on. */
   async describeTopic(name: string, freshness: Freshness, signal?: AbortSignal): Promise<DescribeTopicResponse> {
     const { url, answer } = await this.call(async ({ topics, url: asked }, options) => {
       const found = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
