@@ -127,8 +127,9 @@ export function encodeInput<T, K>(
   input: AppendInput<T, K>,
   { value, key, idWindowMs }: RecordCodecs<T, K>,
 ): RecordInput {
-  const id = chosen(input, 'id')
-  const partOf = chosen(input, 'partOf')
+  // `chosen` looks properties up by name, which is too slow for every record.
+  const { id, partOf } =
+    passedMembers(input) === undefined ? input : { id: chosen(input, 'id'), partOf: chosen(input, 'partOf') }
   return {
     ...(id !== undefined && { id, idWindowMs }),
     ...(partOf !== undefined && { partOf: { topic: partOf?.topic, id: partOf?.id } }),
