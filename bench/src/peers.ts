@@ -137,9 +137,16 @@ async function measureAll(
 function isBad(row: Row): boolean {
   const { lost, duplicated, reordered, foreign } = faultsOf(row)
   const disorder = promisesOrder(row) ? reordered : 0
-  // Members of Kafka handle again what they had not committed when another one joins.
-  const repeated = row.workload === 'join' && isKafkaClient(row.system) ? 0 : duplicated
+  const repeated = mayRepeat(row) ? 0 : duplicated
   return lost + repeated + foreign + disorder > 0 || row.failed === true
+}
+
+/**
+ * Kafka's members handle their uncommitted records again when another member joins. Its JavaScript producers are not
+ * idempotent, so their retries after a failover may store a record twice.
+ */
+function mayRepeat({ system, way, workload }: Row): boolean {
+  return isKafkaClient(system) && (workload === 'join' || (workload === 'failover' && !way.startsWith('java')))
 }
 
 /** Where it is not, records out of order are shown, and are no failure. */
