@@ -16,6 +16,11 @@ const OPTIONS = {
   port: { type: 'string', default: '26000' },
 } as const
 const WARM_UP_TURNS = 2
+/**
+ * Nodes and clients are replaced after this many turns. A process keeps its compiled code and its choice between direct
+ * and cached writes, so two starts of one package differ by more than two turns of one start.
+ */
+const TURNS_PER_START = 3
 /** The distance between the first ports of the two clusters. */
 const PORTS_APART = 100
 
@@ -39,16 +44,19 @@ async function planOf(args: readonly string[], signal: AbortSignal): Promise<Pla
   return { commit, turns: Number(values.turns), workloads, port: Number(values.port) }
 }
 
-/** @returns the turns of each contender, without those that warm it up */
+/**
+ * @param rounds the numbers of the turns. The commit goes first in even ones, and the checkout in odd ones
+ * @returns the turns of each contender, without those that warm it up
+ */
 async function measure(
   pair: readonly Contender[],
   workload: string,
-  turns: number,
+  rounds: readonly number[],
   signal: AbortSignal,
 ): Promise<Turn[][]> {
   const results = new Map(pair.map((contender): [Contender, Turn[]] => [contender, []]))
   for (const contender of pair) await contender.ask({ workload, step: 'begin' })
-  for (let round = 0; round < WARM_UP_TURNS + turns; round++) {
+  for (const round of [...range(rounds[0]! - WARM_UP_TURNS, rounds[0]!), ...rounds]) {
     for (const contender of round % 2 === 0 ? pair : pair.toReversed()) {
       signal.throwIfAborted()
       results.get(contender)!.push(await contender.turn(workload))
@@ -61,19 +69,29 @@ async function measure(
 async function compare({ commit, turns, workloads, port }: Plan, signal: AbortSignal): Promise<void> {
   print(`Packing ${commit.slice(0, 8)} and the checkout's tracked files, unless they are cached`)
   const folders = await installCommits([commit, await workingCommit(signal)], signal)
-  await using stack = new AsyncDisposableStack()
-  const pair: Contender[] = []
-  for (const [at, folder] of folders.entries())
-    pair.push(await Contender.start(folder, port + at * PORTS_APART, stack, signal))
-  print(`Medians of ${turns} turns, and their ratio with its quartiles; Node ${process.version}\n\n${TABLE_HEAD}`)
-  const slower: string[] = []
-  for (const workload of workloads) {
-    const [before = [], after = []] = await measure(pair, workload, turns, signal)
-    print(tableRow(WORKLOADS[workload]!.title, before, after))
-    if (isSlower(before, after)) slower.push(workload)
+  const results = workloads.map(workload => ({ workload, before: [] as Turn[], after: [] as Turn[] }))
+  for (let first = 0; first < turns; first += TURNS_PER_START) {
+    const rounds = range(first, Math.min(first + TURNS_PER_START, turns))
+    await using stack = new AsyncDisposableStack()
+    const pair: Contender[] = []
+    for (const [at, folder] of folders.entries())
+      pair.push(await Contender.start(folder, port + at * PORTS_APART, stack, signal))
+    for (const { workload, before, after } of results) {
+      print(`Turns ${first + 1} to ${first + rounds.length} of ${turns}: ${WORKLOADS[workload]!.title}`)
+      const [ofCommit = [], ofCheckout = []] = await measure(pair, workload, rounds, signal)
+      before.push(...ofCommit)
+      after.push(...ofCheckout)
+    }
   }
+  print(`\nMedians of ${turns} turns, and their ratio with its quartiles; Node ${process.version}\n\n${TABLE_HEAD}`)
+  for (const { workload, before, after } of results) print(tableRow(WORKLOADS[workload]!.title, before, after))
+  const slower = results.filter(({ before, after }) => isSlower(before, after)).map(({ workload }) => workload)
   print(slower.length === 0 ? '\nNo workload is slower.' : `\nSlower: ${slower.join(', ')}`)
   if (slower.length > 0) process.exitCode = 1
+}
+
+function range(from: number, below: number): number[] {
+  return Array.from({ length: below - from }, (_, at) => from + at)
 }
 
 export function benchAgainst(args: readonly string[]): Promise<void> {

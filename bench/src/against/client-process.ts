@@ -29,7 +29,7 @@ const sdk: Target['sdk'] = createRequire(join(folder, 'package.json'))('millrace
 const client = sdk.connect(url, { appendTimeoutMs: 60_000 })
 
 async function carryOut({ workload, step }: ClientRequest): Promise<TurnResult | undefined> {
-  const { partitions = 1, fill, turn } = WORKLOADS[workload]!
+  const { partitions = 1, prepare, turn } = WORKLOADS[workload]!
   const topic = client.topic(workload, { value: sdk.bytes })
   if (step === 'turn') {
     const startedMs = performance.now()
@@ -38,7 +38,7 @@ async function carryOut({ workload, step }: ClientRequest): Promise<TurnResult |
   if (step === 'end') await client.topics.delete(workload)
   else {
     await client.topics.create(workload, { partitions, retentionBytes: Math.floor(RETENTION_BYTES / partitions) })
-    await fill?.(topic)
+    await prepare?.(topic)
   }
   return undefined
 }

@@ -13,13 +13,15 @@ export interface Target {
 interface Workload {
   readonly title: string
   readonly partitions?: number
-  /** Appends the records that each turn reads. */
-  fill?(topic: Topic): Promise<unknown>
+  /** Runs before the first turn, for example to append the records that each turn reads. */
+  prepare?(topic: Topic): Promise<unknown>
   /** @returns the number of records */
   turn(topic: Topic, target: Target): Promise<number>
 }
 
 const APPEND_MS = 3_000
+/** A turn has too few single appends for V8 to compile their path, so the first turns would measure the compiler. */
+const WARM_UP_APPENDS = 10_000
 const BATCH_RECORDS = 500
 const READ_RECORDS = 2_000_000
 const GROUP_RECORDS = 500_000
@@ -39,6 +41,10 @@ async function appendFor(calls: number, records: number, call: (n: number) => Pr
   }
   await Promise.all(Array.from({ length: calls }, lane))
   return begun * records
+}
+
+async function warmUpSingleAppends(topic: Topic): Promise<void> {
+  for (let done = 0; done < WARM_UP_APPENDS; done++) await topic.append({ value: SHORT })
 }
 
 function batchOf(value: Uint8Array, partition = 0): { value: Uint8Array; partition: number }[] {
@@ -91,6 +97,7 @@ async function workTogether({ name }: Topic, { sdk, url }: Target): Promise<numb
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   one: {
     title: 'append 100 B, one at a time',
+    prepare: warmUpSingleAppends,
     turn: topic => appendFor(1, 1, () => topic.append({ value: SHORT })),
   },
   each: {
@@ -105,18 +112,18 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     title: 'append 100 B, batches',
     turn: topic => appendFor(32, BATCH_RECORDS, () => topic.appendMany(batchOf(SHORT))),
   },
-  read: { title: 'read 100 B', fill: filling(READ_RECORDS), turn: read },
+  read: { title: 'read 100 B', prepare: filling(READ_RECORDS), turn: read },
   group: {
     title: 'one member catches up',
-    fill: filling(GROUP_RECORDS),
+    prepare: filling(GROUP_RECORDS),
     turn: topic => work([topic], GROUP_RECORDS),
   },
   keys: {
     title: 'one member, 1,000 keys',
-    fill: filling(GROUP_RECORDS, KEYS),
+    prepare: filling(GROUP_RECORDS, KEYS),
     turn: topic => work([topic], GROUP_RECORDS),
   },
-  workers: { title: '16 workers, 1,000 keys', fill: filling(WORKER_RECORDS, KEYS), turn: workTogether },
+  workers: { title: '16 workers, 1,000 keys', prepare: filling(WORKER_RECORDS, KEYS), turn: workTogether },
   many: {
     title: 'append 1 KiB to 100 partitions, batches',
     partitions: MANY_PARTITIONS,
