@@ -45,18 +45,19 @@ async function planOf(args: readonly string[], signal: AbortSignal): Promise<Pla
 }
 
 /**
- * @param rounds the numbers of the turns. The commit goes first in even ones, and the checkout in odd ones
+ * Takes the turns [first, end). The commit goes first in even ones, and the checkout in odd ones.
  * @returns the turns of each contender, without those that warm it up
  */
 async function measure(
   pair: readonly Contender[],
   workload: string,
-  rounds: readonly number[],
+  first: number,
+  end: number,
   signal: AbortSignal,
 ): Promise<Turn[][]> {
   const results = new Map(pair.map((contender): [Contender, Turn[]] => [contender, []]))
   for (const contender of pair) await contender.ask({ workload, step: 'begin' })
-  for (const round of [...range(rounds[0]! - WARM_UP_TURNS, rounds[0]!), ...rounds]) {
+  for (let round = first - WARM_UP_TURNS; round < end; round++) {
     for (const contender of round % 2 === 0 ? pair : pair.toReversed()) {
       signal.throwIfAborted()
       results.get(contender)!.push(await contender.turn(workload))
@@ -71,14 +72,14 @@ async function compare({ commit, turns, workloads, port }: Plan, signal: AbortSi
   const folders = await installCommits([commit, await workingCommit(signal)], signal)
   const results = workloads.map(workload => ({ workload, before: [] as Turn[], after: [] as Turn[] }))
   for (let first = 0; first < turns; first += TURNS_PER_START) {
-    const rounds = range(first, Math.min(first + TURNS_PER_START, turns))
+    const end = Math.min(first + TURNS_PER_START, turns)
     await using stack = new AsyncDisposableStack()
     const pair: Contender[] = []
     for (const [at, folder] of folders.entries())
       pair.push(await Contender.start(folder, port + at * PORTS_APART, stack, signal))
     for (const { workload, before, after } of results) {
-      print(`Turns ${first + 1} to ${first + rounds.length} of ${turns}: ${WORKLOADS[workload]!.title}`)
-      const [ofCommit = [], ofCheckout = []] = await measure(pair, workload, rounds, signal)
+      print(`Turns ${first + 1} to ${end} of ${turns}: ${WORKLOADS[workload]!.title}`)
+      const [ofCommit = [], ofCheckout = []] = await measure(pair, workload, first, end, signal)
       before.push(...ofCommit)
       after.push(...ofCheckout)
     }
@@ -88,10 +89,6 @@ async function compare({ commit, turns, workloads, port }: Plan, signal: AbortSi
   const slower = results.filter(({ before, after }) => isSlower(before, after)).map(({ workload }) => workload)
   print(slower.length === 0 ? '\nNo workload is slower.' : `\nSlower: ${slower.join(', ')}`)
   if (slower.length > 0) process.exitCode = 1
-}
-
-function range(from: number, below: number): number[] {
-  return Array.from({ length: below - from }, (_, at) => from + at)
 }
 
 export function benchAgainst(args: readonly string[]): Promise<void> {

@@ -142,11 +142,11 @@ function isBad(row: Row): boolean {
 }
 
 /**
- * Kafka's members handle their uncommitted records again when another member joins. Its JavaScript producers are not
- * idempotent, so their retries after a failover may store a record twice.
+ * Kafka's members handle their uncommitted records again when another member joins. A producer that is not
+ * idempotent may store a record twice when it retries after a failover.
  */
 function mayRepeat({ system, way, workload }: Row): boolean {
-  return isKafkaClient(system) && (workload === 'join' || (workload === 'failover' && !way.startsWith('java')))
+  return (workload === 'join' && isKafkaClient(system)) || (workload === 'failover' && !isIdempotent(system, way))
 }
 
 /** Where it is not, records out of order are shown, and are no failure. */
@@ -154,7 +154,11 @@ function promisesOrder({ system, way, workload }: Row): boolean {
   // Order per key, with several workers.
   if (workload === 'workers' || workload === 'chains' || workload === 'join')
     return system === 'millrace' || system === 'secure'
-  // Producers of Kafka that are not idempotent, with several requests in flight.
+  return isIdempotent(system, way)
+}
+
+/** Kafka's JavaScript producers are not idempotent, and keep several requests in flight. */
+function isIdempotent(system: SystemName, way: string): boolean {
   return !isKafkaClient(system) || way.startsWith('java')
 }
 
