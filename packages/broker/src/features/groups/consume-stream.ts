@@ -122,9 +122,16 @@ async function* forward(
   held: Allowance,
 ): AsyncGenerator<ConsumeResponse> {
   const clients = context.directory.clients(first.node)
+  // The forwarded call fails with the caller's error too, which must not count as a failure of the other node.
+  let callerError: unknown
   const requests = (async function* () {
     yield first
-    for (let next = await incoming.next(); !next.done; next = await incoming.next()) yield next.value
+    try {
+      for (let next = await incoming.next(); !next.done; next = await incoming.next()) yield next.value
+    } catch (error) {
+      callerError = error
+      throw error
+    }
   })()
   const unsent = held.count('answer', 0)
   try {
@@ -134,7 +141,7 @@ async function* forward(
       unsent.resize(0)
     }
   } catch (error) {
-    if (!signal.aborted) throw toMillraceError(error)
+    if (!signal.aborted) throw callerError ?? toMillraceError(error)
   } finally {
     unsent.release()
   }

@@ -4,8 +4,9 @@
  */
 
 import { once } from 'node:events'
-import { type ClientHttp2Session, connect, constants } from 'node:http2'
-import { LogService, TopicService } from '@millrace/proto'
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
+import { create, toBinary } from '@bufbuild/protobuf'
+import { ConsumeRequestSchema, GroupService, LogService, TopicService } from '@millrace/proto'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 
@@ -35,7 +36,10 @@ interface EndOfStream {
 async function endOf(type: string, body: Buffer, headers: Record<string, string> = {}): Promise<EndOfStream> {
   const path = `/${LogService.typeName}/Read`
   const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': type, ...headers })
-  stream.end(body)
+  return await lastMessageOf(stream.end(body))
+}
+
+async function lastMessageOf(stream: ClientHttp2Stream): Promise<EndOfStream> {
   const chunks: Buffer[] = []
   for await (const chunk of stream) chunks.push(chunk as Buffer)
   let last = Buffer.concat(chunks)
@@ -132,4 +136,24 @@ test('a failed bidirectional gRPC call is closed after its status, although its 
   expect((await once(stream, 'trailers'))[0]).toHaveProperty('grpc-status')
   await expect.poll(() => stream.closed).toBe(true)
   await expect.poll(() => node.access.held.bytes).toBe(0)
+})
+
+test('a malformed message of a forwarded stream is not blamed on the other node', async ({ onTestFinished }) => {
+  const nodes = await startMemoryNodes(2)
+  const forwarding = connect(nodes[0]!.url)
+  onTestFinished(async () => {
+    forwarding.close()
+    await Promise.all(nodes.map(each => each.close()))
+  })
+  await nodes[0]!.topics.create({ name: 'demo', config: { partitions: 1 }, ifNotExists: false })
+  const first = create(ConsumeRequestSchema, { topic: 'demo', group: 'workers', member: 7n, node: 2 })
+  const stream = forwarding.request({
+    ':method': 'POST',
+    ':path': `/${GroupService.typeName}/Consume`,
+    'content-type': 'application/connect+proto',
+  })
+  stream.write(envelope(0, toBinary(ConsumeRequestSchema, first)))
+  await once(stream, 'response')
+  const { error } = await lastMessageOf(stream.end(envelope(0, Buffer.from([10, 200, 1]))))
+  expect(error).toMatchObject({ code: 'invalid_argument', message: expect.stringContaining('cannot be decoded') })
 })
