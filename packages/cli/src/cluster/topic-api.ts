@@ -28,9 +28,17 @@ export async function alterTopic(target: ClusterTarget, name: string, settings: 
   return present(topic)
 }
 
-/** @throws MillraceError UNKNOWN_TOPIC, INVALID_NAME, UNREACHABLE */
-export async function describeTopic(target: ClusterTarget, name: string): Promise<Topic> {
-  const { topic } = await ask(target, TopicService.method.describeTopic, { name })
+/**
+ * @param warn is called if the description may be outdated
+ * @throws MillraceError UNKNOWN_TOPIC, INVALID_NAME, UNREACHABLE
+ */
+export async function describeTopic(
+  target: ClusterTarget,
+  name: string,
+  warn?: (text: string) => void,
+): Promise<Topic> {
+  const { topic, mayBeBehind } = await ask(target, TopicService.method.describeTopic, { name })
+  if (mayBeBehind) warn?.('this description may be outdated: the node has no majority, or was removed')
   return present(topic)
 }
 

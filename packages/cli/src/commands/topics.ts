@@ -49,7 +49,7 @@ export function topicsCommand(terminal: Terminal): Command {
       .argument('<TOPIC>')
       .action(async (name: string, options: JsonFlags) => {
         const cluster = clusterOf(options)
-        const topic = await describeTopic(cluster, name)
+        const topic = await describeTopic(cluster, name, text => terminal.note(text))
         const { targets, problem } = await describeOutbox(cluster, topic)
         if (options.json === true) {
           terminal.print(JSON.stringify({ ...topicJson(topic), outbox: targets.map(target => plainFields(target)) }))

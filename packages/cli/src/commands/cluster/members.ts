@@ -2,7 +2,7 @@
 import { ClusterService } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
 import { Command, Option } from 'commander'
-import type { ClusterTarget } from '../../cluster/cluster-target.ts'
+import { type ClusterTarget, nodeUrl } from '../../cluster/cluster-target.ts'
 import { groupsAtRisk, holdUp } from '../../cluster/member-obstacles.ts'
 import { memberProgress } from '../../cluster/member-progress.ts'
 import { ask, change, describeCluster } from '../../cluster/node-api.ts'
@@ -71,15 +71,25 @@ async function admit(terminal: Terminal, node: number, replace: boolean, options
 
 async function remove(terminal: Terminal, node: number, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
+  const watched = options.wait ? await throughOthers(cluster, node) : undefined
   await change(cluster, ClusterService.method.removeNode, { node })
-  if (!options.wait) return terminal.note(`node ${node} is being removed; leave it running`)
-  await watchCluster(cluster, terminal, (members, statuses, reports) => {
+  if (watched === undefined) return terminal.note(`node ${node} is being removed; leave it running`)
+  await watchCluster(watched, terminal, (members, statuses, reports) => {
     const { groups } = memberProgress(members, statuses, node)
     if (groups === 0) return undefined
     const progress = `node ${node}: ${groups} groups have a replica there; leave it running`
     return withReason(progress, holdUp(node, members, reports))
   })
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
+}
+
+/** Puts the addresses at which the other nodes respond first, since a removed node cannot report the progress. */
+async function throughOthers(cluster: ClusterTarget, node: number): Promise<ClusterTarget> {
+  const reports = await nodeReports(cluster, await describeCluster(cluster))
+  const others = reports
+    .filter(report => report.node !== node && report.status !== undefined && report.through === undefined)
+    .map(({ url }) => nodeUrl(cluster, url))
+  return { ...cluster, urls: [...new Set([...others, ...cluster.urls])] }
 }
 
 /** @throws CliError unless every Raft group on the node has a majority without it */
