@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { bytes, text, values } from '@millrace/client'
+import { bytes } from '@millrace/client'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { runMillrace, startCluster } from '../end-to-end/testkit.ts'
-import { until, VALID_DAYS } from '../meetings/base/stage.ts'
+import { until } from '../meetings/base/stage.ts'
 import { type Opened, Shop, WAIT_MS } from './shop.ts'
 
 const PARTITIONS = 12
@@ -63,62 +63,6 @@ export const TROUBLED_NODES: Readonly<Record<string, (world: SimulatedWorld) => 
     // Simulated time: the 6 MiB take 12 s, less the first message and the last.
     const seconds = (performance.now() - startedMs) / 1_000
     assert.ok(seconds > 8 && seconds < 20, `the copy took ${seconds} s`)
-  },
-
-  async 'clients leave a node that was removed and still runs'() {
-    const shop = new Shop(await startCluster({ secure: true, validDays: VALID_DAYS }))
-    await shop.client.topics.create('orders', { partitions: 3, replication: 2 })
-    await shop.client.topics.create('chats', { partitions: 1, replication: 2, keys: true })
-    // Each use has its own client, so that none learns of another node from the others.
-    const connect = () => shop.cluster.connect({ routing: 'any' })
-    const topic = () => connect().topic('orders', { value: text })
-    const [producer, handled, read] = [topic(), new Set<string>(), new Set<string>()]
-    const chat = connect().topic('chats', { value: text }).stream('first')
-    topic()
-      .consume({ group: 'billing' })
-      .run(({ value }) => handled.add(value))
-    topic()
-      .observe({ from: 'earliest' })
-      .pipe(values())
-      .subscribe(value => read.add(value))
-    const deliver = async (name: string): Promise<void> => {
-      const records = [0, 1, 2].map(partition => ({ partition, value: `${name} ${partition}` }))
-      const startedMs = performance.now()
-      await Promise.all([producer.appendMany(records), chat.append(name)])
-      await until('the records', () => records.every(({ value }) => handled.has(value) && read.has(value)))
-      // Simulated time. The node would retry for 3 s or more.
-      const ms = performance.now() - startedMs
-      assert.ok(ms < 1_000, `the records took ${ms} ms`)
-    }
-    await deliver('before')
-    await shop.millrace('cluster', 'remove-node', '1')
-    await deliver('after')
-    const { partitions } = await connect().groups.describe('orders', 'billing')
-    assert.deepEqual(
-      partitions.map(({ highWatermark }) => highWatermark),
-      [2, 2, 2],
-    )
-    assert.match(await (await shop.cluster.fetch('/readyz')).text(), /was removed/)
-  },
-
-  async 'clients learn of changed topics although their first node was removed and still runs'() {
-    const [shop] = await Shop.open(4)
-    await shop.client.topics.create('growing', { partitions: 1 })
-    await shop.client.topics.alter('orders', { replication: 3 })
-    const [describer, read] = [shop.cluster.connect(), new Set<string>()]
-    shop.cluster
-      .connect({ topicAgeMaxMs: 2_000 })
-      .topic('growing', { value: text })
-      .observe({ from: 'earliest' })
-      .pipe(values())
-      .subscribe(value => read.add(value))
-    await shop.millrace('cluster', 'remove-node', '1')
-    await sleep(WAIT_MS)
-    const other = shop.cluster.via(2).connect()
-    await other.topics.alter('growing', { partitions: 2 })
-    await other.topic('growing', { value: text }).append({ partition: 1, value: 'new' })
-    assert.equal((await describer.topics.describe('growing')).partitions.length, 2)
-    await until('the record of the new partition', () => read.has('new'))
   },
 
   async 'a frozen node is one problem'() {

@@ -7,7 +7,7 @@ import type { DescribeTopicResponse, Partition } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
-import { runningMs } from '../base/running-clock.ts'
+import { runningMs, within } from '../base/running-clock.ts'
 import { withOutcome } from '../base/with-outcome.ts'
 import { lacksToken } from '../transport/client-token.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
@@ -66,6 +66,9 @@ export interface DirectoryOptions {
  */
 type Freshness = 'any' | 'recent' | 'current'
 
+/** How long a description that may be behind waits for a node that is up to date. */
+const SEARCH_WAIT_MS = 1_000
+
 export class ClusterDirectory {
   readonly lookUps: LatestBatches = new LatestBatches(({ topicId, partitions, ...question }, moreKeys, signal) =>
     this.call(
@@ -86,6 +89,8 @@ export class ClusterDirectory {
   )
   /** The request for the node list that is in flight. */
   #nodesLookup: Promise<void> | undefined
+  /** The search for an up-to-date node that is in flight. */
+  #search: Promise<void> | undefined
   /** Ids of deleted topics whose names were reused, by name. */
   readonly #replaced = new Map<string, number>()
   /** Round-robin counters, by topic and partition, that choose which replica to ask for the leader. */
@@ -141,15 +146,15 @@ export class ClusterDirectory {
     return untilAborted(this.#describe(topic, 'current'), signal)
   }
 
-  /** Fetches a topic's description. A node that may be behind, such as a removed one, is asked last from then on. */
-  async describeTopic(name: string, freshness: Freshness, signal?: AbortSignal): Promise<DescribeTopicResponse> {
-    const { url, answer } = await this.call(async ({ topics, url: asked }, options) => {
-      const found = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
-      if (freshness !== 'current' || !found.mayBeBehind) return { url: asked, answer: found }
-      throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
-    }, signal)
-    if (answer.mayBeBehind) this.#avoid(url)
-    return answer
+  /** Fetches a topic's description, from an up-to-date node if one responds in time. */
+  async describeTopic(name: string, signal?: AbortSignal): Promise<DescribeTopicResponse> {
+    const first = await this.#ask(name, 'recent', signal)
+    if (!first.mayBeBehind || this.#search === undefined) return first
+    const isFound = within(SEARCH_WAIT_MS, this.#search, () => uncertain(name)).then(
+      () => true,
+      () => false,
+    )
+    return (await untilAborted(isFound, signal)) ? await this.#ask(name, 'recent', signal) : first
   }
 
   forget(topic: string): void {
@@ -264,7 +269,7 @@ export class ClusterDirectory {
     if (why?.code === 'UNREACHABLE' || isCutOff) this.#addresses.noteFailure(url, why.message)
     if (isLeader) view.leaderUrls[partition] = undefined
     // The node may be down, so try it last from now on.
-    this.#avoid(url)
+    if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
   }
 
   /**
@@ -379,8 +384,39 @@ export class ClusterDirectory {
     if (this.#urls[0] !== url) this.#urls = [url, ...this.#urls.filter(other => other !== url)]
   }
 
-  #avoid(url: string): void {
-    if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
+  async #ask(name: string, freshness: Freshness, signal?: AbortSignal): Promise<DescribeTopicResponse> {
+    const { url, answer } = await this.call(async ({ topics, url: asked }, options) => {
+      const found = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
+      if (freshness === 'current' && found.mayBeBehind) throw uncertain(name)
+      return { url: asked, answer: found }
+    }, signal)
+    if (answer.mayBeBehind && this.#search === undefined) {
+      this.#search = this.#preferUpToDate(name, url)
+      const end = (): void => {
+        this.#search = undefined
+      }
+      this.#search.then(end, end)
+    }
+    return answer
+  }
+
+  /**
+   * Moves an up-to-date node to the front. The node at `behind` keeps its place otherwise: it may be cut off or removed, but
+   * it may also be the only one that responds.
+   *
+   * @throws UNREACHABLE if no node is up to date
+   */
+  #preferUpToDate(name: string, behind: string): Promise<void> {
+    return this.call(async ({ topics, url }, options) => {
+      try {
+        if (url !== behind && !(await topics.describeTopic({ name }, options)).mayBeBehind) return
+      } catch (reason) {
+        // A node catches up before it says that a topic does not exist.
+        if (rpcError(reason, 'not-sent').code === 'UNKNOWN_TOPIC') return
+        throw reason
+      }
+      throw uncertain(name)
+    })
   }
 
   #lookUp(topic: string, freshness: Freshness, signal?: AbortSignal): Promise<TopicView> {
@@ -395,7 +431,7 @@ export class ClusterDirectory {
   async #describe(name: string, freshness: Freshness): Promise<TopicView> {
     const { topic, featureLevel } = await this.#lookupQueue.run(`${freshness} ${name}`, async () => {
       const [answer] = await Promise.all([
-        this.describeTopic(name, freshness),
+        this.#ask(name, freshness),
         // The first lookup also needs the node list, so fetch it in parallel.
         !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
       ])
@@ -455,6 +491,10 @@ export class ClusterDirectory {
     const { urls } = this.#addresses
     this.#urls = [...new Set([...this.#urls.filter(known => urls.includes(known)), ...urls])]
   }
+}
+
+function uncertain(topic: string): MillraceError {
+  return new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${topic} are not certain`)
 }
 
 /**

@@ -140,15 +140,12 @@ export class TopicAdmin {
   }
 
   /**
-   * Returns a topic's configuration and partitions.
+   * Returns a topic's configuration and partitions. They may be outdated if the client reaches no node of the majority.
    * @throws UNKNOWN_TOPIC
    */
   async describe(name: string, options: CallOptions = {}): Promise<TopicDescription> {
     checkOptions('topics.describe()', options, SIGNAL)
-    const ask = () => this.#directory.describeTopic(name, 'recent', options.signal)
-    const first = await ask()
-    // The second call goes to another node.
-    const { topic } = first.mayBeBehind ? await ask() : first
+    const { topic } = await this.#directory.describeTopic(name, options.signal)
     return described(present(topic))
   }
 
