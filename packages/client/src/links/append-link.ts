@@ -65,8 +65,9 @@ export interface AppendLink {
   onEnd(ended: (reason: MillraceError) => void): void
   /**
    * Called when a batch's response is overdue. Closes the append stream if it has received nothing at all meanwhile.
+   * Undefined for a link without a stream.
    */
-  suspect(): void
+  suspect?(): void
   /** Synchronously fails unsent batches whose deadline has passed as `not_stored`. They are never sent. */
   recall?(now: number): void
   close(): void

@@ -64,8 +64,14 @@ export class LeaderSearch {
     const partition = this.#partition
     if (failure.code === 'UNKNOWN_TOPIC') directory.forget(topic)
     if (failure.leaderUrl !== undefined) directory.noteLeader(topic, partition, failure.leaderUrl, link.url)
-    else if (failure.retryable) directory.forgetLeader(topic, partition, link.url)
+    else if (failure.retryable || failure.isConnectionFailure) directory.forgetLeader(topic, partition, link.url)
     if (failure.isConnectionFailure) directory.noteFailure(link.url, failure.message)
+  }
+
+  /** Handles an overdue response. A stream ends if its node is silent; unary calls cannot tell, so they try another node. */
+  suspect(link: AppendLink): void {
+    if (link.suspect === undefined) this.#context.directory.forgetLeader(this.#topic, this.#partition, link.url)
+    else link.suspect()
   }
 
   /** Whether appends are being forwarded and it is time to call {@link isDirect} again. */

@@ -55,8 +55,6 @@ export class UnaryLink implements AppendLink {
   /** Does nothing: unary appends have no stream that could end before the client closes. */
   onEnd(): void {}
 
-  suspect(): void {}
-
   close(): void {
     this.#abort.abort()
   }

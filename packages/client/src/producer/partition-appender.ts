@@ -323,7 +323,7 @@ export class PartitionAppender {
         void this.#find()
         return
       case 'suspect':
-        this.#link?.suspect()
+        this.#search.suspect(this.#link!)
     }
   }
 
