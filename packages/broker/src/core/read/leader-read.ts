@@ -96,7 +96,6 @@ function openWithRetries(
   options: RemoteReadOptions,
 ): Promise<OpenRead> {
   const { signal } = options
-  const deadline = performance.now() + RETRY_LIMIT_MS
   const attempt = (): Promise<OpenRead> =>
     atLeader(context, {
       topic,
@@ -111,7 +110,12 @@ function openWithRetries(
         return openRemoteRead(clients, topic, partition, options)
       },
     })
-  const mayRetry = (error: unknown): boolean => isTransient(error) && !signal.aborted && performance.now() <= deadline
+  // The time counts from the first failure, because an attempt on a frozen leader takes all of it.
+  let deadline: number | undefined
+  const mayRetry = (error: unknown): boolean => {
+    deadline ??= performance.now() + RETRY_LIMIT_MS
+    return isTransient(error) && !signal.aborted && performance.now() <= deadline
+  }
   return retry(attempt, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS, signal, mayRetry })
 }
 
