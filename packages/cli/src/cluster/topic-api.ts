@@ -38,7 +38,7 @@ export async function describeTopic(
   warn?: (text: string) => void,
 ): Promise<Topic> {
   const { topic, mayBeBehind } = await ask(target, TopicService.method.describeTopic, { name })
-  if (mayBeBehind) warn?.('this description may be outdated: the node has no majority, or was removed')
+  if (mayBeBehind) warn?.('this description may be outdated: the node does not reach a majority')
   return present(topic)
 }
 

@@ -1,7 +1,7 @@
 /** Awaits work until a deadline or abort. The work is not cancelled, so the resulting errors have outcome `unknown`. */
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
-import type { HandledCall } from '../cluster/node-call.ts'
+import { ANSWER_MS, type HandledCall } from '../cluster/node-call.ts'
 
 /** Ends a wait with `error`: at a deadline in terms of `performance.now()`, or when a signal fires. */
 export type Cutoff = { readonly error: () => MillraceError } & (
@@ -34,9 +34,6 @@ function arm(cutoff: Cutoff, fire: () => void): () => void {
   else signal.addEventListener('abort', fire, { once: true })
   return () => signal.removeEventListener('abort', fire)
 }
-
-/** Margin before the deadline, so that the response reaches a forwarding node before that node times out. */
-const ANSWER_MS = 100
 
 /**
  * The errors that end the wait for a mutating call: APPEND_TIMEOUT at its deadline, CANCELLED when its caller

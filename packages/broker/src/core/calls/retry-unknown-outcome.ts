@@ -6,8 +6,8 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { retry } from '../../base/support/retry.ts'
 import type { HandledCall } from '../cluster/node-call.ts'
+import { ANSWER_MS } from '../cluster/node-call.ts'
 import { LEADER_BACKOFF } from '../cluster/not-leader.ts'
-import { ANSWER_MS } from './routing.ts'
 
 /**
  * @param attempt must be idempotent. It receives the milliseconds since the first attempt, which are 0 only for the

@@ -12,14 +12,20 @@ import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { RequestOf } from '../cluster/call-options.ts'
 import { confirmLeadership } from '../cluster/leader-confirmation.ts'
-import type { HandledCall, Handler, PartitionMethod, PerLeaderRead, ScatterGatherMethod } from '../cluster/node-call.ts'
+import {
+  ANSWER_MS,
+  type HandledCall,
+  type Handler,
+  type PartitionMethod,
+  type PerLeaderRead,
+  type ScatterGatherMethod,
+} from '../cluster/node-call.ts'
 import { isLeaderMoved, LEADER_BACKOFF, notLeader } from '../cluster/not-leader.ts'
+import { refuseIfRemoved } from '../cluster/removal.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
-/** Retries stop this long before the deadline, so that the last error still reaches the caller. */
-export const ANSWER_MS = 100
 /** How long a node waits for its catalogue replica to apply a change that it forwarded. */
 const CATCH_UP_MS = 1_000
 
@@ -157,12 +163,14 @@ export function onAllNodes<M extends DescMethodUnary>(
   { handle, others, isForRouting, join }: ScatterGatherMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
+    // The catalogue of a removed node stands still, so its response would lack what has been added since.
+    if (!call.forwarded && isForRouting !== true) refuseIfRemoved(context)
     const own = await handle(context, request, call)
     if (call.forwarded) return own
     const asked = others(context, own, request).map(node => call.pass(node, request, { timeoutMs: OTHERS_MS }))
     const answers = await Promise.allSettled(asked)
     const known = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
-    // A removed node fails the call, because a member can give the whole response.
+    // A node that has missed its removal learns of it only from the refusals of its peers.
     if (known.length === 0 && isForRouting !== true)
       for (const answer of answers)
         if (answer.status === 'rejected' && isRefusedAsNonMember(answer.reason)) throw answer.reason

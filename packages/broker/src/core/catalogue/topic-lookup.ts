@@ -4,6 +4,7 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import type { Partition, TopicInfo, Topics } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { ANSWER_MS } from '../cluster/node-call.ts'
 
 type LookupContext = Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>
 
@@ -81,11 +82,16 @@ export function retryableIfBehind(error: unknown, nextTopicId: number): unknown 
 /**
  * Resolves when this node's catalogue has everything that was committed before the call.
  *
+ * @param callDeadline shortens the wait, so that the error still reaches the caller
  * @throws MillraceError NO_LEADER after 5 s; SHUTTING_DOWN
  */
-export async function catchUp({ topics, stopping, nodeId }: LookupContext): Promise<void> {
-  const deadline = performance.now() + CATCH_UP_MS
-  while (!(await within(ATTEMPT_MS, topics.waitCatalogue()))) {
+export async function catchUp(
+  { topics, stopping, nodeId }: LookupContext,
+  callDeadline: number = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  const deadline = Math.min(performance.now() + CATCH_UP_MS, callDeadline - ANSWER_MS)
+  const attemptMs = (): number => Math.min(ATTEMPT_MS, Math.max(ANSWER_MS, deadline - performance.now()))
+  while (!(await within(attemptMs(), topics.waitCatalogue()))) {
     if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
     if (performance.now() > deadline) {
       throw new MillraceError('NO_LEADER', 'the catalogue has no leader that this node can ask; try again')

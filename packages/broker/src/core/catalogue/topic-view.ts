@@ -15,6 +15,7 @@ import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, ScatterGatherMethod } from '../cluster/node-call.ts'
+import { refuseIfRemoved } from '../cluster/removal.ts'
 import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
 
@@ -23,10 +24,11 @@ type Calls = typeof TopicService.method
 /** How long DescribeTopic waits for the catalogue to catch up. Without a quorum it returns this node's local view. */
 const CATCH_UP_MS = 1_000
 
-/** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
+/** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC; NO_LEADER on a removed node that cannot catch up */
 export const describeTopic: ScatterGatherMethod<Calls['describeTopic']> = {
   handle: async (context, { name, mayLag }, call) => {
     const mayBeBehind = !mayLag && !(await within(CATCH_UP_MS, context.topics.waitCatalogue()))
+    if (mayBeBehind && !call.forwarded) refuseIfRemoved(context)
     const topic = topicMessage(context.topics, await findTopic(context, name))
     const { topics } = context
     const unread = topic.partitions.flatMap(
@@ -61,8 +63,8 @@ export const describeTopic: ScatterGatherMethod<Calls['describeTopic']> = {
  * @throws MillraceError NO_LEADER
  */
 export const listTopics: ScatterGatherMethod<Calls['listTopics']> = {
-  handle: async (context, _, { access }) => {
-    await catchUp(context)
+  handle: async (context, _, { access, deadline }) => {
+    await catchUp(context, deadline)
     const infos = context.topics.list().filter(({ name }) => access?.may(Permission.KNOW_TOPIC, name) ?? true)
     const sorted = infos.toSorted((a, b) => (a.name < b.name ? -1 : 1))
     const answer = create(ListTopicsResponseSchema)

@@ -5,6 +5,9 @@ import type { CallRights } from '../../access/call-rights.ts'
 import type { BrokerContext } from './broker-context.ts'
 import type { AnswerOf, RequestOf, WhenLost } from './call-options.ts'
 
+/** Waits and retries end this long before a call's deadline, so that their error still reaches the caller. */
+export const ANSWER_MS = 100
+
 /** Per-call context passed to a method's handler. */
 export interface HandledCall {
   /** The caller's permissions. Undefined for a node's internal call. */

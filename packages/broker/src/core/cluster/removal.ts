@@ -1,13 +1,15 @@
 /**
- * Detects that this node was removed from its cluster and restarted by mistake. A removed node no longer receives the
- * catalogue, so it polls the other nodes while it knows no leader.
+ * Detects that this node was removed from its cluster. A removed node no longer receives the catalogue, so after a restart
+ * it polls the other nodes while it knows no leader.
  *
- * A node counts as removed only once all its Raft groups have replaced it. Until then it still votes and stores
+ * A removal is complete only once all the node's Raft groups have replaced it. Until then it still votes and stores
  * entries.
  */
 
 import type { DescribeMembersResponse, NodeStatusResponse } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
+import type { BrokerContext } from './broker-context.ts'
 import type { NodeDirectory, PeerClients } from './node-directory.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
@@ -15,7 +17,21 @@ const RETRY_MS = 1_000
 
 type Clients = Pick<NodeDirectory, 'self' | 'nodes' | 'clients' | 'clientUrl' | 'learn'>
 
-/** Resolves to true if this node was removed, and to false once it knows a leader or stops. */
+type Membership = Pick<BrokerContext, 'nodeId' | 'members'>
+
+/** Whether this node's catalogue says that its removal has begun. */
+export function isRemovalBegun({ nodeId, members }: Membership): boolean {
+  return members.nodes().some(({ node, removed }) => node === nodeId && removed)
+}
+
+/** @throws MillraceError NO_LEADER, which sends clients to another node, once this node's removal has begun */
+export function refuseIfRemoved(context: Membership): void {
+  if (!isRemovalBegun(context)) return
+  const message = `node ${context.nodeId} is being removed from its cluster, or was removed: use another node`
+  throw new MillraceError('NO_LEADER', message)
+}
+
+/** Resolves to true if this node's removal is complete, and to false once it knows a leader or stops. */
 export async function wasRemoved(
   directory: Clients,
   hasLeader: () => boolean,

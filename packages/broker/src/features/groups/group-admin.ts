@@ -154,9 +154,9 @@ export const deleteGroup: Handler<Calls['deleteGroup']> = async (context, reques
 /**
  * Lists the consumer groups that the caller may see, sorted by topic and name. An empty topic name means all topics.
  */
-export const listGroups: Handler<Calls['listGroups']> = async (context, { topic: topicName }, { access }) => {
+export const listGroups: Handler<Calls['listGroups']> = async (context, { topic: topicName }, { access, deadline }) => {
   if (topicName !== '') access?.require(Permission.KNOW_TOPIC, topicName)
-  await catchUp(context)
+  await catchUp(context, deadline)
   const topics = topicName === '' ? context.topics.list() : [await findTopic(context, topicName)]
   const byId = new Map(topics.map(topic => [topic.id, topic]))
   const groups = context.topics.consumers

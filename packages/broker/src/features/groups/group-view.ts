@@ -53,11 +53,14 @@ export const describeGroup: ScatterGatherMethod<typeof GroupService.method.descr
     const coordinator = otherNodes(context).filter(node => node === context.topics.catalogue.leaderNode)
     return [...new Set([...othersUnlessWhole(context, topic, partitions), ...coordinator])]
   },
-  // Partitions that no node reported are shown without a leader.
+  // Partitions that no node reported are shown without a leader. Other nodes may know more partitions than this one.
   join: (context, request, [own, ...others]) => {
     const { partitions } = context.topics.describe(request.topic)
     const known = new Map([own, ...others].flatMap(answer => answer.partitions.map(view => [view.partition, view])))
-    const views = partitions.map(({ partition }) => known.get(partition) ?? create(GroupPartitionSchema, { partition }))
+    const views = Array.from(
+      { length: Math.max(partitions.length - 1, ...known.keys()) + 1 },
+      (_, partition) => known.get(partition) ?? create(GroupPartitionSchema, { partition }),
+    )
     const kafkaMembers = [own, ...others].flatMap(answer => answer.kafkaMembers)
     addKafkaMembers(views, kafkaMembers)
     return { ...own, partitions: views, kafkaMembers }
