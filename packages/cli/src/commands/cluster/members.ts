@@ -58,7 +58,8 @@ async function admit(terminal: Terminal, node: number, replace: boolean, options
   if (replace && options.acceptDataLoss !== true) await checkMajorities(cluster, node)
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
-  const start = `millrace init --join ${cluster.urls[0]}, then millrace serve`
+  const [url] = (replace ? await throughOthers(cluster, node) : cluster).urls
+  const start = `millrace init --join ${url}, then millrace serve`
   terminal.note(`node ${node} may join; ${whose}: ${start}, unless it is already waiting`)
   if (!options.wait) return
   await watchCluster(cluster, terminal, (members, statuses) => {
@@ -83,7 +84,7 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
-/** Puts the addresses at which the other nodes respond first, since a removed node cannot report the progress. */
+/** Puts the addresses at which the other nodes respond first, since the given ones may lead to the node that leaves. */
 async function throughOthers(cluster: ClusterTarget, node: number): Promise<ClusterTarget> {
   const reports = await nodeReports(cluster, await describeCluster(cluster))
   const others = reports
