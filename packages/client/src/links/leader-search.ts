@@ -64,14 +64,21 @@ export class LeaderSearch {
     const partition = this.#partition
     if (failure.code === 'UNKNOWN_TOPIC') directory.forget(topic)
     if (failure.leaderUrl !== undefined) directory.noteLeader(topic, partition, failure.leaderUrl, link.url)
-    else if (failure.retryable || failure.isConnectionFailure) directory.forgetLeader(topic, partition, link.url)
+    else if (failure.retryable) directory.forgetLeader(topic, partition, link.url)
+    else if (failure.isConnectionFailure) this.#leave(link)
     if (failure.isConnectionFailure) directory.noteFailure(link.url, failure.message)
   }
 
   /** Handles an overdue response. A stream ends if its node is silent; unary calls cannot tell, so they try another node. */
   suspect(link: AppendLink): void {
-    if (link.suspect === undefined) this.#context.directory.forgetLeader(this.#topic, this.#partition, link.url)
+    if (link.suspect === undefined) this.#leave(link)
     else link.suspect()
+  }
+
+  /** Demotes a silent node, unless it forwards to an unreachable leader: its URL may be the only one that works. */
+  #leave({ url }: AppendLink): void {
+    if (this.#reviewAt === Number.POSITIVE_INFINITY)
+      this.#context.directory.forgetLeader(this.#topic, this.#partition, url)
   }
 
   /** Whether appends are being forwarded and it is time to call {@link isDirect} again. */
