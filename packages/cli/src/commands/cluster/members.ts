@@ -56,9 +56,9 @@ function memberCommand(name: string, description: string, action: Action): Comma
 async function admit(terminal: Terminal, node: number, replace: boolean, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
   if (replace && options.acceptDataLoss !== true) await checkMajorities(cluster, node)
+  const [url] = (replace ? await throughOthers(cluster, node) : cluster).urls
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
-  const [url] = (replace ? await throughOthers(cluster, node) : cluster).urls
   const start = `millrace init --join ${url}, then millrace serve`
   terminal.note(`node ${node} may join; ${whose}: ${start}, unless it is already waiting`)
   if (!options.wait) return
