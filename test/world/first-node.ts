@@ -1,7 +1,9 @@
-/** The node that clients ask first is removed, frozen or without a majority. */
+/** The node that clients ask first is being removed, frozen or without a majority. */
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, text, values } from '@millrace/client'
+import { bytes, connect, text, values } from '@millrace/client'
+import { Kafka, logLevel } from 'kafkajs'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { runMillrace, startCluster } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
@@ -158,6 +160,55 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
       await client.topics.describe('solo', { signal })
       assert.equal((await Array.fromAsync(topic.read({ from: 'earliest', partitions: [partition], signal }))).length, 1)
       await sleep(2_500)
+    }
+  },
+
+  async 'a client stays with its only reachable node after a stall'(world) {
+    const [{ cluster }, ...nodes] = await Shop.open()
+    const [leader] = await cluster.leaders('orders')
+    const given = nodes[leader! % 3]!
+    for (const { node } of nodes)
+      if (node !== given.node) world.links.cut(world.host('test'), world.host(`node-${node}`), CUT_MS)
+    const client = cluster.via(given.node).connect()
+    const append = () => client.topic('orders', { value: text }).append({ key: 'key', value: 'value' })
+    await append()
+    given.kill('SIGSTOP')
+    const stalled = append()
+    await sleep(3_300)
+    given.kill('SIGCONT')
+    await Promise.all([stalled, client.topics.describe('orders', { signal: AbortSignal.timeout(2_000) })])
+  },
+
+  async 'clients reach the only replica while its node is being removed'() {
+    for (const secure of [false, true]) {
+      const settings = { 'snapshots.bytesPerSecondMax': 65_536 }
+      const shop = new Shop(await startCluster({ secure, kafka: true, validDays: VALID_DAYS, settings }))
+      const { client, cluster } = shop
+      await client.topics.create('orders', { partitions: 3, replication: 1 })
+      const partition = (await cluster.leaders('orders')).indexOf(1)
+      const topic = () => cluster.connect().topic('orders', { value: bytes })
+      await topic().appendMany(Array.from({ length: 40 }, () => ({ partition, value: randomBytes(131_072) })))
+      await client.groups.ensure('orders', 'billing')
+      await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
+      await sleep(3_000)
+      const { offset } = await topic().append({ partition, value: randomBytes(1) })
+      const batches = await Array.fromAsync(topic().read({ from: { partition, offset } }))
+      assert.equal(batches.length, 1)
+      let isHandled = false
+      topic()
+        .consume({ group: 'billing' })
+        .run(record => {
+          isHandled ||= record.offset === offset
+        })
+      await until('the record', () => isHandled)
+      if (!secure) {
+        const producer = new Kafka({ brokers: cluster.kafka.slice(1), logLevel: logLevel.NOTHING }).producer()
+        await producer.connect()
+        await producer.send({ topic: 'orders', messages: [{ partition, value: 'from Kafka' }] })
+        await producer.disconnect()
+      }
+      assert.equal((await cluster.via(2).connect().topics.describe('orders')).partitions[partition]!.leaderNode, 1)
+      await crash(...cluster.nodes)
     }
   },
 

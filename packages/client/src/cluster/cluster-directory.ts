@@ -447,7 +447,7 @@ export class ClusterDirectory {
       )
     }
     const partitions = topic.partitions.toSorted((a, b) => a.partition - b.partition)
-    const named = partitions.flatMap(partition => nodesToAsk(partition))
+    const named = partitions.flatMap(nodesToAsk)
     if (this.#options.routing === 'leader' && this.#addresses.needsRefresh(named)) await this.#refreshNodes()
     // Only a restore reduces the partition count, so a response with fewer partitions is probably stale.
     const known = this.#topics.get(name)
@@ -455,7 +455,12 @@ export class ClusterDirectory {
       return await this.#describe(name, 'current')
     const urlOf = (node: number): string | undefined => this.#addresses.urlOf(node)
     const leaderUrls = partitions.map(({ leaderNode }) => urlOf(leaderNode))
-    const replicaUrls = partitions.map(partition => nodesToAsk(partition).flatMap(node => urlOf(node) ?? []))
+    // The node list omits a node that is being removed. If it still leads, a replica's redirect has its URL.
+    const replicaUrls = partitions.map((partition, at) =>
+      (partition.leaderNode !== 0 && leaderUrls[at] === undefined ? partition.nodes : nodesToAsk(partition)).flatMap(
+        node => urlOf(node) ?? [],
+      ),
+    )
     const view: TopicView = {
       name,
       id,

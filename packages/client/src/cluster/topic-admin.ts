@@ -140,7 +140,7 @@ export class TopicAdmin {
   }
 
   /**
-   * Returns a topic's configuration and partitions. They may be outdated if the client reaches no node of the majority.
+   * Returns a topic's configuration and partitions. They may be outdated if no up-to-date node responds in a second.
    * @throws UNKNOWN_TOPIC
    */
   async describe(name: string, options: CallOptions = {}): Promise<TopicDescription> {

@@ -66,7 +66,8 @@ export interface NodeAddress {
 /**
  * The members of the cluster that run and whose addresses are known. Clients send requests to any listed node.
  *
- * @param leaders the leaders that the answer names. Clients need their addresses, even if this node cannot reach them.
+ * @param leaders the leaders that the answer names. Clients need their addresses, even if this node cannot reach them
+ * or they are being removed.
  */
 export async function brokersOf(
   { node: { context, addresses } }: KafkaCall,
@@ -74,8 +75,8 @@ export async function brokersOf(
 ): Promise<readonly NodeAddress[]> {
   const isRemoved = new Set(context.members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
   const found = context.directory.nodes.map(async ({ node }) => {
-    const runs = node === context.nodeId || context.isConnected(node) || leaders.has(node)
-    const address = runs && !isRemoved.has(node) ? await addresses.of(node) : undefined
+    const runs = node === context.nodeId || context.isConnected(node)
+    const address = leaders.has(node) || (runs && !isRemoved.has(node)) ? await addresses.of(node) : undefined
     return address === undefined ? [] : [{ nodeId: node, ...address }]
   })
   return (await Promise.all(found)).flat()
