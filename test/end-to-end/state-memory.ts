@@ -15,7 +15,7 @@ export const scheduleFlows: Fill = (client, ids) =>
   inPortions(ids, id => topic(client, 'reports').schedule({ id, value: 'done', after: { group: 'work', done: 1 } }))
 
 export const scheduleRecords: Fill = (client, ids) =>
-  Promise.all(ids.map(id => topic(client, 'jobs').schedule({ id, value: 'remind', delayMs: 86_400_000 })))
+  allEnded(ids.map(id => topic(client, 'jobs').schedule({ id, value: 'remind', delayMs: 86_400_000 })))
 
 export const appendWithIds: Fill = (client, ids) =>
   topic(client, 'jobs').appendMany(ids.map(id => ({ id, key: id, value: 'once' })))
@@ -23,7 +23,13 @@ export const appendWithIds: Fill = (client, ids) =>
 export const createGroups: Fill = (client, names) => inPortions(names, name => client.groups.ensure('jobs', name))
 
 export async function inPortions(names: readonly string[], call: (name: string) => Promise<unknown>): Promise<void> {
-  for (let at = 0; at < names.length; at += 50) await Promise.all(names.slice(at, at + 50).map(call))
+  for (let at = 0; at < names.length; at += 50) await allEnded(names.slice(at, at + 50).map(call))
+}
+
+/** Rejects only after all calls have ended. A refusal overtakes accepted calls, which change the account once they commit. */
+async function allEnded(calls: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(calls)
+  await Promise.all(calls)
 }
 
 export function namesFrom(first: number, count: number): string[] {
