@@ -3,7 +3,7 @@
  * NOT_LEADER errors. Stale metadata costs a redirect, never correctness. Concurrent callers share one lookup per topic;
  * in `current`, only one that has not started.
  */
-import type { DescribeTopicResponse, Partition } from '@millrace/proto'
+import type { DescribeTopicResponse } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
@@ -13,43 +13,19 @@ import { lacksToken } from '../transport/client-token.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
 import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
+import { type AnyCall, type CallLimits, probeNode } from './any-call.ts'
 import { CallQueues } from './call-queues.ts'
 import { ClusterIdentity } from './cluster-identity.ts'
 import { LatestBatches } from './latest-batches.ts'
 import { LookupQueue } from './lookup-queue.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
+import { nodesToAsk, type TopicView, topicView } from './topic-view.ts'
 
 /**
  * `leader` sends calls directly to partition leaders. `any` sends them to a given URL, and the node there forwards
  * them.
  */
 export type Routing = 'leader' | 'any'
-
-export interface TopicView {
-  readonly name: string
-  /** Topic id. A topic recreated under the same name gets a higher id. */
-  readonly id: number
-  readonly partitions: number
-  /**
-   * Scheduled records are stored in partitions 0 to this number minus one. 0 if the cluster does not yet support
-   * schedules or record ids.
-   */
-  readonly schedulePartitions: number
-  /** Whether the topic has a key index, which implies that all nodes support conditions on keys. */
-  readonly hasKeys: boolean
-  /** The cluster's feature level. 0 if the responding node predates level 12 and does not report it. */
-  readonly featureLevel: number
-  /** When the metadata was fetched, on the `runningMs` clock. */
-  readonly at: number
-  /** Base URL of each partition's leader, or undefined if unknown. */
-  readonly leaderUrls: (string | undefined)[]
-  /** Node id of each partition's leader when the metadata was fetched, or 0 if unknown. */
-  readonly leaderNodes: readonly number[]
-  /**
-   * Base URLs of each partition's replicas, used if the responding node has no replica and so does not know the leader.
-   */
-  readonly replicaUrls: readonly (readonly string[])[]
-}
 
 export interface DirectoryOptions {
   readonly urls: readonly string[]
@@ -385,11 +361,10 @@ export class ClusterDirectory {
   }
 
   async #ask(name: string, freshness: Freshness, signal?: AbortSignal): Promise<DescribeTopicResponse> {
-    const { url, answer } = await this.call(async ({ topics, url: asked }, options) => {
-      const found = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
-      if (freshness === 'current' && found.mayBeBehind) throw uncertain(name)
-      return { url: asked, answer: found }
-    }, signal)
+    const { url, answer } = await this.call(
+      async (node, options) => ({ url: node.url, answer: await describeOn(node, name, freshness, options) }),
+      signal,
+    )
     if (answer.mayBeBehind && this.#search === undefined) {
       this.#search = this.#preferUpToDate(name, url)
       const end = (): void => {
@@ -407,15 +382,12 @@ export class ClusterDirectory {
    * @throws UNREACHABLE if no node is up to date
    */
   #preferUpToDate(name: string, behind: string): Promise<void> {
-    return this.call(async ({ topics, url }, options) => {
-      try {
-        if (url !== behind && !(await topics.describeTopic({ name }, options)).mayBeBehind) return
-      } catch (reason) {
+    return this.call(async (node, options) => {
+      if (node.url === behind) throw uncertain(name)
+      await describeOn(node, name, 'current', options).catch((reason: unknown) => {
         // A node catches up before it says that a topic does not exist.
-        if (rpcError(reason, 'not-sent').code === 'UNKNOWN_TOPIC') return
-        throw reason
-      }
-      throw uncertain(name)
+        if (rpcError(reason, 'not-sent').code !== 'UNKNOWN_TOPIC') throw reason
+      })
     })
   }
 
@@ -446,33 +418,14 @@ export class ClusterDirectory {
         `a node still has the topic ${name} that was deleted; another one has its name`,
       )
     }
-    const partitions = topic.partitions.toSorted((a, b) => a.partition - b.partition)
-    const named = partitions.flatMap(nodesToAsk)
+    const { partitions } = topic
+    const named = partitions.flatMap(partition => nodesToAsk(partition, true))
     if (this.#options.routing === 'leader' && this.#addresses.needsRefresh(named)) await this.#refreshNodes()
     // Only a restore reduces the partition count, so a response with fewer partitions is probably stale.
     const known = this.#topics.get(name)
     if (freshness !== 'current' && known?.id === id && partitions.length < known.partitions)
       return await this.#describe(name, 'current')
-    const urlOf = (node: number): string | undefined => this.#addresses.urlOf(node)
-    const leaderUrls = partitions.map(({ leaderNode }) => urlOf(leaderNode))
-    // The node list omits a node that is being removed. If it still leads, a replica's redirect has its URL.
-    const replicaUrls = partitions.map((partition, at) =>
-      (partition.leaderNode !== 0 && leaderUrls[at] === undefined ? partition.nodes : nodesToAsk(partition)).flatMap(
-        node => urlOf(node) ?? [],
-      ),
-    )
-    const view: TopicView = {
-      name,
-      id,
-      partitions: partitions.length,
-      schedulePartitions: topic.schedulePartitions,
-      hasKeys: topic.config?.keys === true,
-      featureLevel,
-      at: runningMs(),
-      leaderUrls,
-      leaderNodes: partitions.map(({ leaderNode }) => leaderNode),
-      replicaUrls,
-    }
+    const view = topicView(topic, featureLevel, this.#addresses)
     this.#topics.set(name, view)
     return view
   }
@@ -498,35 +451,17 @@ export class ClusterDirectory {
   }
 }
 
+async function describeOn(
+  { topics }: Connection,
+  name: string,
+  freshness: Freshness,
+  options: CallLimits,
+): Promise<DescribeTopicResponse> {
+  const answer = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
+  if (freshness === 'current' && answer.mayBeBehind) throw uncertain(name)
+  return answer
+}
+
 function uncertain(topic: string): MillraceError {
   return new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${topic} are not certain`)
-}
-
-/**
- * Returns the nodes to contact for a partition: the leader, if known. Otherwise, if the responding node has a replica
- * (term > 0), an election is in progress and the result is empty. If it has no replica, the result is all replicas.
- */
-function nodesToAsk({ leaderNode, nodes, term }: Pick<Partition, 'leaderNode' | 'nodes' | 'term'>): readonly number[] {
-  if (leaderNode !== 0) return [leaderNode]
-  return term === 0n ? nodes : []
-}
-
-/** A call that can be sent to any node. */
-export type AnyCall<T> = (connection: Connection, options: CallLimits) => Promise<T>
-
-interface CallLimits {
-  readonly signal: AbortSignal
-  readonly timeoutMs: number
-}
-
-/**
- * Probes a node with a read-only request before a non-idempotent call. A silently broken connection or a stopping node
- * would otherwise leave that call's outcome unknown.
- */
-export async function probeNode({ cluster }: Connection, options: CallLimits): Promise<void> {
-  try {
-    await cluster.describeCluster({}, options)
-  } catch (reason) {
-    throw rpcError(reason, 'not-sent')
-  }
 }

@@ -3,7 +3,7 @@
  * it.
  */
 import { MillraceError } from '@millrace/record'
-import type { TopicView } from './cluster-directory.ts'
+import type { TopicView } from './topic-view.ts'
 
 /** Feature level required for results, atomic appends across partitions, and flows. */
 export const RESULTS_LEVEL = 12

@@ -22,7 +22,8 @@ import {
   withKnownSettings,
 } from '@millrace/record'
 import { warnOnce } from '../base/warning.ts'
-import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
+import type { AnyCall } from './any-call.ts'
+import type { ClusterDirectory } from './cluster-directory.ts'
 
 /** Configuration of a topic. Settings omitted at creation get the broker's defaults. */
 export interface TopicConfig {

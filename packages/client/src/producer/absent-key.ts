@@ -4,9 +4,10 @@
  */
 
 import { runningMs } from '../base/running-clock.ts'
-import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
+import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import { fetchLatest } from '../cluster/latest-call.ts'
 import { KEY_PLACEMENT_LEVEL } from '../cluster/needed-level.ts'
+import type { TopicView } from '../cluster/topic-view.ts'
 import { expectationError } from './key-conditions.ts'
 import type { KeyCondition } from './route.ts'
 

@@ -1,7 +1,7 @@
 /** Extracts a batch's key conditions, and maps a rejection to per-record errors. Pure. */
 
 import { MillraceError } from '@millrace/record'
-import type { TopicView } from '../cluster/cluster-directory.ts'
+import type { TopicView } from '../cluster/topic-view.ts'
 import type { Answer, Failure } from '../lane/answer.ts'
 import { failureError } from '../links/append-failure.ts'
 import type { BatchCondition } from '../links/append-link.ts'

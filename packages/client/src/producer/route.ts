@@ -3,8 +3,8 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
 import { keyHash, MillraceError, partitionOf, type RecordInput } from '@millrace/record'
-import type { TopicView } from '../cluster/cluster-directory.ts'
 import { KEY_PLACEMENT_LEVEL } from '../cluster/needed-level.ts'
+import type { TopicView } from '../cluster/topic-view.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
 
 /** Chooses the partition of a record with a key: 0 to `partitions` − 1. */

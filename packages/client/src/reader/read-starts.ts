@@ -1,7 +1,7 @@
 /** Decides which partitions a read covers, and where each starts. */
 import { type ControlPage, MillraceError, newestData } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
-import type { TopicView } from '../cluster/cluster-directory.ts'
+import type { TopicView } from '../cluster/topic-view.ts'
 import type { PartitionStart } from './partition-cursor.ts'
 import { partitionOffsets } from './partition-offsets.ts'
 import type { ReadStart } from './read-position.ts'

@@ -14,7 +14,7 @@ import {
 } from '@millrace/record'
 import { toCaller } from '../../base/caller-error.ts'
 import { withHeaders } from '../../base/tracing.ts'
-import type { AnyCall } from '../../cluster/cluster-directory.ts'
+import type { AnyCall } from '../../cluster/any-call.ts'
 import { FLOW_RULES_LEVEL, KEY_PLACEMENT_LEVEL } from '../../cluster/needed-level.ts'
 import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'

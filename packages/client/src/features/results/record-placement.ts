@@ -1,6 +1,6 @@
 /** Groups the records of an atomic append into one record set per partition. No I/O. */
 import { LIMITS, MillraceError, RecordSetBuilder, routingBytes } from '@millrace/record'
-import type { TopicView } from '../../cluster/cluster-directory.ts'
+import type { TopicView } from '../../cluster/topic-view.ts'
 import { addAll, type Compression } from '../../producer/append-batch.ts'
 import { chosenPartition, releasePartition } from '../../producer/route.ts'
 import type { RoutedRecord } from './outgoing-record.ts'

@@ -1,8 +1,9 @@
 /** Looks up the metadata of the target topics of results, atomic appends and flows. */
 import type { MillraceError } from '@millrace/record'
 import { runningMs } from '../../base/running-clock.ts'
-import type { ClusterDirectory, TopicView } from '../../cluster/cluster-directory.ts'
+import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import { checkLevel, RESULTS_LEVEL } from '../../cluster/needed-level.ts'
+import type { TopicView } from '../../cluster/topic-view.ts'
 import type { TopicViews } from './record-placement.ts'
 
 export class TargetTopics {
