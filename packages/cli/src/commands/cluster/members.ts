@@ -2,6 +2,7 @@
 import { ClusterService } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
 import { Command, Option } from 'commander'
+import type { NodeReport } from '../../cluster/cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from '../../cluster/cluster-target.ts'
 import { groupsAtRisk, holdUp } from '../../cluster/member-obstacles.ts'
 import { memberProgress } from '../../cluster/member-progress.ts'
@@ -55,8 +56,9 @@ function memberCommand(name: string, description: string, action: Action): Comma
 
 async function admit(terminal: Terminal, node: number, replace: boolean, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
-  if (replace && options.acceptDataLoss !== true) await checkMajorities(cluster, node)
-  const [url] = (replace ? await throughOthers(cluster, node) : cluster).urls
+  const isChecked = replace && options.acceptDataLoss !== true
+  const reports = isChecked ? await checkMajorities(cluster, node) : undefined
+  const [url] = replace ? throughOthers(cluster, node, reports ?? (await reportsOf(cluster))).urls : cluster.urls
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
   const start = `millrace init --join ${url}, then millrace serve`
@@ -72,7 +74,7 @@ async function admit(terminal: Terminal, node: number, replace: boolean, options
 
 async function remove(terminal: Terminal, node: number, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
-  const watched = options.wait ? await throughOthers(cluster, node) : undefined
+  const watched = options.wait ? throughOthers(cluster, node, await reportsOf(cluster)) : undefined
   await change(cluster, ClusterService.method.removeNode, { node })
   if (watched === undefined) return terminal.note(`node ${node} is being removed; leave it running`)
   await watchCluster(watched, terminal, (members, statuses, reports) => {
@@ -84,25 +86,31 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
+async function reportsOf(cluster: ClusterTarget): Promise<readonly NodeReport[]> {
+  return await nodeReports(cluster, await describeCluster(cluster))
+}
+
 /** Puts the addresses at which the other nodes respond first, since the given ones may lead to the node that leaves. */
-async function throughOthers(cluster: ClusterTarget, node: number): Promise<ClusterTarget> {
-  const reports = await nodeReports(cluster, await describeCluster(cluster))
+function throughOthers(cluster: ClusterTarget, node: number, reports: readonly NodeReport[]): ClusterTarget {
   const others = reports
     .filter(report => report.node !== node && report.status !== undefined && report.through === undefined)
     .map(({ url }) => nodeUrl(cluster, url))
   return { ...cluster, urls: [...new Set([...others, ...cluster.urls])] }
 }
 
-/** @throws CliError unless every Raft group on the node has a majority without it */
-async function checkMajorities(cluster: ClusterTarget, node: number): Promise<void> {
+/**
+ * @returns the reports that passed the check
+ * @throws CliError unless every Raft group on the node has a majority without it
+ */
+async function checkMajorities(cluster: ClusterTarget, node: number): Promise<readonly NodeReport[]> {
   const deadline = performance.now() + ELECTIONS_MS
   let earlier: Commits | undefined
   for (;;) {
     const isLastAttempt = performance.now() > deadline
     const members = await ask(cluster, ClusterService.method.describeMembers, {})
-    const reports = await nodeReports(cluster, await describeCluster(cluster))
+    const reports = await reportsOf(cluster)
     const risks = groupsAtRisk(node, members, reports, earlier)
-    if (risks.length === 0) return
+    if (risks.length === 0) return reports
     const named = risks.find(({ isFinal }) => isFinal || isLastAttempt)
     if (named !== undefined) {
       const more = risks.length > 1 ? `, and ${risks.length - 1} more` : ''
