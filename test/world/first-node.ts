@@ -137,6 +137,10 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
     const alone = cluster.via(1).connect()
     await assert.rejects(alone.topics.list(), /the catalogue has no leader/)
     await assert.rejects(alone.groups.list(), /the catalogue has no leader/)
+    for (const command of ['tokens list', 'cluster replace-node 2']) {
+      const refused = await runMillrace(command.split(' '), { env: cluster.via(1).env })
+      assert.match(refused.stderr, /the catalogue has no leader/)
+    }
     // Without any majority, the client keeps the newer of two uncertain descriptions.
     const [cutOff, member] = cluster.urls
     const client = connect([member!, cutOff!])

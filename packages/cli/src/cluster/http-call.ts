@@ -19,11 +19,13 @@ export interface HttpResponse {
 
 /** @throws Error if the connection or TLS handshake fails, or a certificate file is unreadable */
 export async function callHttp({ url, credentials, body, timeoutMs }: HttpCall): Promise<HttpResponse> {
+  // A node that knows the deadline reports what it is waiting for before the request times out.
+  const postHeaders = { 'content-type': 'application/json', 'connect-timeout-ms': timeoutMs }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = url.startsWith('https:') ? secureRequest : plainRequest
     const options = {
       method: body === undefined ? 'GET' : 'POST',
-      headers: { ...credentials.headers, ...(body !== undefined && { 'content-type': 'application/json' }) },
+      headers: { ...credentials.headers, ...(body !== undefined && postHeaders) },
       agent: credentials.agent(url),
       signal: AbortSignal.timeout(timeoutMs),
     }

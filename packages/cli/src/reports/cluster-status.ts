@@ -40,12 +40,13 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     answer => answer.topics,
     () => undefined,
   )
+  const membership = ask(target, ClusterService.method.describeMembers, {}).catch(() => undefined)
   const summary = summarize(await nodeReports(target, cluster))
   const unreachable = nodes.flatMap(({ node, peerAddress, reachable }) =>
     reachable ? [] : [{ node, from, peerAddress }],
   )
   const problems = problemsOf(summary, { topics: await topics, unreachable })
-  const members = await ask(target, ClusterService.method.describeMembers, {}).catch(() => undefined)
+  const members = await membership
   const hints = [
     ...relayHints(summary),
     ...stopHints(summary),

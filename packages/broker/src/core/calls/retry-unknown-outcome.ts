@@ -5,8 +5,7 @@
 import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { retry } from '../../base/support/retry.ts'
-import type { HandledCall } from '../cluster/node-call.ts'
-import { ANSWER_MS } from '../cluster/node-call.ts'
+import { ANSWER_MS, type HandledCall } from '../cluster/node-call.ts'
 import { LEADER_BACKOFF } from '../cluster/not-leader.ts'
 
 /**

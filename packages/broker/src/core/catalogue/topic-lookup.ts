@@ -12,6 +12,7 @@ type LookupContext = Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>
 const CATCH_UP_MS = 5_000
 /** Timeout of one catch-up attempt. It is short because a leader change requires a new request. */
 const ATTEMPT_MS = 1_000
+const PAUSE_MS = 50
 const LINEAGE_MS = 1_500
 
 /**
@@ -90,13 +91,13 @@ export async function catchUp(
   callDeadline: number = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   const deadline = Math.min(performance.now() + CATCH_UP_MS, callDeadline - ANSWER_MS)
-  const attemptMs = (): number => Math.min(ATTEMPT_MS, Math.max(ANSWER_MS, deadline - performance.now()))
+  const attemptMs = (): number => Math.min(ATTEMPT_MS, Math.max(PAUSE_MS, deadline - performance.now()))
   while (!(await within(attemptMs(), topics.waitCatalogue()))) {
     if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
-    if (performance.now() > deadline) {
+    if (performance.now() + PAUSE_MS > deadline) {
       throw new MillraceError('NO_LEADER', 'the catalogue has no leader that this node can ask; try again')
     }
-    await sleep(50, stopping)
+    await sleep(PAUSE_MS, stopping)
   }
 }
 

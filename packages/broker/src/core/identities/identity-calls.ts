@@ -32,8 +32,8 @@ function wantedIdentity({ identity }: CreateIdentityRequest): NewIdentity {
   return newIdentityOf(identity)
 }
 
-export const listIdentities: Handler<Calls['listIdentities']> = async context => {
-  await catchUp(context)
+export const listIdentities: Handler<Calls['listIdentities']> = async (context, _, { deadline }) => {
+  await catchUp(context, deadline)
   const { identities } = context.topics
   const usesSinceMs = identities.usesSinceMs()
   const hintFor = accountHints(context.providers?.seen() ?? [])

@@ -111,9 +111,9 @@ export const upgradeCluster: Handler<Calls['upgradeCluster']> = async ({ topics,
  * Lists nodes and Raft groups, including every change committed before the call.
  * @throws MillraceError NO_LEADER
  */
-export const describeMembers: Handler<Calls['describeMembers']> = async context => {
+export const describeMembers: Handler<Calls['describeMembers']> = async (context, _, { deadline }) => {
   const { members } = context
-  await catchUp(context)
+  await catchUp(context, deadline)
   return {
     nodes: members.nodes().map(({ rack = '', ...member }) => ({ ...member, rack })),
     groups: members.groups().map(({ group, topic, partition, replicas }) => ({
