@@ -118,7 +118,13 @@ export function ask<M extends DescMethodUnary>(
   method: M,
   request: MessageInitShape<M['input']>,
 ): Promise<MessageShape<M['output']>> {
-  return onAny(target, node => call(node, method, request, QUERY_TIMEOUT_MS))
+  return onAny(target, node =>
+    call(node, method, request, QUERY_TIMEOUT_MS).catch((error: unknown) => {
+      // A query changes nothing, so another node may be asked after a timeout.
+      if (!(error instanceof MillraceError && error.code === 'APPEND_TIMEOUT')) throw error
+      throw new MillraceError('UNREACHABLE', `${node.url} does not answer in time`, { cause: error })
+    }),
+  )
 }
 
 /**
