@@ -1,9 +1,7 @@
 /** The node that clients ask first is being removed, frozen or without a majority. */
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { bytes, connect, text, values } from '@millrace/client'
-import { Kafka, logLevel } from 'kafkajs'
+import { connect, text, values } from '@millrace/client'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
 import { runMillrace, startCluster } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
@@ -137,9 +135,9 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
     const alone = cluster.via(1).connect()
     await assert.rejects(alone.topics.list(), /the catalogue has no leader/)
     await assert.rejects(alone.groups.list(), /the catalogue has no leader/)
-    for (const command of ['tokens list', 'cluster replace-node 2']) {
+    for (const command of ['tokens list', 'cluster replace-node 2', 'streams list orders']) {
       const refused = await runMillrace(command.split(' '), { env: cluster.via(1).env })
-      assert.match(refused.stderr, /the catalogue has no leader/)
+      assert.match(refused.stderr, /has no leader/)
     }
     // Without any majority, the client keeps the newer of two uncertain descriptions.
     const [cutOff, member] = cluster.urls
@@ -183,37 +181,15 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
     await Promise.all([stalled, client.topics.describe('orders', { signal: AbortSignal.timeout(2_000) })])
   },
 
-  async 'clients reach the only replica while its node is being removed'() {
-    for (const secure of [false, true]) {
-      const settings = { 'snapshots.bytesPerSecondMax': 65_536 }
-      const shop = new Shop(await startCluster({ secure, kafka: true, validDays: VALID_DAYS, settings }))
-      const { client, cluster } = shop
-      await client.topics.create('orders', { partitions: 3, replication: 1 })
-      const partition = (await cluster.leaders('orders')).indexOf(1)
-      const topic = () => cluster.connect().topic('orders', { value: bytes })
-      await topic().appendMany(Array.from({ length: 40 }, () => ({ partition, value: randomBytes(131_072) })))
-      await client.groups.ensure('orders', 'billing')
-      await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
-      await sleep(3_000)
-      const { offset } = await topic().append({ partition, value: randomBytes(1) })
-      const batches = await Array.fromAsync(topic().read({ from: { partition, offset } }))
-      assert.equal(batches.length, 1)
-      let isHandled = false
-      topic()
-        .consume({ group: 'billing' })
-        .run(record => {
-          isHandled ||= record.offset === offset
-        })
-      await until('the record', () => isHandled)
-      if (!secure) {
-        const producer = new Kafka({ brokers: cluster.kafka.slice(1), logLevel: logLevel.NOTHING }).producer()
-        await producer.connect()
-        await producer.send({ topic: 'orders', messages: [{ partition, value: 'from Kafka' }] })
-        await producer.disconnect()
-      }
-      assert.equal((await cluster.via(2).connect().topics.describe('orders')).partitions[partition]!.leaderNode, 1)
-      await crash(...cluster.nodes)
-    }
+  async 'a query of the CLI outlasts a frozen leader'() {
+    const [{ cluster }, ...nodes] = await Shop.open()
+    const [leader] = await cluster.leaders('orders')
+    const urls = cluster.urls.filter((_, at) => at + 1 !== leader)
+    nodes[leader! - 1]!.kill('SIGSTOP')
+    const { exitCode, stderr } = await runMillrace(['streams', 'list', 'orders', '--url', urls.join()], {
+      env: cluster.env,
+    })
+    assert.equal(exitCode, 0, stderr)
   },
 
   async 'a node is removed through its own address'() {

@@ -9,6 +9,7 @@ import { DAMAGED_FRAMES } from './damaged-frames.ts'
 import { FIRST_NODES } from './first-node.ts'
 import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
+import { MOVING_REPLICAS } from './moving-replicas.ts'
 import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
 import { STARVED } from './starved.ts'
@@ -46,6 +47,14 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     .map(([name, row]) => [`table: ${name}`, () => meet(row, programsIn(row)).then(violationsIn)] as const),
   ...named('lasting', LASTING_TROUBLES),
   ...named('recovery', { ...RECOVERIES, ...DAMAGED_FRAMES }),
-  ...named('operation', { ...BACKUPS, ...FIRST_NODES, ...FULL_DISKS, ...PLACEMENTS, ...STARVED, ...TROUBLED_NODES }),
+  ...named('operation', {
+    ...BACKUPS,
+    ...FIRST_NODES,
+    ...FULL_DISKS,
+    ...MOVING_REPLICAS,
+    ...PLACEMENTS,
+    ...STARVED,
+    ...TROUBLED_NODES,
+  }),
   ['drawn', drawn],
 ])

@@ -122,7 +122,8 @@ test('many partitions with the same problem share a line', () => {
     'orders/0 is under-replicated: node 3 away (and 9 more partitions)',
   ])
   const refused = TEN.map(group => ({ group: BigInt(group + 10), reason: 'no space' }))
-  expect(problemsOf(summarize([report(2, { replicas: following, refused })]), NO_TOPICS)).toEqual([
+  const leaderless = following.map(replica => ({ ...replica, leaderNode: 0 }))
+  expect(problemsOf(summarize([report(2, { replicas: leaderless, refused })]), NO_TOPICS)).toEqual([
     'node 2 refuses group 10: no space (and 9 more partitions)',
     'orders/0 has no leader (and 9 more partitions)',
   ])

@@ -73,12 +73,14 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
       replicas.set(key, [...(replicas.get(key) ?? []), { node, replica }])
     }
   }
-  const unasked = new Set(nodes.filter(({ isConnected }) => isConnected).map(({ node }) => node))
+  // A node that is being removed has no report, but leads a partition with one replica until that has moved.
+  const isUnasked = (id: number): boolean =>
+    id !== 0 && nodes.every(({ node, isConnected }) => node !== id || isConnected)
   // A node without a status is reported once, not for each of its partitions.
   const judge = new ReplicaJudge(nodes, { trustsLeader: true })
   const partitions = [...replicas]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, found]) => summarizePartition(found, unasked, judge))
+    .map(([, found]) => summarizePartition(found, isUnasked, judge))
   const disks = nodes.flatMap(({ status }) => status?.disk ?? [])
   return {
     nodes,
@@ -91,17 +93,17 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   }
 }
 
-/** @param unasked running nodes whose status is missing. Their leadership is inferred from their followers' reports */
+/** @param isUnasked whether a node runs but its status is missing. Its leadership is inferred from its followers' reports */
 function summarizePartition(
   found: readonly { node: number; replica: ReplicaStatus }[],
-  unasked: ReadonlySet<number>,
+  isUnasked: (node: number) => boolean,
   judge: ReplicaJudge,
 ): PartitionSummary {
   // Two replicas may briefly both claim leadership; the higher term wins.
   const leaders = found.filter(({ replica }) => replica.role === 'leader')
   const leader = leaders.toSorted((a, b) => Number(b.replica.term - a.replica.term))[0]
   const any = leader ?? found[0]!
-  const leaderNode = leader?.node ?? found.map(({ replica }) => replica.leaderNode).find(node => unasked.has(node)) ?? 0
+  const leaderNode = leader?.node ?? found.map(({ replica }) => replica.leaderNode).find(isUnasked) ?? 0
   const followers = leader?.replica.followers ?? []
   const lag = new Map(followers.map(({ node }) => [node, Number.POSITIVE_INFINITY]))
   // A node has two replicas while a lost one is being replaced, and only one of them responds.

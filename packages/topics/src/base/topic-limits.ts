@@ -50,7 +50,7 @@ export const TOPIC_LIMITS = {
    * leads them.
    */
   leaderMovesWithoutSpaceMax: 64,
-  /** Raft groups whose membership one node changes concurrently as their leader. */
+  /** Raft groups whose membership one node changes concurrently as their leader. A move of all replicas is exempt. */
   memberChangesMax: 4,
   /** Logs that one node trims at the same time. */
   logTrimsMax: 1,

@@ -111,7 +111,8 @@ export class MemberReconciler {
       if (next.type === 'settled') this.#settled.set(group, { term, desired })
       return
     }
-    if (work === undefined && this.#activeChanges() >= TOPIC_LIMITS.memberChangesMax) return
+    if (work === undefined && this.#activeChanges() >= TOPIC_LIMITS.memberChangesMax && mayQueue(desired, status))
+      return
     work ??= { term, pending: false, catchingUp: false }
     this.#work.set(group, work)
     work.catchingUp = next.type === 'catchUp' && isActive(next.replica, status)
@@ -204,6 +205,11 @@ export class MemberReconciler {
   #log(level: NodeEvent['level'], group: number, message: string): void {
     this.#report({ level, group, message })
   }
+}
+
+/** Nodes find a leader through the desired replicas, so a change may wait only if one of these is a member already. */
+function mayQueue({ replicas }: DesiredMembers, { configuration: { places } }: GroupStatus): boolean {
+  return replicas.some(({ node }) => places.some(place => place.node === node))
 }
 
 function isActive(replica: number, { followers }: GroupStatus): boolean {

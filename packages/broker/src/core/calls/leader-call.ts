@@ -6,6 +6,7 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import type { Partition, PartitionInfo, TopicInfo } from '@millrace/topics'
 import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { nodesToAsk } from '../cluster/nodes-to-ask.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 
@@ -39,7 +40,8 @@ export async function atLeader<T>(context: Context, call: LeaderCall<T>): Promis
   const { topic, partition, forwarded, isRead, skipsLeavingReplica, lastAsked, here, there } = call
   const replica = await localPartition(context, topic, partition)
   if (replica !== undefined && (isRead ? servesReads(replica) : replica.leading)) return here(replica)
-  const isSkipped = skipsLeavingReplica && replica !== undefined && !isPlacedHere(context, replica)
+  const isSkipped =
+    replica !== undefined && (!replica.hasJoined || (skipsLeavingReplica && !isPlacedHere(context, replica)))
   const remote = { topic, partition, local: isSkipped ? undefined : replica, forwarded }
   if (remote.local !== undefined || lastAsked === undefined) return callLeader(context, remote, there)
   return callLastAsked(context, remote, lastAsked, there)
@@ -97,11 +99,9 @@ async function callReplicas<T>(
   refusal: MillraceError,
   call: (node: number) => Promise<T>,
 ): Promise<T> {
-  const others = topic.partitions[partition]?.replicas.filter(({ node }) => node !== context.nodeId) ?? []
-  // Try connected nodes first: a call to a frozen or partitioned node hangs and would use up the deadline.
-  others.sort((a, b) => Number(context.isConnected(b.node)) - Number(context.isConnected(a.node)))
+  const others = nodesToAsk(context, topic.partitions[partition]?.replicas ?? [])
   let last: unknown = refusal
-  for (const { node } of others) {
+  for (const node of others) {
     try {
       return await followLeader(context, node, call)
     } catch (error) {

@@ -11,10 +11,12 @@ import {
   type Topic,
   type TopicService,
 } from '@millrace/proto'
+import type { PartitionInfo, TopicInfo } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, ScatterGatherMethod } from '../cluster/node-call.ts'
+import { nodesToAsk } from '../cluster/nodes-to-ask.ts'
 import { refuseIfRemoved } from '../cluster/removal.ts'
 import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
@@ -92,24 +94,37 @@ function knownGroups({ access }: HandledCall, topic: string, groups: readonly st
   return [...new Set(groups)].filter(group => access?.may(Permission.KNOW_TOPIC, topic, group) ?? true).sort()
 }
 
-/** Selects connected nodes that together cover all partitions without a local replica. */
-function nodesWithRemotePartitions(
-  { nodeId, isConnected }: BrokerContext,
-  topics: readonly Topic[],
-): readonly number[] {
-  const elsewhere = topics.flatMap(({ partitions }) => partitions.filter(({ nodes }) => !nodes.includes(nodeId)))
-  return [...new Set(elsewhere.flatMap(({ nodes }) => nodes.find(isConnected) ?? []))]
+/** Whether this node's replica can describe the partition: it is open, has joined its Raft group, and is not leaving. */
+function isLocal({ topics, nodeId }: BrokerContext, topic: TopicInfo, { partition, replicas }: PartitionInfo): boolean {
+  return replicas.some(({ node }) => node === nodeId) && topics.partition(topic.name, partition)?.hasJoined === true
 }
 
-/** Fills in leaders and offsets of non-local partitions from other nodes' responses, where available. */
-function addPartitions({ nodeId }: BrokerContext, topics: readonly Topic[], described: readonly Topic[]): void {
+/** The partitions of the described topics that other nodes must describe. */
+function remotePartitions(context: BrokerContext, topics: readonly Topic[]): readonly PartitionInfo[] {
+  return topics.flatMap(({ name }) => {
+    const topic = knownTopic(context.topics, name)
+    return topic?.partitions.filter(partition => !isLocal(context, topic, partition)) ?? []
+  })
+}
+
+/** Selects connected nodes that together cover all remote partitions. */
+function nodesWithRemotePartitions(context: BrokerContext, topics: readonly Topic[]): readonly number[] {
+  const firsts = remotePartitions(context, topics).flatMap(({ replicas }) => nodesToAsk(context, replicas)[0] ?? [])
+  return [...new Set(firsts)].filter(context.isConnected)
+}
+
+/** Fills in leaders and offsets of remote partitions from the replica that is furthest ahead. */
+function addPartitions(context: BrokerContext, topics: readonly Topic[], described: readonly Topic[]): void {
   const known = new Map<bigint, Partition>()
-  for (const { partitions } of described)
-    for (const partition of partitions) if (partition.term > 0n) known.set(partition.group, partition)
-  for (const { partitions } of topics) {
-    for (const partition of partitions) {
-      if (partition.nodes.includes(nodeId)) continue
-      Object.assign(partition, known.get(partition.group), { nodes: partition.nodes })
-    }
-  }
+  for (const partition of described.flatMap(({ partitions }) => partitions))
+    if (isAhead(partition, known.get(partition.group))) known.set(partition.group, partition)
+  if (known.size === 0) return
+  const remote = new Set(remotePartitions(context, topics).map(({ group }) => BigInt(group)))
+  for (const partition of topics.flatMap(({ partitions }) => partitions))
+    if (remote.has(partition.group)) Object.assign(partition, known.get(partition.group), { nodes: partition.nodes })
+}
+
+/** A node without a replica reports term 0. */
+function isAhead({ term, highWatermark }: Partition, other: Partition | undefined): boolean {
+  return term === other?.term ? highWatermark >= other.highWatermark : term > (other?.term ?? 0n)
 }

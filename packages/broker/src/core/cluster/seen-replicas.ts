@@ -1,6 +1,6 @@
 /** Samples the status of local replicas, and counts under-replicated and leaderless partitions from it. */
 import type { GroupHandle, GroupStatus } from '@millrace/raft-node'
-import type { ClusterMembers, TopicInfo, Topics } from '@millrace/topics'
+import type { ClusterMembers, PartitionInfo, Topics } from '@millrace/topics'
 
 export interface SeenReplica {
   readonly topic: string
@@ -55,16 +55,23 @@ function replicasUpToDate({ followers, lastIndex }: GroupStatus): number {
 
 /**
  * Counts partitions for which this node knows no leader, since no leader could report them. A partition without a local
- * replica counts if none of its nodes is reachable.
+ * replica, or with a new one that no leader has contacted yet, counts if none of its other nodes is reachable.
  */
 export function countLeaderless({ nodeId, topics, seen, isConnected }: PartitionSources): number {
-  const isElsewhere = ({ replicas }: TopicInfo['partitions'][number]): boolean =>
-    replicas.every(({ node }) => node !== nodeId)
+  const leaderless = seen().filter(({ leaderNode }) => leaderNode === 0)
+  const queued = new Set(
+    leaderless.flatMap(({ topic, status }) => (topic !== '' && status.term === 0 ? status.group : [])),
+  )
+  const isElsewhere = ({ group, replicas }: PartitionInfo): boolean =>
+    queued.has(group) || replicas.every(({ node }) => node !== nodeId)
   const lost = topics
     .list()
     .flatMap(({ partitions }) => partitions)
-    .filter(partition => isElsewhere(partition) && !partition.replicas.some(({ node }) => isConnected(node)))
-  return seen().filter(({ leaderNode }) => leaderNode === 0).length + lost.length
+    .filter(
+      partition =>
+        isElsewhere(partition) && !partition.replicas.some(({ node }) => node !== nodeId && isConnected(node)),
+    )
+  return leaderless.length - queued.size + lost.length
 }
 
 export function otherMembers({ nodeId, members }: PartitionSources): readonly { readonly node: number }[] {
