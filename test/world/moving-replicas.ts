@@ -1,14 +1,19 @@
-/** A node is being removed, and its replicas take long to move. */
+/** Replicas take long to move, after `remove-node` or `balance`. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes, text } from '@millrace/client'
 import { Kafka, logLevel } from 'kafkajs'
-import { runMillrace, startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { runMillrace, startCluster, type TestCluster, temporaryFolder } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
 import { crash, Shop } from './shop.ts'
 
-const RECORDS = 3
+const SLOW_MOVES = { 'snapshots.bytesPerSecondMax': 65_536 }
+const RECORDS = 4
+
+/** Takes 6 s to move. */
+const ballast = () => [...Array.from({ length: RECORDS - 1 }, () => randomBytes(131_072)), Buffer.from('needle')]
 
 interface Layout {
   readonly nodes: number
@@ -19,16 +24,14 @@ interface Layout {
 
 /** Fills the topic `orders`, and starts to remove node 1. @returns the partitions that have a replica there */
 async function startRemoval({ nodes, partitions, replication, secure = false }: Layout): Promise<[Shop, number[]]> {
-  const settings = { 'snapshots.bytesPerSecondMax': 65_536 }
-  const shop = new Shop(await startCluster({ nodes, secure, kafka: true, validDays: VALID_DAYS, settings }))
+  const shop = new Shop(await startCluster({ nodes, secure, kafka: true, validDays: VALID_DAYS, settings: SLOW_MOVES }))
   const { client } = shop
   await client.topics.create('orders', { partitions, replication })
   await client.groups.ensure('orders', 'billing')
   const described = await client.topics.describe('orders')
   const moving = described.partitions.flatMap(({ partition, nodes }) => (nodes.includes(1) ? [partition] : []))
   const topic = client.topic('orders', { value: bytes })
-  for (const partition of moving)
-    await topic.appendMany(Array.from({ length: RECORDS }, () => ({ partition, value: randomBytes(131_072) })))
+  for (const partition of moving) await topic.appendMany(ballast().map(value => ({ partition, value })))
   await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
   await sleep(3_000)
   return [shop, moving]
@@ -48,6 +51,20 @@ async function produceThrough(cluster: TestCluster, node: number, partitions: re
   await producer.disconnect()
 }
 
+/** Reads and searches through `node` alone. */
+async function readThrough(cluster: TestCluster, node: number, partitions: readonly number[]): Promise<void> {
+  const topic = cluster.via(node).connect({ routing: 'any' }).topic('orders', { value: bytes })
+  const batches = await Array.fromAsync(topic.read({ from: 'earliest' }))
+  assert.equal(batches.flatMap(({ records }) => [...records]).length, RECORDS * partitions.length)
+  const search = await cluster.via(node).fetch('/millrace.v1alpha1.ConsoleService/SearchRecords', {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'orders', terms: ['needle'] }),
+  })
+  const { records } = (await search.json()) as { records: readonly { partition?: number }[] }
+  assert.deepEqual(new Set(records.map(({ partition = 0 }) => partition)), new Set(partitions))
+}
+
 async function assertAllLed(cluster: TestCluster): Promise<void> {
   assert.doesNotMatch((await runMillrace(['cluster', 'status'], { env: cluster.env })).stdout, /has no leader/)
   for (const { layout } of cluster.nodes.slice(1))
@@ -60,7 +77,8 @@ async function assertAllLed(cluster: TestCluster): Promise<void> {
 /** Each fails by throwing. */
 export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
   async 'every node serves the partitions whose moves are queued'() {
-    const [{ cluster }, moving] = await startRemoval({ nodes: 5, partitions: 40, replication: 3 })
+    const [shop, moving] = await startRemoval({ nodes: 5, partitions: 40, replication: 3 })
+    const { cluster } = shop
     const others = [2, 3, 4, 5]
     for (const node of others) {
       const { partitions } = await cluster.via(node).connect().topics.describe('orders')
@@ -69,14 +87,48 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
         assert.deepEqual([others.includes(leaderNode!), highWatermark], [true, RECORDS], `${partition} on node ${node}`)
       }
     }
+    for (const node of others) await readThrough(cluster, node, moving)
+    using folder = temporaryFolder('backup')
+    const startedMs = performance.now()
+    await shop.millrace('backup', 'create', '--out', join(folder.path, 'copy'), '--url', cluster.urls[1]!)
+    assert.ok(performance.now() - startedMs < 3_000, 'the backup has waited for a new replica')
     for (const node of others) {
       await appendThrough(cluster, node, moving)
       await produceThrough(cluster, node, moving)
     }
     await assertAllLed(cluster)
+    const refusal = await runMillrace(['cluster', 'may-stop', '2'], { env: cluster.env })
+    assert.match(refusal.stdout + refusal.stderr, /would lose its majority \(node 1 is being removed\)/)
     const warnings = await Promise.all(others.map(async node => (await cluster.via(node).fetch('/readyz')).text()))
     assert.match(warnings.join(), /has no leader that this node knows/, 'no move is queued any more')
     await crash(...cluster.nodes)
+  },
+
+  async 'every node finds the leader of a partition that balance moves'() {
+    for (const replication of [3, 1]) {
+      const shop = new Shop(await startCluster({ nodes: 5, secure: false, settings: SLOW_MOVES }))
+      const { client, cluster } = shop
+      const nodes = cluster.nodes.map(({ node }) => node)
+      const names = Array.from({ length: 8 }, (_, at) => `orders-${at}`)
+      await shop.millrace('cluster', 'drain-node', '5')
+      for (const name of names) {
+        await client.topics.create(name, { partitions: 1, replication })
+        const values = [...ballast(), ...ballast(), ...ballast()]
+        await client.topic(name, { value: bytes }).appendMany(values.map(value => ({ value })))
+        for (const node of nodes) await client.groups.ensure(name, `group-${node}`)
+      }
+      await shop.millrace('cluster', 'drain-node', '5', '--undo')
+      await shop.millrace('cluster', 'balance', '--no-wait')
+      await sleep(3_000)
+      for (const node of nodes)
+        for (const name of names) {
+          const through = cluster.via(node)
+          const taken = await through.fetch(`/v1/topics/${name}/groups/group-${node}/take`, { method: 'POST' })
+          assert.match(await taken.text(), /"offset":0/, `${name} on node ${node}`)
+          assert.equal((await through.connect().topics.describe(name)).partitions[0]!.highWatermark, 3 * RECORDS)
+        }
+      await crash(...cluster.nodes)
+    }
   },
 
   async 'clients reach the only replica while its node is being removed'() {
@@ -101,6 +153,8 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
         })
       await until('the record', () => isHandled)
       await assertAllLed(cluster)
+      const status = await runMillrace(['cluster', 'status'], { env: cluster.env })
+      assert.match(status.stdout, /is still on node 1, which is being removed/)
       assert.equal((await cluster.via(2).connect().topics.describe('orders')).partitions[partition]!.leaderNode, 1)
       await crash(...cluster.nodes)
     }

@@ -146,6 +146,11 @@ export function isPlacedHere(
   return topic.partitions[partition.partition]?.replicas.some(({ node }) => node === nodeId) ?? false
 }
 
+/** Whether a local replica has the partition's records and keeps receiving them: it is neither arriving nor leaving. */
+export function isSettledHere(context: Pick<LookupContext, 'topics' | 'nodeId'>, partition: Partition): boolean {
+  return partition.hasJoined && isPlacedHere(context, partition)
+}
+
 /** How long the replica of a new topic may take to open. */
 const OPEN_WAIT_MS = 2_000
 

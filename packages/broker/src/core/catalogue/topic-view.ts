@@ -16,7 +16,7 @@ import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, ScatterGatherMethod } from '../cluster/node-call.ts'
-import { nodesToAsk } from '../cluster/nodes-to-ask.ts'
+import { nodesThatMayLead } from '../cluster/nodes-to-ask.ts'
 import { refuseIfRemoved } from '../cluster/removal.ts'
 import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
@@ -109,16 +109,19 @@ function remotePartitions(context: BrokerContext, topics: readonly Topic[]): rea
 
 /** Selects connected nodes that together cover all remote partitions. */
 function nodesWithRemotePartitions(context: BrokerContext, topics: readonly Topic[]): readonly number[] {
-  const firsts = remotePartitions(context, topics).flatMap(({ replicas }) => nodesToAsk(context, replicas)[0] ?? [])
-  return [...new Set(firsts)].filter(context.isConnected)
+  // Each of several replicas knows the leader, and the oldest has the records.
+  const asked = remotePartitions(context, topics).flatMap(({ replicas }) =>
+    nodesThatMayLead(context, replicas).slice(0, replicas.length > 1 ? 1 : undefined),
+  )
+  return [...new Set(asked)]
 }
 
 /** Fills in leaders and offsets of remote partitions from the replica that is furthest ahead. */
 function addPartitions(context: BrokerContext, topics: readonly Topic[], described: readonly Topic[]): void {
+  if (described.length === 0) return
   const known = new Map<bigint, Partition>()
-  for (const partition of described.flatMap(({ partitions }) => partitions))
+  for (const partition of [...topics, ...described].flatMap(({ partitions }) => partitions))
     if (isAhead(partition, known.get(partition.group))) known.set(partition.group, partition)
-  if (known.size === 0) return
   const remote = new Set(remotePartitions(context, topics).map(({ group }) => BigInt(group)))
   for (const partition of topics.flatMap(({ partitions }) => partitions))
     if (remote.has(partition.group)) Object.assign(partition, known.get(partition.group), { nodes: partition.nodes })

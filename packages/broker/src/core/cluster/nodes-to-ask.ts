@@ -1,6 +1,7 @@
 /** The order in which a node asks the other replicas of a partition for its leader. */
 import type { PartitionInfo } from '@millrace/topics'
 import type { BrokerContext } from './broker-context.ts'
+import { otherNodes } from './other-nodes.ts'
 
 /**
  * Connected nodes come first, because a call to a frozen or partitioned node would use up the deadline. Among them, older
@@ -14,4 +15,12 @@ export function nodesToAsk(
     .filter(({ node }) => node !== nodeId)
     .sort((a, b) => Number(isConnected(b.node)) - Number(isConnected(a.node)) || a.replica - b.replica)
     .map(({ node }) => node)
+}
+
+/**
+ * The other connected nodes that may lead a partition. A replica that moves away hands its leadership to a remaining one,
+ * but the only replica has none, so it may be on any node.
+ */
+export function nodesThatMayLead(context: BrokerContext, replicas: PartitionInfo['replicas']): readonly number[] {
+  return replicas.length === 1 ? otherNodes(context) : nodesToAsk(context, replicas).filter(context.isConnected)
 }

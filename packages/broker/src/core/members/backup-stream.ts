@@ -15,6 +15,7 @@ import {
 import { type Frame, MillraceError } from '@millrace/record'
 import type { GroupBackup, LaterFrames } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
+import { inTime } from '../calls/in-time.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 
 /** Backups read whole logs, so only a few run at a time: readers and followers need the disk, too. */
@@ -39,7 +40,7 @@ export async function* backUpGroup(
       yield response({ case: 'head', value: head(context, later) })
       return yield* frameParts(context, later, signal)
     }
-    const opening = context.topics.backUp(Number(group), lease)
+    const opening = inTime(context.topics.backUp(Number(group), lease), [{ signal, error: () => ended(context) }])
     // A follower on a full disk may stay behind indefinitely.
     const backup = await (context.logStore?.acceptsAppends === false ? caughtUp(context, group, opening) : opening)
     if (backup.kept !== undefined && !withKept)

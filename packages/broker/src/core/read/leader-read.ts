@@ -7,7 +7,7 @@ import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
 import { atLeader } from '../calls/leader-call.ts'
-import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
+import { isSettledHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
 import { openPartitionRead } from './partition-read.ts'
@@ -28,7 +28,7 @@ export async function openRead(
   options: ReadOptions,
 ): Promise<OpenRead> {
   const local = options.anyReplica ? await localPartition(context, topic, partition) : undefined
-  if (local !== undefined && isPlacedHere(context, local)) {
+  if (local !== undefined && isSettledHere(context, local)) {
     try {
       return await openPartitionRead(context, local, options)
     } catch (error) {

@@ -9,10 +9,11 @@ import {
 } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
-import { checkPartition, findTopic, isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
+import { checkPartition, findTopic, isSettledHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { RequestOf } from '../../core/cluster/call-options.ts'
 import type { RoutedCall, Run } from '../../core/cluster/node-call.ts'
+import { nodesToAsk } from '../../core/cluster/nodes-to-ask.ts'
 import { FOUND_BYTES_MAX, PartitionSearch } from './partition-search.ts'
 import { searches } from './search-pace.ts'
 
@@ -74,10 +75,11 @@ function wholeTopic({ partitions }: TopicInfo, { partition: wanted }: RequestOf<
 /** Picks the node that searches a partition, preferring this one. Returns 0 if no replica is reachable. */
 function nodeFor(context: BrokerContext, topic: TopicInfo, partition: number): number {
   const here = context.topics.partition(topic.name, partition)
-  if (here !== undefined && (here.readRefusal === undefined || here.halt !== undefined) && isPlacedHere(context, here))
+  if (here !== undefined && (here.readRefusal === undefined || here.halt !== undefined) && isSettledHere(context, here))
     return context.nodeId
-  const replicas = topic.partitions[partition]?.replicas ?? []
-  return replicas.find(({ node }) => node !== context.nodeId && context.isConnected(node))?.node ?? 0
+  const others = nodesToAsk(context, topic.partitions[partition]?.replicas ?? [])
+  // The only replica of a partition may be moving here, from its leader.
+  return others.find(context.isConnected) ?? context.topics.leaderOf(topic.name, partition)
 }
 
 async function searchHere(
@@ -89,8 +91,8 @@ async function searchHere(
 ): Promise<SearchRecordsResponse> {
   const here = ranges.map(range => {
     const partition = topics.partition(topic.name, range.partition)
-    if (partition !== undefined) return [partition, range] as const
-    throw new MillraceError('NOT_LEADER', `node ${nodeId} has no replica of ${topic.name}/${range.partition}`)
+    if (partition?.hasJoined === true) return [partition, range] as const
+    throw new MillraceError('NOT_LEADER', `node ${nodeId} has no complete replica of ${topic.name}/${range.partition}`)
   })
   return new PartitionSearch(request, topic.config.keys === true, signal).run(here)
 }

@@ -9,7 +9,7 @@
 import { type Frame, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { decodeStreamState, erasedKeyOf, isPacked, retainable, type StreamNote, type TopicInfo } from '@millrace/topics'
-import { isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
+import { isSettledHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
 import { openRead } from '../../core/read/leader-read.ts'
@@ -137,9 +137,8 @@ export class StreamFeed {
   async #checkReplica(): Promise<void> {
     const { topics } = this.#context
     const replica = topics.partition(this.#topic.name, this.#partition)
-    // Skip the health check if there is no local replica, or if it is being moved away: records then come from the
-    // leader anyway.
-    if (replica === undefined || !isPlacedHere(this.#context, replica)) return
+    // Skip the health check if there is no local replica, or if it is moving: records then come from the leader anyway.
+    if (replica === undefined || !isSettledHere(this.#context, replica)) return
     let keepsUp = true
     try {
       await confirmLeadership(replica)

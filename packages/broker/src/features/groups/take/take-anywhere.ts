@@ -14,6 +14,7 @@ import { within } from '../../../base/support/timing.ts'
 import { topicReplaced } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { RoutedCall } from '../../../core/cluster/node-call.ts'
+import { nodesThatMayLead } from '../../../core/cluster/nodes-to-ask.ts'
 import type { GroupInTopic } from '../group-admin.ts'
 import { joinedMember } from '../member-info.ts'
 import { returnAllOf, returnRecords } from './return-taken.ts'
@@ -225,10 +226,9 @@ class ClusterTake {
   }
 }
 
-/** The partition's leader if known, which requires a local replica; otherwise all its connected replicas. */
+/** The partition's leader if known, which requires a local replica; otherwise all nodes that may lead it. */
 function possibleLeaders(context: BrokerContext, topic: TopicInfo, partition: number): readonly number[] {
   const leader = context.topics.leaderOf(topic.name, partition)
   if (leader !== 0) return [leader]
-  const nodes = topic.partitions[partition]?.replicas.map(({ node }) => node) ?? []
-  return nodes.filter(node => context.isConnected(node))
+  return nodesThatMayLead(context, topic.partitions[partition]?.replicas ?? [])
 }
