@@ -91,6 +91,7 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     using folder = temporaryFolder('backup')
     const startedMs = performance.now()
     await shop.millrace('backup', 'create', '--out', join(folder.path, 'copy'), '--url', cluster.urls[1]!)
+    // Simulated time.
     assert.ok(performance.now() - startedMs < 3_000, 'the backup has waited for a new replica')
     for (const node of others) {
       await appendThrough(cluster, node, moving)

@@ -109,10 +109,11 @@ function remotePartitions(context: BrokerContext, topics: readonly Topic[]): rea
 
 /** Selects connected nodes that together cover all remote partitions. */
 function nodesWithRemotePartitions(context: BrokerContext, topics: readonly Topic[]): readonly number[] {
-  // Each of several replicas knows the leader, and the oldest has the records.
-  const asked = remotePartitions(context, topics).flatMap(({ replicas }) =>
-    nodesThatMayLead(context, replicas).slice(0, replicas.length > 1 ? 1 : undefined),
-  )
+  const asked = remotePartitions(context, topics).flatMap(({ replicas }) => {
+    const nodes = nodesThatMayLead(context, replicas)
+    // The oldest of several replicas knows the leader and has the records.
+    return replicas.length > 1 ? nodes.slice(0, 1) : nodes
+  })
   return [...new Set(asked)]
 }
 

@@ -1,11 +1,11 @@
-/** The order in which a node asks the other replicas of a partition for its leader. */
+/** The nodes to ask about a partition whose leader this node does not know. */
 import type { PartitionInfo } from '@millrace/topics'
 import type { BrokerContext } from './broker-context.ts'
 import { otherNodes } from './other-nodes.ts'
 
 /**
- * Connected nodes come first, because a call to a frozen or partitioned node would use up the deadline. Among them, older
- * replicas come first, because a new one knows no leader while its move is queued.
+ * The nodes of the other replicas. Connected ones come first, because a call to a frozen or partitioned node would use up
+ * the deadline. Among them, older replicas come first, because a new one knows no leader while its move is queued.
  */
 export function nodesToAsk(
   { nodeId, isConnected }: Pick<BrokerContext, 'nodeId' | 'isConnected'>,
