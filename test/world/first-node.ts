@@ -135,9 +135,13 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
     const alone = cluster.via(1).connect()
     await assert.rejects(alone.topics.list(), /the catalogue has no leader/)
     await assert.rejects(alone.groups.list(), /the catalogue has no leader/)
-    for (const command of ['tokens list', 'cluster replace-node 2', 'streams list orders']) {
+    for (const [command, cause] of [
+      ['tokens list', /the catalogue has no leader/],
+      ['cluster replace-node 2', /the catalogue has no leader/],
+      ['streams list orders', /has no leader/],
+    ] as const) {
       const refused = await runMillrace(command.split(' '), { env: cluster.via(1).env })
-      assert.match(refused.stderr, /has no leader/)
+      assert.match(refused.stderr, cause)
     }
     // Without any majority, the client keeps the newer of two uncertain descriptions.
     const [cutOff, member] = cluster.urls

@@ -5,7 +5,7 @@
 import type { ClusterNode, DescribeClusterResponse, NodeStatusResponse } from '@millrace/proto'
 import type { NodeReport } from './cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
-import { askStatus, statusOf } from './node-api.ts'
+import { askStatus, describeCluster, statusOf } from './node-api.ts'
 
 /**
  * Fetches every node's status.
@@ -13,6 +13,11 @@ import { askStatus, statusOf } from './node-api.ts'
  */
 export function nodeReports(target: ClusterTarget, cluster: DescribeClusterResponse): Promise<readonly NodeReport[]> {
   return Promise.all(cluster.nodes.map(node => reportOf(target, cluster, node)))
+}
+
+/** Like {@link nodeReports}, for a caller that has not described the cluster. */
+export async function reportsOf(target: ClusterTarget): Promise<readonly NodeReport[]> {
+  return await nodeReports(target, await describeCluster(target))
 }
 
 async function reportOf(

@@ -5,8 +5,8 @@ import { sleep } from '@millrace/record/real-timers'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { NodeReport } from './cluster-summary.ts'
 import type { ClusterTarget } from './cluster-target.ts'
-import { ask, describeCluster } from './node-api.ts'
-import { nodeReports } from './node-reports.ts'
+import { ask } from './node-api.ts'
+import { reportsOf } from './node-reports.ts'
 
 const POLL_MS = 500
 
@@ -27,7 +27,7 @@ export async function watchCluster(
   let shown = ''
   for (;;) {
     const members = await ask(target, ClusterService.method.describeMembers, {})
-    const reports = await nodeReports(target, await describeCluster(target))
+    const reports = await reportsOf(target)
     const statuses = reports.flatMap(({ status }) => status ?? [])
     const text = describe(members, statuses, reports)
     if (text === undefined) return

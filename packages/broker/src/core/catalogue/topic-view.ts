@@ -11,14 +11,14 @@ import {
   type Topic,
   type TopicService,
 } from '@millrace/proto'
-import type { PartitionInfo, TopicInfo } from '@millrace/topics'
+import type { PartitionInfo } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, ScatterGatherMethod } from '../cluster/node-call.ts'
 import { nodesThatMayLead } from '../cluster/nodes-to-ask.ts'
 import { refuseIfRemoved } from '../cluster/removal.ts'
-import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
+import { catchUp, findTopic, isSettledHere, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
 
 type Calls = typeof TopicService.method
@@ -94,16 +94,14 @@ function knownGroups({ access }: HandledCall, topic: string, groups: readonly st
   return [...new Set(groups)].filter(group => access?.may(Permission.KNOW_TOPIC, topic, group) ?? true).sort()
 }
 
-/** Whether this node's replica can describe the partition: it is open, has joined its Raft group, and is not leaving. */
-function isLocal({ topics, nodeId }: BrokerContext, topic: TopicInfo, { partition, replicas }: PartitionInfo): boolean {
-  return replicas.some(({ node }) => node === nodeId) && topics.partition(topic.name, partition)?.hasJoined === true
-}
-
 /** The partitions of the described topics that other nodes must describe. */
 function remotePartitions(context: BrokerContext, topics: readonly Topic[]): readonly PartitionInfo[] {
   return topics.flatMap(({ name }) => {
-    const topic = knownTopic(context.topics, name)
-    return topic?.partitions.filter(partition => !isLocal(context, topic, partition)) ?? []
+    const partitions = knownTopic(context.topics, name)?.partitions ?? []
+    return partitions.filter(({ partition }) => {
+      const here = context.topics.partition(name, partition)
+      return here === undefined || !isSettledHere(context, here)
+    })
   })
 }
 

@@ -6,8 +6,8 @@ import type { NodeReport } from '../../cluster/cluster-summary.ts'
 import { type ClusterTarget, nodeUrl } from '../../cluster/cluster-target.ts'
 import { groupsAtRisk, holdUp } from '../../cluster/member-obstacles.ts'
 import { memberProgress } from '../../cluster/member-progress.ts'
-import { ask, change, describeCluster } from '../../cluster/node-api.ts'
-import { nodeReports } from '../../cluster/node-reports.ts'
+import { ask, change } from '../../cluster/node-api.ts'
+import { reportsOf } from '../../cluster/node-reports.ts'
 import type { Commits } from '../../cluster/replica-faults.ts'
 import { commitsOf } from '../../cluster/stop-decision.ts'
 import { watchCluster, withReason } from '../../cluster/watch-cluster.ts'
@@ -84,10 +84,6 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
     return withReason(progress, holdUp(node, members, reports))
   })
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
-}
-
-async function reportsOf(cluster: ClusterTarget): Promise<readonly NodeReport[]> {
-  return await nodeReports(cluster, await describeCluster(cluster))
 }
 
 /** Puts the addresses at which the other nodes respond first, since the given ones may lead to the node that leaves. */
