@@ -15,8 +15,9 @@ export class NoNodeHelped extends Error {
   readonly errors: readonly MillraceError[]
 
   constructor(errors: readonly MillraceError[]) {
-    // The error of a node that has answered says more than a failed connection.
-    const telling = errors.findLast(error => !isSilence(error)) ?? errors.at(-1)
+    // The error of a node that has answered says more than a failed connection, unless that node has no replica.
+    const ofReplicas = errors.filter(({ code }) => code !== 'UNKNOWN_PARTITION')
+    const telling = ofReplicas.findLast(error => !isSilence(error)) ?? ofReplicas.at(-1) ?? errors[0]
     super(telling?.message ?? 'no node has it', { cause: telling })
     this.errors = errors
   }

@@ -10,7 +10,7 @@ export interface GroupPlan {
   readonly group: number
   readonly topic: string
   readonly partition: number
-  /** Client URLs of the nodes with a replica of the Raft group, in the order to try. */
+  /** Client URLs of the nodes that may have a replica of the Raft group, in the order to try. */
   readonly urls: readonly string[]
 }
 
@@ -45,6 +45,7 @@ export function plansOf(
 ): readonly GroupPlan[] {
   const urls = new Map(catalogue.nodes.map(({ node, clientUrl }) => [node, clientUrl]))
   for (const { node, url } of addresses.nodes) urls.set(node, url)
+  const everyNode = [addresses.asked.url, ...addresses.nodes.flatMap(({ url, reachable }) => (reachable ? url : []))]
   const byId = new Map(catalogue.topics.map(entry => [entry.info.id, entry]))
   return [...(topics ?? byId.keys())]
     .flatMap(id => byId.get(id) ?? [])
@@ -55,7 +56,9 @@ export function plansOf(
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
         const named = order.flatMap(({ node }) => urls.get(node) ?? [])
         const given = replicas.some(({ node }) => node === addresses.asked.node) ? [addresses.asked.url] : []
-        return { group, topic: info.name, partition, urls: [...new Set([...named, ...given])] }
+        // The catalogue names only the destination of a move, so the only replica may still be on any node.
+        const origins = replicas.length === 1 ? everyNode : []
+        return { group, topic: info.name, partition, urls: [...new Set([...named, ...given, ...origins])] }
       }),
     )
 }

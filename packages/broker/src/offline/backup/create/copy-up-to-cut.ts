@@ -80,9 +80,10 @@ class CutAttempts {
     // Waiting for a silent node once for each of its partitions would let the leases on other nodes expire.
     const failed = new Set<string>()
     for (const plan of plans) {
-      if (copies.get(plan.group) === undefined || plan.urls.every(url => failed.has(url))) continue
-      if ((await copies.extend(plan)) === undefined) continue
-      for (const url of plan.urls) if (nodes.silent.has(url)) failed.add(url)
+      const urls = plan.urls.filter(url => !failed.has(url))
+      if (copies.get(plan.group) === undefined || urls.length === 0) continue
+      if ((await copies.extend({ ...plan, urls })) === undefined) continue
+      for (const url of urls) if (nodes.silent.has(url)) failed.add(url)
     }
   }
 
