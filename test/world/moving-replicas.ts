@@ -7,7 +7,7 @@ import { bytes, text } from '@millrace/client'
 import { Kafka, logLevel } from 'kafkajs'
 import { runMillrace, startCluster, type TestCluster, temporaryFolder } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
-import { crash, Shop } from './shop.ts'
+import { crash, Shop, WAIT_MS } from './shop.ts'
 
 const SLOW_MOVES = { 'snapshots.bytesPerSecondMax': 65_536 }
 const RECORDS = 4
@@ -20,10 +20,13 @@ interface Layout {
   readonly partitions: number
   readonly replication: number
   readonly secure?: boolean
+  /** The number of times that each partition gets the ballast. */
+  readonly loads?: number
 }
 
 /** Fills the topic `orders`, and starts to remove node 1. @returns the partitions that have a replica there */
-async function startRemoval({ nodes, partitions, replication, secure = false }: Layout): Promise<[Shop, number[]]> {
+async function startRemoval(layout: Layout): Promise<[Shop, number[]]> {
+  const { nodes, partitions, replication, secure = false, loads = 1 } = layout
   const shop = new Shop(await startCluster({ nodes, secure, kafka: true, validDays: VALID_DAYS, settings: SLOW_MOVES }))
   const { client } = shop
   await client.topics.create('orders', { partitions, replication })
@@ -31,7 +34,8 @@ async function startRemoval({ nodes, partitions, replication, secure = false }: 
   const described = await client.topics.describe('orders')
   const moving = described.partitions.flatMap(({ partition, nodes }) => (nodes.includes(1) ? [partition] : []))
   const topic = client.topic('orders', { value: bytes })
-  for (const partition of moving) await topic.appendMany(ballast().map(value => ({ partition, value })))
+  for (const partition of moving)
+    for (let load = 0; load < loads; load++) await topic.appendMany(ballast().map(value => ({ partition, value })))
   await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
   await sleep(3_000)
   return [shop, moving]
@@ -98,8 +102,7 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       await produceThrough(cluster, node, moving)
     }
     await assertAllLed(cluster)
-    const refusal = await runMillrace(['cluster', 'may-stop', '2'], { env: cluster.env })
-    assert.match(refusal.stdout + refusal.stderr, /would lose its majority \(node 1 is being removed\)/)
+    await shop.millrace('cluster', 'may-stop', '2')
     const warnings = await Promise.all(others.map(async node => (await cluster.via(node).fetch('/readyz')).text()))
     assert.match(warnings.join(), /has no leader that this node knows/, 'no move is queued any more')
     await crash(...cluster.nodes)
@@ -132,6 +135,49 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     }
   },
 
+  async 'a node that is being removed follows the catalogue until its only replicas have moved'() {
+    for (const secure of [false, true]) {
+      const [shop, [partition]] = await startRemoval({ nodes: 3, partitions: 3, replication: 1, secure, loads: 20 })
+      const { cluster, client } = shop
+      const take = async (group: string) =>
+        (await cluster.via(2).fetch(`/v1/topics/orders/groups/${group}/take`, { method: 'POST' })).text()
+      const assertCurrent = async (group: string) => {
+        await client.groups.ensure('orders', group)
+        await client.groups.pause('orders', group)
+        assert.doesNotMatch(await take(group), /"offset"/)
+        await client.groups.resume('orders', group)
+        assert.match(await take(group), /"offset":0/)
+        assert.equal(
+          (await client.groups.describe('orders', group)).partitions[partition!]!.highWatermark,
+          20 * RECORDS,
+        )
+      }
+      await assertCurrent('billing')
+      await crash(...cluster.nodes)
+      await Promise.all(cluster.nodes.slice(1).map(node => node.start()))
+      await sleep(2 * WAIT_MS)
+      await cluster.nodes[0]!.start()
+      await sleep(2 * WAIT_MS)
+      await assertCurrent('shipping')
+      assert.match(await shop.status(), /node 1: it is being removed/)
+      await sleep(180_000)
+      const { stdout } = await runMillrace(['cluster', 'status'], { env: cluster.via(2).env })
+      assert.match(stdout, /Healthy/)
+      assert.ok(!stdout.includes(cluster.urls[0]!), stdout)
+      await crash(...cluster.nodes)
+    }
+  },
+
+  async 'a backup copies the only replica while it moves'() {
+    const [shop] = await startRemoval({ nodes: 3, partitions: 3, replication: 1, loads: 20 })
+    using folder = temporaryFolder('backup')
+    const out = join(folder.path, 'copy')
+    await shop.millrace('backup', 'create', '--out', out, '--url', shop.cluster.urls[1]!)
+    assert.match(await shop.millrace('backup', 'verify', out), new RegExp(`\\b${20 * RECORDS} records`))
+    assert.match(await shop.status(), /node 1: it is being removed/)
+    await crash(...shop.cluster.nodes)
+  },
+
   async 'clients reach the only replica while its node is being removed'() {
     for (const secure of [false, true]) {
       const [{ cluster }, moving] = await startRemoval({ nodes: 3, partitions: 18, replication: 1, secure })
@@ -155,7 +201,7 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       await until('the record', () => isHandled)
       await assertAllLed(cluster)
       const status = await runMillrace(['cluster', 'status'], { env: cluster.env })
-      assert.match(status.stdout, /is still on node 1, which is being removed/)
+      assert.match(status.stdout, /node 1: it is being removed/)
       assert.equal((await cluster.via(2).connect().topics.describe('orders')).partitions[partition]!.leaderNode, 1)
       await crash(...cluster.nodes)
     }

@@ -86,4 +86,16 @@ export const CHANGES: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'removed-node-leaves-the-catalogue-early',
+    description: 'a removed node leaves the catalogue while it is down with the only replica of a partition',
+    row: 'a node that is being removed follows the catalogue',
+    edits: [{ file: 'topics/replicas/node-departures.ts', from: '.has(node) ?? true', to: '.has(node) ?? false' }],
+  },
+  {
+    name: 'backup-asks-only-the-destination',
+    description: 'a backup looks for a moving partition only on the node that it moves to',
+    row: 'a backup copies the only replica while it moves',
+    edits: [{ file: 'broker/offline/backup/create/backup-plan.ts', from: ', ...origins]', to: ']' }],
+  },
 ]

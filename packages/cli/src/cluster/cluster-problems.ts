@@ -44,7 +44,7 @@ export function problemsOf(summary: ClusterSummary, { topics, unreachable }: Clu
   return [
     ...summary.nodes.flatMap(report => nodeProblems(report, summary)),
     ...unreachable.flatMap(entry => unreachableProblem(summary, entry)),
-    ...folded(summary.partitions.flatMap(partition => partitionProblem(partition, summary, down))),
+    ...folded(summary.partitions.flatMap(partition => partitionProblem(partition, down))),
     ...(topics === undefined
       ? ['no node can list the topics, so missing replicas are not detected']
       : folded(topics.flatMap(topic => missingReplicas(summary, topic)))),
@@ -62,15 +62,6 @@ export function warningsOf({ nodes }: ClusterSummary): string[] {
 
 export function nameOf({ topic, partition }: Pick<PartitionSummary, 'topic' | 'partition'>): string {
   return topic === '' ? 'the catalogue' : `${topic}/${partition}`
-}
-
-/**
- * Continues the name of a Raft group whose leader has not reported.
- * @param leaderNode the leader that a follower names, or 0
- */
-export function whyUnled(leaderNode: number, reports: readonly NodeReport[]): string {
-  const isRemoved = leaderNode !== 0 && !reports.some(({ node }) => node === leaderNode)
-  return isRemoved ? `is still on node ${leaderNode}, which is being removed` : 'has no leader'
 }
 
 /** Whether a node's own problem explains why its replicas do not count. */
@@ -138,16 +129,9 @@ function unreachableProblem({ nodes }: ClusterSummary, { node, from, peerAddress
 }
 
 /** @param down nodes whose own line counts the partitions that they leave under-replicated */
-function partitionProblem(
-  partition: PartitionSummary,
-  { nodes }: ClusterSummary,
-  down: ReadonlySet<number>,
-): PartitionProblem[] {
+function partitionProblem(partition: PartitionSummary, down: ReadonlySet<number>): PartitionProblem[] {
   const name = nameOf(partition)
-  if (!nodes.some(({ node }) => node === partition.leader)) {
-    const cause = whyUnled(partition.leader, nodes)
-    return [{ text: `${name} ${cause}`, cause }]
-  }
+  if (partition.leader === 0) return [{ text: `${name} has no leader`, cause: 'no leader' }]
   const faults = [...partition.faults].filter(([node]) => !down.has(node))
   if (faults.length === 0) return []
   // Each copy shows its own progress. A leader makes only a few at a time.

@@ -73,9 +73,7 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
       replicas.set(key, [...(replicas.get(key) ?? []), { node, replica }])
     }
   }
-  // A node that is being removed has no report, but leads a partition with one replica until that has moved.
-  const isUnasked = (id: number): boolean =>
-    id !== 0 && nodes.every(({ node, isConnected }) => node !== id || isConnected)
+  const isUnasked = (id: number): boolean => nodes.some(({ node, isConnected }) => node === id && isConnected)
   // A node without a status is reported once, not for each of its partitions.
   const judge = new ReplicaJudge(nodes, { trustsLeader: true })
   const partitions = [...replicas]

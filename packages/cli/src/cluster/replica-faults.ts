@@ -8,7 +8,6 @@ import type { Leader } from './member-progress.ts'
 /** The reasons why a replica does not count. Each text continues "node 2 …". */
 export const FAULT_TEXTS = {
   silent: 'does not answer',
-  removed: 'is being removed',
   unfit: 'has an unfit replica',
   diskHangs: 'has a disk that hangs',
   missing: 'does not have its replica yet',
@@ -54,8 +53,6 @@ interface KnownNode {
 
 export class ReplicaJudge {
   readonly #nodes = new Map<number, KnownNode>()
-  /** The nodes that were asked, which are all but removed ones. */
-  readonly #asked: ReadonlySet<number>
   readonly #options: JudgeOptions
 
   constructor(
@@ -63,7 +60,6 @@ export class ReplicaJudge {
     options: JudgeOptions = {},
   ) {
     this.#options = options
-    this.#asked = new Set(reports.map(({ node }) => node))
     for (const { node, status } of reports) if (status !== undefined) this.#nodes.set(node, knownNode(status))
   }
 
@@ -87,8 +83,7 @@ export class ReplicaJudge {
     const { earlier, trustsLeader = false } = this.#options
     const lag = follower && lagFault(follower, earlier?.get(leader.group))
     const known = this.#nodes.get(node)
-    if (known === undefined && trustsLeader) return lag
-    if (known === undefined) return this.#asked.has(node) ? 'silent' : 'removed'
+    if (known === undefined) return trustsLeader ? lag : 'silent'
     const own = known.replicas.get(leader.group)
     if (known.refused.has(leader.group) || own?.halted === true) return 'unfit'
     if (known.isDiskStuck) return 'diskHangs'

@@ -6,7 +6,7 @@
  * running, there is no majority to protect.
  */
 import { type NodeStatusResponse, StopStage } from '@millrace/proto'
-import { nameOf, whyUnled } from './cluster-problems.ts'
+import { nameOf } from './cluster-problems.ts'
 import type { NodeReport } from './cluster-summary.ts'
 import { type Leader, leadersOf } from './member-progress.ts'
 import { type Commits, faultTexts, type JudgedReplica, type JudgeOptions, ReplicaJudge } from './replica-faults.ts'
@@ -53,7 +53,7 @@ export function decideStop(
     const voters = members.filter(({ learner }) => !learner)
     const staying = voters.filter(voter => voter.node !== node)
     const reasons = absences(staying, own.status, leaving)
-    if (leader === undefined) obstacles.push(`${nameOf(replica)} ${whyUnled(replica.leaderNode, reports)}`)
+    if (leader === undefined) obstacles.push(`${nameOf(replica)} has no leader`)
     else if (staying.length === voters.length) continue
     // A learner may be the third replica, in the middle of its rebuild.
     else if (members.length < REPLICAS_MIN) pausing.push(nameOf(replica))

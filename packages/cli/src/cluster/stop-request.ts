@@ -127,7 +127,7 @@ export class StopRequest {
     return own === undefined ? [...reports, await this.#removedNode(cluster.clusterId)] : reports
   }
 
-  /** Fetches the status of a node that is being removed: the cluster no longer lists it, but it may still vote. */
+  /** Fetches the status of a removed node that the cluster no longer lists. It may still run, and even vote. */
   async #removedNode(clusterId: string): Promise<NodeReport> {
     const node = this.#node
     for (const url of this.#target.urls) {

@@ -35,7 +35,10 @@ export interface MemberNode {
   readonly node: number
   /** Whether a new data folder may join as this node. */
   readonly admits: boolean
+  /** Whether the node's removal has begun. */
   readonly removed: boolean
+  /** Whether the node is removed, and does not serve partitions that have yet to move. Its peers then ignore it. */
+  readonly departed: boolean
   /** Whether the node is drained for maintenance: it gets no leaderships and no new replicas. */
   readonly drained: boolean
   readonly rack?: string
@@ -115,13 +118,17 @@ export interface ClusterMembers {
 /** A rebalance of more Raft groups is split into several commands. */
 const GROUPS_PER_COMMAND = 1_000
 
-/** @param findAvoided asks the nodes whether they run and can store; never rejects */
+/**
+ * @param findAvoided asks the nodes whether they run and can store; never rejects
+ * @param stillServes whether a removed node runs and may still have partitions
+ */
 export function clusterMembers(
   machine: CatalogueMachine,
   handle: GroupHandle,
   proposals: CatalogueProposals,
   levels: FeatureLevels,
   findAvoided: () => Promise<AvoidedNodes>,
+  stillServes: (node: number) => boolean,
 ): ClusterMembers {
   const avoidedNodes = (): Promise<AvoidedNodes> => {
     proposals.mustLead()
@@ -204,7 +211,8 @@ export function clusterMembers(
         .map(node => {
           const { admits = false, removed = false, drained = false } = state.members.get(node) ?? {}
           const rack = state.rackOf(node)
-          return { node, admits, removed, drained, ...(rack !== undefined && { rack }) }
+          const departed = removed && !stillServes(node)
+          return { node, admits, removed, departed, drained, ...(rack !== undefined && { rack }) }
         })
     },
     groups: () => memberGroups(machine),

@@ -13,6 +13,8 @@ const INTERVAL_MS = 1_000
 /** A Raft group's final membership. Replica ids up to `highest` that are not in `replicas` were removed permanently. */
 export interface FinalMembers {
   readonly replicas: ReadonlySet<number>
+  /** The nodes of these replicas. */
+  readonly nodes: ReadonlySet<number>
   /** The highest replica id that the Raft group ever had. An outdated leader does not know of later ones. */
   readonly highest: number
 }
@@ -32,7 +34,8 @@ export function finalMembers({
 }: GroupStatus): FinalMembers | undefined {
   if (!membersFinal) return undefined
   const replicas = new Set([replica, ...followers.map(other => other.replica)])
-  return { replicas, highest: Math.max(configuration.lastReplica ?? 0, ...replicas) }
+  const nodes = new Set(configuration.places.flatMap(place => (replicas.has(place.replica) ? place.node : [])))
+  return { replicas, nodes, highest: Math.max(configuration.lastReplica ?? 0, ...replicas) }
 }
 
 export class LeftReplicas {

@@ -6,7 +6,7 @@
  * Has no state that a later leader would need: the next step follows from the configuration and the desired members
  * (next-member-change.ts), so a new leader can continue at any point.
  */
-import type { Clock, GroupHandle, GroupStatus, NodeEvent } from '@millrace/raft-node'
+import type { Clock, GroupHandle, GroupStatus, NodeEvent, ReplicaPlace } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { CATALOGUE_GROUP } from '../catalogue/catalogue-machine.ts'
@@ -42,6 +42,7 @@ export class MemberReconciler {
   readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly #catalogue: GroupHandle
   readonly #replicas: ReplicaSet
+  readonly #needsCatalogue: (place: ReplicaPlace) => boolean
   readonly #report: (event: NodeEvent) => void
   /** Desired members by Raft group, as of the last catalogue change. */
   desiredMembers: ReadonlyMap<number, DesiredMembers> = new Map()
@@ -51,15 +52,18 @@ export class MemberReconciler {
   readonly #settled = new Map<number, { readonly term: number; readonly desired: DesiredMembers }>()
   #timer: { cancel(): void } | undefined
 
+  /** @param needsCatalogue whether a catalogue replica that is no longer desired must stay, as a learner */
   constructor(
     clock: Pick<Clock, 'setTimer' | 'monotonicMs'>,
     catalogue: GroupHandle,
     replicas: ReplicaSet,
+    needsCatalogue: (place: ReplicaPlace) => boolean,
     report: (event: NodeEvent) => void,
   ) {
     this.#clock = clock
     this.#catalogue = catalogue
     this.#replicas = replicas
+    this.#needsCatalogue = needsCatalogue
     this.#report = report
   }
 
@@ -130,13 +134,17 @@ export class MemberReconciler {
   }
 
   #next(desired: DesiredMembers, status: GroupStatus, work: Work | undefined): NextChange {
+    const isCatalogue = status.group === CATALOGUE_GROUP
+    const { places } = status.configuration
     return nextChange(desired, {
       self: status.replica,
       configuration: status.configuration,
       configurationIndex: status.configurationIndex,
-      votersMax: status.group === CATALOGUE_GROUP ? TOPIC_LIMITS.catalogueVotersMax : Number.POSITIVE_INFINITY,
+      votersMax: isCatalogue ? TOPIC_LIMITS.catalogueVotersMax : Number.POSITIVE_INFINITY,
       isCaughtUp: replica => this.#isCaughtUp(replica, status, work),
       isActive: replica => isActive(replica, status),
+      needsLog: replica =>
+        isCatalogue && places.some(place => place.replica === replica && this.#needsCatalogue(place)),
     })
   }
 

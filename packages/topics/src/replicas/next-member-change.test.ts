@@ -59,6 +59,7 @@ interface Circumstances {
   readonly gone?: number
   /** A replica that runs although another one is to take its place on its node. Others have lost their folder. */
   readonly runs?: number
+  readonly needsLog?: number
 }
 
 /** Another folder has the place of the replica on its node. */
@@ -69,11 +70,12 @@ function isLost({ configuration }: ModelGroup, target: DesiredMembers, replica: 
 
 function next(group: ModelGroup, target: DesiredMembers, self: number, circumstances: Circumstances = {}): NextChange {
   const { configuration, index } = group
-  const { caughtUp = true, votersMax = Number.POSITIVE_INFINITY, gone, runs } = circumstances
+  const { caughtUp = true, votersMax = Number.POSITIVE_INFINITY, gone, runs, needsLog } = circumstances
   const at = { self, configuration, configurationIndex: index, votersMax }
   return nextChange(target, {
     ...at,
     isCaughtUp: () => caughtUp,
+    needsLog: replica => replica === needsLog,
     isActive: replica => replica !== gone && (replica === runs || !isLost(group, target, replica)),
   })
 }
@@ -84,6 +86,19 @@ function step(group: ModelGroup, target: DesiredMembers, self: number, circumsta
   if (found.type === 'change') group.take(found.change)
   return found
 }
+
+test.each([
+  ['without a successor', withoutNodes(FOUNDING, new Set([1])), [2, 3]],
+  ['with a successor', replaced(FOUNDING, 1, 4)!, [2, 3, 4]],
+])('a removed voter %s stays a learner while it needs the log', (_, target, voters) => {
+  const group = new ModelGroup(FOUNDING.replicas)
+  for (let i = 0; i < 2; i++) step(group, target, 2, { needsLog: 1 })
+  expect(group.configuration).toMatchObject({ voters, learners: [1] })
+  expect(next(group, target, 2, { needsLog: 1 })).toEqual({ type: 'wait' })
+  step(group, target, 2)
+  expect(group.configuration).toMatchObject({ voters, learners: [] })
+  expect(next(group, target, 2)).toEqual({ type: 'settled' })
+})
 
 describe('a lost replica', () => {
   const target = replaced(FOUNDING, 2, 2)!

@@ -32,6 +32,8 @@ export interface GroupSituation {
   isCaughtUp(replica: number): boolean
   /** Whether the replica has answered recently. */
   isActive(replica: number): boolean
+  /** Whether a replica that is no longer desired must keep receiving the log, as a learner. Default: none must. */
+  needsLog?(replica: number): boolean
 }
 
 export function nextChange({ replicas: wanted, nextReplica }: DesiredMembers, view: GroupSituation): NextChange {
@@ -40,7 +42,7 @@ export function nextChange({ replicas: wanted, nextReplica }: DesiredMembers, vi
   if (votersOutgoing.length > 0 || members.some(member => member >= nextReplica)) return { type: 'wait' }
   const replicas = accepted(wanted, view)
   const desiredReplicas = new Map(replicas.map(place => [place.replica, place]))
-  const obsolete = learners.find(learner => !desiredReplicas.has(learner))
+  const obsolete = learners.find(learner => !desiredReplicas.has(learner) && view.needsLog?.(learner) !== true)
   if (obsolete !== undefined) {
     return changeOf(view, `learner ${obsolete} is removed`, [{ kind: 'remove', id: obsolete }])
   }
@@ -64,7 +66,8 @@ function nextVoter(desiredReplicas: ReadonlyMap<number, unknown>, view: GroupSit
   const { voters, learners } = view.configuration
   const staying = voters.filter(voter => desiredReplicas.has(voter)).length
   if (staying >= view.votersMax) return undefined
-  return learners.find(learner => view.isActive(learner)) ?? learners[0]
+  const candidates = learners.filter(learner => desiredReplicas.has(learner))
+  return candidates.find(learner => view.isActive(learner)) ?? candidates[0]
 }
 
 /** The replacement of such a voter must not wait for the learner of a node that is down. */
@@ -125,22 +128,28 @@ function promotion(replica: number, desiredReplicas: ReadonlyMap<number, unknown
   const old = going.find(voter => nodeOf(voter) === nodeOf(replica)) ?? going[0]
   const vote = { kind: 'addVoter', id: replica } as const
   if (old === undefined) return changeOf(view, `replica ${replica} votes`, [vote])
-  return changeOf(view, `replica ${replica} takes the vote of replica ${old}`, [vote, { kind: 'remove', id: old }])
+  return changeOf(view, `replica ${replica} takes the vote of replica ${old}`, [vote, endOfVote(old, view)])
 }
 
 function removal(desiredReplicas: ReadonlyMap<number, { readonly node: number }>, view: GroupSituation): NextChange {
-  const { voters } = view.configuration
+  const { voters, learners } = view.configuration
   const going = voters.filter(voter => !desiredReplicas.has(voter))
   const others = going.filter(voter => voter !== view.self)
   const first = others.find(voter => !view.isActive(voter)) ?? others[0]
   if (first !== undefined && view.isActive(first) && !keepsMajority(first, view)) return { type: 'wait' }
   if (first !== undefined) return removalOf(first, view)
-  if (going.length === 0) return { type: 'settled' }
+  if (going.length === 0) return { type: learners.every(id => desiredReplicas.has(id)) ? 'settled' : 'wait' }
   return { type: 'handOver', toNodes: [...desiredReplicas.values()].map(({ node }) => node) }
 }
 
 function removalOf(replica: number, view: GroupSituation): NextChange {
-  return changeOf(view, `replica ${replica} is removed`, [{ kind: 'remove', id: replica }])
+  const step = endOfVote(replica, view)
+  return changeOf(view, `replica ${replica} ${step.kind === 'remove' ? 'is removed' : 'becomes a learner'}`, [step])
+}
+
+/** Removes a voter, or demotes one that still needs the log. */
+function endOfVote(id: number, view: GroupSituation): MemberChange['steps'][number] {
+  return { kind: view.needsLog?.(id) === true ? 'addLearner' : 'remove', id }
 }
 
 /** Whether the Raft group still has an active majority without this voter. */

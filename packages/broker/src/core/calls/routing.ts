@@ -163,7 +163,7 @@ export function onAllNodes<M extends DescMethodUnary>(
   { handle, others, isForRouting, join }: ScatterGatherMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
-    // The catalogue of a removed node stands still, so its response would lack what has been added since.
+    // A removed node is not told when its catalogue stops, so its response may lack what has been added since.
     if (!call.forwarded && isForRouting !== true) refuseIfRemoved(context)
     const own = await handle(context, request, call)
     if (call.forwarded) return own

@@ -16,11 +16,16 @@ export async function groupMembers(
   )
   const members = new Map<number, FinalMembers>()
   for (const answer of answers) {
-    for (const { group, replica, followers, membersFinalUpTo: highest = 0 } of (answer.status === 'fulfilled' &&
-      answer.value?.replicas) ||
-      []) {
+    if (answer.status === 'rejected') continue
+    const { node, replicas } = answer.value
+    for (const { group, replica, followers, membersFinalUpTo: highest = 0 } of replicas) {
       if (highest === 0) continue
-      members.set(Number(group), { replicas: new Set([replica, ...followers.map(other => other.replica)]), highest })
+      const places = [{ node, replica }, ...followers]
+      members.set(Number(group), {
+        replicas: new Set(places.map(place => place.replica)),
+        nodes: new Set(places.map(place => place.node)),
+        highest,
+      })
     }
   }
   return members

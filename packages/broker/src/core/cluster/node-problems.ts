@@ -30,6 +30,7 @@ const SOURCES: readonly ProblemSource[] = [
   unreachablePeers,
   clockInDoubt,
   lateRecords,
+  unfinishedRemoval,
 ]
 
 export function nodeProblems(context: BrokerContext): readonly NodeProblem[] {
@@ -138,6 +139,11 @@ function providersAway({ providers }: BrokerContext): readonly NodeProblem[] {
 
 function certificateEnds({ tls }: BrokerContext): readonly NodeProblem[] {
   return tls?.problem === undefined ? [] : [{ code: 'CERTIFICATE_ENDS', message: tls.problem }]
+}
+
+function unfinishedRemoval({ nodeId, members }: BrokerContext): readonly NodeProblem[] {
+  if (!members.nodes().some(({ node, removed, departed }) => node === nodeId && removed && !departed)) return []
+  return [{ code: 'BEING_REMOVED', message: 'it is being removed, and still has replicas: leave it running' }]
 }
 
 function unreachablePeers(context: BrokerContext): readonly NodeProblem[] {

@@ -2,8 +2,8 @@
  * Detects that this node was removed from its cluster. A removed node no longer receives the catalogue, so after a restart
  * it polls the other nodes while it knows no leader.
  *
- * A removal is complete only once all the node's Raft groups have replaced it. Until then it still votes and stores
- * entries.
+ * A removal is complete only once all the node's Raft groups have replaced it. Until then it still votes in its
+ * partitions, and follows the catalogue.
  */
 
 import type { DescribeMembersResponse, NodeStatusResponse } from '@millrace/proto'

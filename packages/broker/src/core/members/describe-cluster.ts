@@ -16,13 +16,13 @@ export async function describeClusterForClient(context: BrokerContext): Promise<
 
 export function describeCluster(context: BrokerContext): DescribeClusterResponse {
   const { directory, nodeId, members } = context
-  const removed = new Set(members.nodes().flatMap(entry => (entry.removed ? [entry.node] : [])))
+  const departed = new Set(members.nodes().flatMap(entry => (entry.departed ? [entry.node] : [])))
   return create(DescribeClusterResponseSchema, {
     clusterId: context.clusterId,
     originClusterId: context.topics.lineage?.originClusterId ?? context.clusterId,
     node: nodeId,
     nodes: directory.nodes
-      .filter(({ node }) => !removed.has(node))
+      .filter(({ node }) => !departed.has(node))
       .map(({ node, clientUrl, peerAddress }) =>
         create(ClusterNodeSchema, {
           node,

@@ -40,7 +40,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
     } catch (error) {
       const reason = `the node does not answer: ${toMillraceError(error).message}`
       // An unresponsive cluster member may still have files of former replicas of any partition.
-      const isMember = context.members.nodes().some(member => member.node === node && !member.removed)
+      const isMember = context.members.nodes().some(member => member.node === node && !member.departed)
       return {
         node,
         replicas: (isMember ? partitions : placed).map(({ partition }) => assumedPending(partition, reason)),

@@ -34,7 +34,9 @@ const topics = {
 
 async function values(): Promise<readonly number[]> {
   const registry = new Registry()
-  const members = { nodes: () => [1, 2, 3].map(node => ({ node, admits: false, removed: false, drained: false })) }
+  const members = {
+    nodes: () => [1, 2, 3].map(node => ({ node, admits: false, removed: false, departed: false, drained: false })),
+  }
   const seen = () => seeReplicas(topics)
   addPartitionMetrics(registry, { nodeId: 1, topics, seen, members, isConnected: node => reached.includes(node) })
   const all = await registry.getMetricsAsJSON()
