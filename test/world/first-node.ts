@@ -1,9 +1,10 @@
 /** The node that clients ask first is being removed, frozen or without a majority. */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, text, values } from '@millrace/client'
 import type { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
-import { runMillrace, startCluster } from '../end-to-end/testkit.ts'
+import { runMillrace, startCluster, temporaryFolder } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
 import { crash, Shop, WAIT_MS } from './shop.ts'
 
@@ -83,6 +84,18 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
       [2, 2, 2],
     )
     assert.match(await (await shop.cluster.fetch('/readyz')).text(), /was removed/)
+  },
+
+  async 'commands do not wait for a node that was removed and still runs'() {
+    const shop = new Shop(await startCluster({ secure: true, validDays: VALID_DAYS }))
+    await shop.client.topics.create('orders', { partitions: 3, replication: 2 })
+    await shop.millrace('cluster', 'remove-node', '1')
+    using folder = temporaryFolder('backup')
+    const startedMs = performance.now()
+    await shop.millrace('backup', 'create', '--out', join(folder.path, 'copy'))
+    assert.match(await shop.status(), /Healthy/)
+    // Simulated time.
+    assert.ok(performance.now() - startedMs < 3_000, 'a command has waited for the removed node')
   },
 
   async 'clients leave a node that is frozen'() {

@@ -43,6 +43,7 @@ export function problemsOf(summary: ClusterSummary, { topics, unreachable }: Clu
   const down = new Set(summary.nodes.filter(storesNothing).map(({ node }) => node))
   return [
     ...summary.nodes.flatMap(report => nodeProblems(report, summary)),
+    ...silentRemovedNodes(summary),
     ...unreachable.flatMap(entry => unreachableProblem(summary, entry)),
     ...folded(summary.partitions.flatMap(partition => partitionProblem(partition, down))),
     ...(topics === undefined
@@ -105,6 +106,14 @@ function silenceText({ node, url, isConnected, notReady }: NodeReport, nodes: re
   if (isConnected === true)
     return `node ${node} is connected to the cluster, but its status cannot be fetched from ${url}${peers}`
   return `node ${node} does not answer at ${url}${peers}`
+}
+
+/** A removed node is listed only while it is connected, but belongs to the catalogue until its replicas have moved. */
+function silentRemovedNodes({ nodes, partitions }: ClusterSummary): string[] {
+  const lags = partitions.find(({ topic }) => topic === '')?.lag ?? []
+  return [...lags]
+    .filter(([id, lag]) => !Number.isFinite(lag) && !nodes.some(({ node }) => node === id))
+    .map(([id]) => `node ${id} is being removed, and does not answer`)
 }
 
 function isUnreachable(node: number, { code, message }: NodeProblem): boolean {

@@ -53,6 +53,8 @@ interface KnownNode {
 
 export class ReplicaJudge {
   readonly #nodes = new Map<number, KnownNode>()
+  /** The listed nodes, except those that are being removed. */
+  readonly #staying: ReadonlySet<number>
   readonly #options: JudgeOptions
 
   constructor(
@@ -60,12 +62,14 @@ export class ReplicaJudge {
     options: JudgeOptions = {},
   ) {
     this.#options = options
+    this.#staying = new Set(reports.flatMap(({ node, status }) => (isBeingRemoved(status) ? [] : node)))
     for (const { node, status } of reports) if (status !== undefined) this.#nodes.set(node, knownNode(status))
   }
 
-  /** All members of a leader's Raft group, the leader first. */
+  /** The members of a leader's Raft group, the leader first. Omits learners on removed nodes, which will never vote. */
   membersOf({ node, status }: Leader): readonly JudgedReplica[] {
-    const followers = status.followers.map(follower => ({
+    const members = status.followers.filter(follower => !follower.learner || this.#staying.has(follower.node))
+    const followers = members.map(follower => ({
       node: follower.node,
       learner: follower.learner,
       fault: this.#faultOf(follower.node, status, follower),
@@ -92,6 +96,10 @@ export class ReplicaJudge {
     if (follower !== undefined && (own.term !== leader.term || own.leaderNode === 0)) return 'outOfContact'
     return lag ?? (known.isDiskFull ? 'diskFull' : undefined)
   }
+}
+
+export function isBeingRemoved(status: NodeStatusResponse | undefined): boolean {
+  return status?.problems.some(({ code }) => code === 'BEING_REMOVED') === true
 }
 
 function knownNode({ problems, disk, refused, replicas }: NodeStatusResponse): KnownNode {

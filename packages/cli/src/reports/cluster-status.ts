@@ -16,6 +16,7 @@ import type { ClusterTarget } from '../cluster/cluster-target.ts'
 import { lagText } from '../cluster/lag-text.ts'
 import { ask, describeCluster } from '../cluster/node-api.ts'
 import { nodeReports } from '../cluster/node-reports.ts'
+import { isBeingRemoved } from '../cluster/replica-faults.ts'
 import { storedDataJson, storedDataLines } from '../cluster/stored-data.ts'
 import { formatBytes, formatCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
@@ -52,7 +53,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     ...stopHints(summary),
     ...upgradeHints(summary.nodes.flatMap(({ status }) => status ?? [])),
     ...drainedHints(members?.nodes ?? []),
-    ...replicationHints((await topics) ?? [], nodes.length),
+    ...replicationHints((await topics) ?? [], summary.nodes.filter(({ status }) => !isBeingRemoved(status)).length),
     ...growthHints((await topics) ?? []),
   ]
   const settings = new Map(

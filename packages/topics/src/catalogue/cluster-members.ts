@@ -12,7 +12,7 @@ import type { CatalogueCommand, NodeChanges, NodeInfo, UnfitPlace } from './cata
 import type { CatalogueMachine } from './catalogue-machine.ts'
 import { CATALOGUE_GROUP } from './catalogue-machine.ts'
 import { type CatalogueProposals, changesNodes } from './catalogue-proposals.ts'
-import type { DesiredMembers } from './desired-members.ts'
+import { type DesiredMembers, replicaOn } from './desired-members.ts'
 import type { FeatureLevels } from './feature-levels.ts'
 import type { AvoidedNodes } from './replica-load.ts'
 import { isFolderOf } from './wanted-replicas.ts'
@@ -37,7 +37,7 @@ export interface MemberNode {
   readonly admits: boolean
   /** Whether the node's removal has begun. */
   readonly removed: boolean
-  /** Whether the node is removed, and does not serve partitions that have yet to move. Its peers then ignore it. */
+  /** Whether the node is removed, and is either disconnected or has no partitions left. Its peers then ignore it. */
   readonly departed: boolean
   /** Whether the node is drained for maintenance: it gets no leaderships and no new replicas. */
   readonly drained: boolean
@@ -76,7 +76,7 @@ export interface ClusterMembers {
    */
   renew(unfit: UnfitPlace): Promise<RenewedReplica>
   /**
-   * Removes the node and moves its replicas to others.
+   * Removes the node and moves its replicas to others. Does nothing while its removal is in progress.
    *
    * @throws MillraceError INVALID_ARGUMENT when there are too few other nodes
    */
@@ -183,7 +183,9 @@ export function clusterMembers(
     },
     async remove(node) {
       const avoided = await avoidedNodes()
-      await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle), avoided })
+      const catalogue = membersOf(handle)
+      if (machine.state.members.get(node)?.removed === true && replicaOn(catalogue, node) !== 0) return
+      await proposals.propose({ type: 'removeNode', node, catalogue, avoided })
     },
     async drain(node, undo) {
       const avoided = await avoidedNodes()

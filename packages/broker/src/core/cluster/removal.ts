@@ -1,5 +1,5 @@
 /**
- * Detects that this node was removed from its cluster. A removed node no longer receives the catalogue, so after a restart
+ * Detects that this node was removed from its cluster. Nobody tells it that the removal is complete, so after a restart
  * it polls the other nodes while it knows no leader.
  *
  * A removal is complete only once all the node's Raft groups have replaced it. Until then it still votes in its

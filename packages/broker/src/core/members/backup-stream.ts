@@ -13,10 +13,11 @@ import {
   encodeLogPosition,
 } from '@millrace/proto'
 import { type Frame, MillraceError } from '@millrace/record'
-import type { GroupBackup, LaterFrames } from '@millrace/topics'
+import { CATALOGUE_GROUP, type GroupBackup, type LaterFrames } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import { inTime } from '../calls/in-time.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { refuseIfRemoved } from '../cluster/removal.ts'
 
 /** Backups read whole logs, so only a few run at a time: readers and followers need the disk, too. */
 const BACKUP_STREAMS_MAX = 4
@@ -31,6 +32,7 @@ export async function* backUpGroup(
   signal: AbortSignal,
 ): AsyncGenerator<BackUpGroupResponse> {
   const { counters } = context
+  if (Number(group) === CATALOGUE_GROUP) refuseIfRemoved(context)
   if (counters.backupStreams >= BACKUP_STREAMS_MAX) throw tooMany(context)
   counters.backupStreams++
   try {

@@ -6,6 +6,7 @@ import { parseAddress } from '../../base/config/address.ts'
 import { catchUp } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, Handler } from '../cluster/node-call.ts'
+import { refuseIfRemoved } from '../cluster/removal.ts'
 import { describeCluster } from './describe-cluster.ts'
 
 type Calls = typeof ClusterService.method & typeof RebuildService.method
@@ -113,6 +114,7 @@ export const upgradeCluster: Handler<Calls['upgradeCluster']> = async ({ topics,
  */
 export const describeMembers: Handler<Calls['describeMembers']> = async (context, _, { deadline }) => {
   const { members } = context
+  refuseIfRemoved(context)
   await catchUp(context, deadline)
   return {
     nodes: members.nodes().map(({ rack = '', ...member }) => ({ ...member, rack })),
