@@ -160,6 +160,12 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       const outage = await shop.status()
       assert.match(outage, /node 1 is being removed, and does not answer/)
       assert.doesNotMatch(outage, /the catalogue is under-replicated/)
+      await shop.millrace('cluster', 'may-stop', '1')
+      for (const command of ['add-node', 'replace-node'])
+        await assert.rejects(
+          shop.millrace('cluster', command, '1', '--no-wait'),
+          /topic orders may need its data folder/,
+        )
       await cluster.nodes[0]!.start()
       await sleep(2 * WAIT_MS)
       await assertCurrent('shipping')

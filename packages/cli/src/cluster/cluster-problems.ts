@@ -113,7 +113,7 @@ function silentRemovedNodes({ nodes, partitions }: ClusterSummary): string[] {
   const lags = partitions.find(({ topic }) => topic === '')?.lag ?? []
   return [...lags]
     .filter(([id, lag]) => !Number.isFinite(lag) && !nodes.some(({ node }) => node === id))
-    .map(([id]) => `node ${id} is being removed, and does not answer`)
+    .map(([id]) => `node ${id} is being removed, and does not answer: start it, unless its folder is lost`)
 }
 
 function isUnreachable(node: number, { code, message }: NodeProblem): boolean {

@@ -28,9 +28,9 @@ function stateText(entries: number, fault: ReplicaFault | undefined): string {
 }
 
 function snapshotText(snapshot: SnapshotProgress | undefined): string {
-  if (snapshot === undefined) return ''
+  if (snapshot === undefined || snapshot.bytesTotal === 0) return ''
   const { bytes, bytesTotal } = snapshot
-  const percent = bytesTotal === 0 ? 100 : Math.floor((100 * bytes) / bytesTotal)
+  const percent = Math.floor((100 * bytes) / bytesTotal)
   return ` (snapshot: ${percent} % of ${formatBytes(bytesTotal)})`
 }
 

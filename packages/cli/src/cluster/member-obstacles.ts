@@ -48,10 +48,11 @@ export function groupsAtRisk(
 export function holdUp(node: number, { groups }: Members, reports: readonly NodeReport[]): string | undefined {
   const judge = new ReplicaJudge(reports)
   const leaders = leadersIn(reports)
+  // The members of a leaderless Raft group are unknown, so the node may be one of them.
+  const leaderless = groups.find(({ group }) => !leaders.has(group))
+  if (leaderless !== undefined) return `${nameOf(leaderless)} has no leader`
   for (const group of groups) {
-    const leader = leaders.get(group.group)
-    // The members of a leaderless Raft group are unknown, so the node may be one of them.
-    if (leader === undefined) return `${nameOf(group)} has no leader`
+    const leader = leaders.get(group.group)!
     if (!isOn(node, group, leader)) continue
     const faults = faultTexts(judge.membersOf(leader).filter(member => member.node !== node))
     if (faults.length > 0) return `${nameOf(group)}: ${faults.join(', ')}`

@@ -14,7 +14,7 @@ import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
 import { ask, describeCluster } from './node-api.ts'
 import { nodeReports, statusThrough } from './node-reports.ts'
 import type { Commits } from './replica-faults.ts'
-import { commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
+import { commitsOf, decideStop, isRunning, leadersIn, type StopVerdict } from './stop-decision.ts'
 
 /** Base backoff between checks. Jitter makes it up to twice as long. */
 const BACKOFF_MS = 500
@@ -124,16 +124,18 @@ export class StopRequest {
     const own = reports.find(({ node }) => node === this.#node)
     const isHeard = own?.status?.stopStage !== undefined && reports.some(other => other !== own && isRunning(other))
     this.#noticeUrl = isHeard ? nodeUrl(target, own.through ?? own.url) : undefined
-    return own === undefined ? [...reports, await this.#removedNode(cluster.clusterId)] : reports
+    return own === undefined ? [...reports, await this.#removedNode(cluster.clusterId, reports)] : reports
   }
 
   /** Fetches the status of a removed node that the cluster no longer lists. It may still run, and even vote. */
-  async #removedNode(clusterId: string): Promise<NodeReport> {
+  async #removedNode(clusterId: string, others: readonly NodeReport[]): Promise<NodeReport> {
     const node = this.#node
     for (const url of this.#target.urls) {
       const status = await statusThrough(this.#target, url, { clusterId, node })
       if (status !== undefined) return { node, url, status }
     }
+    const followers = [...leadersIn(others).values()].flatMap(({ status }) => status.followers)
+    if (followers.some(follower => follower.node === node)) return { node, url: '', status: undefined }
     throw new CliError(`node ${node} does not belong to the cluster`, EXIT.usage)
   }
 }

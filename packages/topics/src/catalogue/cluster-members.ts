@@ -134,6 +134,8 @@ export function clusterMembers(
     proposals.mustLead()
     return findAvoided()
   }
+  const isBeingRemoved = (node: number): boolean =>
+    machine.state.members.get(node)?.removed === true && replicaOn(membersOf(handle), node) !== 0
   const balance = async (dryRun: boolean, avoided: AvoidedNodes): Promise<readonly ReplicaMove[]> => {
     const { state } = machine
     const topics = Array.from(state.topics(), ({ info }) => info)
@@ -155,6 +157,7 @@ export function clusterMembers(
     async admit(node, replace) {
       proposals.mustLead()
       checkNode(node)
+      if (isBeingRemoved(node)) assertFolderDispensable(machine.state, node)
       await proposals.propose({ type: 'admitNode', node, replace, catalogue: membersOf(handle) })
     },
     async claim({ replacedFolder, ...joining }) {
@@ -183,9 +186,8 @@ export function clusterMembers(
     },
     async remove(node) {
       const avoided = await avoidedNodes()
-      const catalogue = membersOf(handle)
-      if (machine.state.members.get(node)?.removed === true && replicaOn(catalogue, node) !== 0) return
-      await proposals.propose({ type: 'removeNode', node, catalogue, avoided })
+      if (isBeingRemoved(node)) return
+      await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle), avoided })
     },
     async drain(node, undo) {
       const avoided = await avoidedNodes()
@@ -258,6 +260,18 @@ function assertSuccessor(state: CatalogueMachine['state'], handle: GroupHandle, 
   if (voters.length < TOPIC_LIMITS.catalogueVotersMax) return
   if (!places.some(place => others.includes(place.node) && voters.includes(place.replica)))
     throw invalid(`${refusal} the catalogue, since the rest are learners. Undo another drain, or remove a drained node`)
+}
+
+/**
+ * The catalogue does not record which replicas a removed node still has, so any partition may be among them.
+ * @throws MillraceError INVALID_ARGUMENT if a partition could lose its majority with the node's data folder
+ */
+function assertFolderDispensable(state: CatalogueMachine['state'], node: number): void {
+  for (const { info } of state.topics()) {
+    if (info.partitions.every(({ replicas }) => replicas.length > 2)) continue
+    const remedy = `Keep it running until millrace cluster remove-node ${node} succeeds, or add a node with another number`
+    throw invalid(`node ${node} is still being removed, and topic ${info.name} may need its data folder. ${remedy}`)
+  }
 }
 
 function checkNode(node: number): void {

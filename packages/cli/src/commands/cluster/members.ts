@@ -14,6 +14,7 @@ import { watchCluster, withReason } from '../../cluster/watch-cluster.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, parseNode } from '../../options/common-options.ts'
 import { CliError } from '../../terminal/cli-error.ts'
 import { EXIT } from '../../terminal/exit-code.ts'
+import { formatCounted } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
 interface MemberOptions extends ClusterFlags {
@@ -80,7 +81,7 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   await watchCluster(watched, terminal, (members, statuses, reports) => {
     const { groups } = memberProgress(members, statuses, node)
     if (groups === 0) return undefined
-    const progress = `node ${node}: ${groups} groups have a replica there; leave it running`
+    const progress = `node ${node}: ${formatCounted(groups, 'group')} may have a replica there; leave it running`
     return withReason(progress, holdUp(node, members, reports))
   })
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
