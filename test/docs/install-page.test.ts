@@ -1,6 +1,6 @@
 // @module-tag turbofan
 /** Runs the commands of docs/install.md as typed, beside a clone. They take minutes, so they need `TEST_ALL=1`. */
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isExhaustive } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -37,7 +37,8 @@ describe.runIf(isExhaustive())('the commands of the section', () => {
 
   test.for(Object.entries(AROUND))('%s', { timeout: 600_000 }, async ([heading, [before, after]], { skip }) => {
     if (heading === 'Go and Python' && !(hasProgram('go') && hasProgram('python3'))) skip('needs Go and Python')
-    const project = mkdtempSync(join(folder.path, 'project-'))
+    using temporary = mkdtempDisposableSync(join(folder.path, 'project-'))
+    const project = temporary.path
     writeFileSync(join(project, 'package.json'), '{}')
     writeFileSync(join(project, 'pnpm-workspace.yaml'), /^```yaml\n(.*?)^```$/ms.exec(PAGE)![1]!)
     // Global installs go into the project, but npm keeps the machine's configuration.
