@@ -76,6 +76,8 @@ export const erasedRowStaysErased: Question = async stage => {
       await until('the handlers', () => tables.every(({ isBegun }) => isBegun))
       lockEndMs = Date.now() + CANCEL_LOCK_MS
       await topic.erase('k', { now: true })
+      // A new leader then cannot read the record's key from the log.
+      await until('the purge', async () => (await topic.erasure('k')).state === 'done')
     },
     async after() {
       await sleep(QUIET_MS)

@@ -25,6 +25,18 @@ export const MEETINGS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'purged-record-frees-its-key',
+    description: 'a new leader takes a purged record whose handler still runs for one without a key',
+    row: 'a key is erased while its handler runs',
+    edits: [
+      {
+        file: 'topics/features/groups/dispatch/key-queues.ts',
+        from: 'this.#unreadable.add(offset)',
+        to: 'this.#count(offset, NO_KEY)',
+      },
+    ],
+  },
+  {
     name: 'cut-at-the-end-of-each-copy',
     description: 'a backup ends each partition where its copy ends, as without a cut',
     row: 'a backup is made under load and restored',

@@ -25,6 +25,8 @@ export class OneMemberGroup {
   leader!: GroupLeader
   /** Whether keys of single records can be read from the log. */
   canRead = true
+  /** The offsets whose keys can no longer be read. */
+  readonly removed: Set<number> = new Set()
   #nowMs = 0
   #fence = 0
 
@@ -68,7 +70,8 @@ export class OneMemberGroup {
       leader.tick(this.#nowMs)
       const { dispatcher } = leader
       const { keyQueues } = dispatcher
-      while (this.canRead && keyQueues?.unknownAt !== undefined) keyQueues.learned(keys[keyQueues.unknownAt]!)
+      while (this.canRead && keyQueues?.unknownAt !== undefined)
+        keyQueues.learned(this.removed.has(keyQueues.unknownAt) ? undefined : keys[keyQueues.unknownAt])
       while (dispatcher.needsRecords(leader.room + 1) && dispatcher.scannedTo < keys.length) {
         const some = keys.slice(dispatcher.scannedTo, dispatcher.scannedTo + 256)
         dispatcher.scanned(this.settings.order === 'none' ? some.map(() => NO_LOCK) : some, undefined, some)

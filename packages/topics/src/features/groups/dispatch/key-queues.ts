@@ -9,7 +9,8 @@
  * limits are rechecked when one is used, so a stale ticket is harmless.
  *
  * An unordered group has no key locks, so neither members nor the replicated state know its keys. New queues therefore
- * read the keys of handed-out records from the log, and hand out no keyed record until those are counted.
+ * read the keys of handed-out records from the log, and hand out no keyed record until those are counted. A record
+ * that erasure, compaction or retention has removed may have had any key, so they wait for its handler instead.
  */
 import { Fifo, invariants } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -48,6 +49,8 @@ export interface KeyQueuesOptions {
   readonly postponing: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
+  /** Whether a record's handler may still run, and may be waited for. */
+  readonly awaitsHandler: (offset: number) => boolean
   /** Whether the key's other partitions let the record start. If not, {@link KeyQueues.resume} follows once they do. */
   readonly mayStart: (key: number, offset: number) => boolean
 }
@@ -58,6 +61,7 @@ export class KeyQueues {
   readonly #share: FailureShare
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
+  readonly #awaitsHandler: KeyQueuesOptions['awaitsHandler']
   readonly #mayStart: KeyQueuesOptions['mayStart']
   readonly #queues = new Map<number, KeyQueue>()
   /** Ready queue for keys that a limit had delayed. */
@@ -69,6 +73,8 @@ export class KeyQueues {
   /** Offsets of held records whose keys are not known yet, as a set and as a descending array. */
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
+  /** The uncounted records that are no longer in the log. */
+  readonly #unreadable = new Set<number>()
   /** Offsets of the postponed records that block their whole key. */
   readonly #postponing: Set<number>
   /** Whether members must still be asked to return their records of keys that a delayed record blocks. */
@@ -81,12 +87,13 @@ export class KeyQueues {
    * Takes over the records that the dispatcher has ready for hand-out. They are requeued by key once their keys have
    * been read from the log.
    */
-  constructor({ state, rates, share, ready, held, postponing, isOpen, mayStart }: KeyQueuesOptions) {
+  constructor({ state, rates, share, ready, held, postponing, isOpen, awaitsHandler, mayStart }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
     this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
+    this.#awaitsHandler = awaitsHandler
     this.#mayStart = mayStart
     this.#postponing = new Set(postponing)
     this.#uncounted = new Set([...held, ...postponing])
@@ -108,19 +115,28 @@ export class KeyQueues {
     return this.#toCount.at(-1) ?? this.#unknown.first
   }
 
-  /** Supplies the key of the record at {@link unknownAt}. */
-  learned(key: number): void {
+  /** Supplies the key of the record at {@link unknownAt}; undefined if the log no longer has the record. */
+  learned(key: number | undefined): void {
     const offset = this.#toCount.pop()
-    if (offset === undefined) {
-      this.offer(this.#unknown.shift()!, key)
-      return
-    }
+    if (offset === undefined) this.offer(this.#unknown.shift()!, key ?? NO_KEY)
+    else if (key === undefined && this.#mayExceedConcurrency(offset)) this.#unreadable.add(offset)
+    else this.#count(offset, key ?? NO_KEY)
+  }
+
+  /** Whether another record could exceed the limit of this one's key. */
+  #mayExceedConcurrency(offset: number): boolean {
+    return Number.isFinite(this.#concurrency) && this.#awaitsHandler(offset)
+  }
+
+  #count(offset: number, key: number): void {
     this.#hold(offset, key)
     if (this.#postponing.has(offset)) this.#postponeKey(offset)
     this.#counted(offset)
   }
 
   /**
+   * Applies the limits, and ends the wait for handlers that are no longer awaited. Must be called at every tick.
+   *
    * @param concurrency the per-key limit, or 0 for none
    * @param hasNewRate whether the per-key rate has changed since the last call
    */
@@ -128,6 +144,7 @@ export class KeyQueues {
     const before = this.#concurrency
     this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
+    for (const offset of this.#unreadable) if (!this.#mayExceedConcurrency(offset)) this.#count(offset, NO_KEY)
   }
 
   /** The key hash of a record that a member holds, if it is known yet. */
@@ -322,6 +339,7 @@ export class KeyQueues {
   }
 
   #counted(offset: number): void {
+    this.#unreadable.delete(offset)
     if (this.#uncounted.delete(offset) && this.#uncounted.size === 0) this.#resumeAll()
   }
 
