@@ -31,8 +31,8 @@ export const MEETINGS: readonly Mutant[] = [
     edits: [
       {
         file: 'topics/features/groups/dispatch/key-queues.ts',
-        from: 'this.#unreadable.add(offset)',
-        to: 'this.#count(offset, NO_KEY)',
+        from: 'key === undefined && this.#countsWithoutKey(offset)',
+        to: 'false',
       },
     ],
   },

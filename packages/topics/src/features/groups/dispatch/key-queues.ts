@@ -10,7 +10,7 @@
  *
  * An unordered group has no key locks, so neither members nor the replicated state know its keys. New queues therefore
  * read the keys of handed-out records from the log, and hand out no keyed record until those are counted. A record
- * that erasure, compaction or retention has removed may have had any key, so they wait for its handler instead.
+ * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -49,8 +49,8 @@ export interface KeyQueuesOptions {
   readonly postponing: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
-  /** Whether a record's handler may still run, and may be waited for. */
-  readonly awaitsHandler: (offset: number) => boolean
+  /** Whether a record whose key cannot be read still counts against every key. */
+  readonly countsWithoutKey: (offset: number) => boolean
   /** Whether the key's other partitions let the record start. If not, {@link KeyQueues.resume} follows once they do. */
   readonly mayStart: (key: number, offset: number) => boolean
 }
@@ -61,7 +61,7 @@ export class KeyQueues {
   readonly #share: FailureShare
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
-  readonly #awaitsHandler: KeyQueuesOptions['awaitsHandler']
+  readonly #countsWithoutKey: KeyQueuesOptions['countsWithoutKey']
   readonly #mayStart: KeyQueuesOptions['mayStart']
   readonly #queues = new Map<number, KeyQueue>()
   /** Ready queue for keys that a limit had delayed. */
@@ -73,7 +73,7 @@ export class KeyQueues {
   /** Offsets of held records whose keys are not known yet, as a set and as a descending array. */
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
-  /** The uncounted records that are no longer in the log. */
+  /** Offsets of the held records that count against every key, because the log no longer has them. */
   readonly #unreadable = new Set<number>()
   /** Offsets of the postponed records that block their whole key. */
   readonly #postponing: Set<number>
@@ -81,19 +81,20 @@ export class KeyQueues {
   #isRecallDue = false
   /** Queued records whose keys are not known yet. */
   readonly #unknown = new PendingOffsets()
+  /** The limit for each key, less the unreadable records. */
   #concurrency = Number.POSITIVE_INFINITY
 
   /**
    * Takes over the records that the dispatcher has ready for hand-out. They are requeued by key once their keys have
    * been read from the log.
    */
-  constructor({ state, rates, share, ready, held, postponing, isOpen, awaitsHandler, mayStart }: KeyQueuesOptions) {
+  constructor({ state, rates, share, ready, held, postponing, isOpen, countsWithoutKey, mayStart }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
     this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
-    this.#awaitsHandler = awaitsHandler
+    this.#countsWithoutKey = countsWithoutKey
     this.#mayStart = mayStart
     this.#postponing = new Set(postponing)
     this.#uncounted = new Set([...held, ...postponing])
@@ -116,35 +117,33 @@ export class KeyQueues {
   }
 
   /** Supplies the key of the record at {@link unknownAt}; undefined if the log no longer has the record. */
-  learned(key: number | undefined): void {
+  learned(read: number | undefined): void {
     const offset = this.#toCount.pop()
-    if (offset === undefined) this.offer(this.#unknown.shift()!, key ?? NO_KEY)
-    else if (key === undefined && this.#mayExceedConcurrency(offset)) this.#unreadable.add(offset)
-    else this.#count(offset, key ?? NO_KEY)
-  }
-
-  /** Whether another record could exceed the limit of this one's key. */
-  #mayExceedConcurrency(offset: number): boolean {
-    return Number.isFinite(this.#concurrency) && this.#awaitsHandler(offset)
-  }
-
-  #count(offset: number, key: number): void {
-    this.#hold(offset, key)
+    if (offset === undefined) {
+      this.offer(this.#unknown.shift()!, read ?? NO_KEY)
+      return
+    }
+    const key = read ?? this.#state.listed.get(offset)?.key
+    if (key === undefined && this.#countsWithoutKey(offset)) {
+      this.#unreadable.add(offset)
+      this.#concurrency--
+    }
+    this.#hold(offset, key ?? NO_KEY)
     if (this.#postponing.has(offset)) this.#postponeKey(offset)
     this.#counted(offset)
   }
 
   /**
-   * Applies the limits, and ends the wait for handlers that are no longer awaited. Must be called at every tick.
+   * Applies the limits, and drops the unreadable records that no longer count. Must precede each round of hand-outs.
    *
    * @param concurrency the per-key limit, or 0 for none
    * @param hasNewRate whether the per-key rate has changed since the last call
    */
   limit(concurrency: number, hasNewRate: boolean): void {
     const before = this.#concurrency
-    this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency
+    for (const offset of this.#unreadable) if (!this.#countsWithoutKey(offset)) this.#unreadable.delete(offset)
+    this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency - this.#unreadable.size
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
-    for (const offset of this.#unreadable) if (!this.#mayExceedConcurrency(offset)) this.#count(offset, NO_KEY)
   }
 
   /** The key hash of a record that a member holds, if it is known yet. */
@@ -275,7 +274,7 @@ export class KeyQueues {
 
   /** Whether this held record blocks the next record of its key. */
   isAwaited(offset: number): boolean {
-    if (this.#uncounted.has(offset)) return true
+    if (this.#uncounted.has(offset) || this.#unreadable.has(offset)) return true
     const queue = this.#queues.get(this.#heldKeys.get(offset) ?? NO_KEY)
     return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
   }
@@ -284,7 +283,8 @@ export class KeyQueues {
   progressOf(key: number): KeyProgress {
     const queue = this.#queues.get(key)
     const next = queue && this.#firstOpen(queue)
-    const running = this.#uncounted.size + (queue === undefined ? 0 : queue.held - queue.postponing)
+    const running =
+      this.#uncounted.size + this.#unreadable.size + (queue === undefined ? 0 : queue.held - queue.postponing)
     return {
       hasBegun: (running > 0 && Number.isFinite(this.#concurrency)) || (queue?.postponing ?? 0) > 0,
       next: queue !== undefined && this.#eligible(key, queue) > 0 ? next : undefined,
@@ -293,7 +293,7 @@ export class KeyQueues {
 
   /** Whether any key that matches the predicate may have held or queued records. */
   hasOpen(test: (key: number) => boolean): boolean {
-    if (this.#uncounted.size > 0) return true
+    if (this.#uncounted.size + this.#unreadable.size > 0) return true
     for (const [key, queue] of this.#queues) if (queue.held + lengthOf(queue) > 0 && test(key)) return true
     return false
   }
@@ -339,7 +339,6 @@ export class KeyQueues {
   }
 
   #counted(offset: number): void {
-    this.#unreadable.delete(offset)
     if (this.#uncounted.delete(offset) && this.#uncounted.size === 0) this.#resumeAll()
   }
 
