@@ -78,6 +78,13 @@ async function assertAllLed(cluster: TestCluster): Promise<void> {
     )
 }
 
+async function assertBackedUp(shop: Shop, records: number): Promise<void> {
+  using folder = temporaryFolder('backup')
+  const out = join(folder.path, 'copy')
+  await shop.millrace('backup', 'create', '--out', out, '--url', shop.cluster.urls[1]!)
+  assert.match(await shop.millrace('backup', 'verify', out), new RegExp(`\\b${records} records`))
+}
+
 /** Each fails by throwing. */
 export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
   async 'every node serves the partitions whose moves are queued'() {
@@ -164,7 +171,7 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       for (const command of ['add-node', 'replace-node'])
         await assert.rejects(
           shop.millrace('cluster', command, '1', '--no-wait'),
-          /topic orders may need its data folder/,
+          /a partition may need its data folder/,
         )
       await cluster.nodes[0]!.start()
       await sleep(2 * WAIT_MS)
@@ -180,12 +187,40 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
 
   async 'a backup copies the only replica while it moves'() {
     const [shop] = await startRemoval({ nodes: 3, partitions: 3, replication: 1, loads: 20 })
-    using folder = temporaryFolder('backup')
-    const out = join(folder.path, 'copy')
-    await shop.millrace('backup', 'create', '--out', out, '--url', shop.cluster.urls[1]!)
-    assert.match(await shop.millrace('backup', 'verify', out), new RegExp(`\\b${20 * RECORDS} records`))
+    await assertBackedUp(shop, 20 * RECORDS)
     assert.match(await shop.status(), /node 1: it is being removed/)
     await crash(...shop.cluster.nodes)
+  },
+
+  async 'the only replica is still found after its topic was given more replicas during the move'() {
+    const [shop, moving] = await startRemoval({ nodes: 5, partitions: 5, replication: 1, loads: 20 })
+    const { cluster } = shop
+    await shop.client.topics.alter('orders', { replication: 3 })
+    await sleep(3_000)
+    await assertAllLed(cluster)
+    await assertBackedUp(shop, 20 * RECORDS)
+    for (const node of [2, 3, 4, 5]) {
+      const { partitions } = await cluster.via(node).connect().topics.describe('orders')
+      assert.equal(partitions[moving[0]!]!.leaderNode, 1, `on node ${node}`)
+      await appendThrough(cluster, node, moving)
+    }
+    await crash(cluster.nodes[0]!)
+    await assert.rejects(shop.millrace('cluster', 'add-node', '1', '--no-wait'), /a partition may need its data folder/)
+    await crash(...cluster.nodes.slice(1))
+  },
+
+  async 'status names a removal that waits for a partition of another node'() {
+    const shop = new Shop(await startCluster({ nodes: 5, secure: false }))
+    await shop.client.topics.create('orders', { partitions: 5, replication: 1 })
+    await crash(shop.cluster.nodes[4]!)
+    await sleep(WAIT_MS)
+    await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
+    await sleep(4 * WAIT_MS)
+    const { stdout } = await runMillrace(['cluster', 'status'], { env: shop.cluster.via(2).env })
+    assert.match(stdout, /node 1: it is being removed/)
+    await shop.cluster.nodes[4]!.start()
+    await shop.millrace('cluster', 'remove-node', '1')
+    assert.match(await shop.status(), /Healthy/)
   },
 
   async 'clients reach the only replica while its node is being removed'() {

@@ -96,6 +96,6 @@ export const CHANGES: readonly Mutant[] = [
     name: 'backup-asks-only-the-destination',
     description: 'a backup looks for a moving partition only on the node that it moves to',
     row: 'a backup copies the only replica while it moves',
-    edits: [{ file: 'broker/offline/backup/create/backup-plan.ts', from: ', ...origins]', to: ']' }],
+    edits: [{ file: 'broker/offline/backup/create/backup-plan.ts', from: ', ...everyNode]', to: ']' }],
   },
 ]

@@ -59,7 +59,7 @@ export interface ClusterMembers {
    * Lets one new data folder join, either in place of the lost folder of an existing node (`replace`) or as a new node.
    * Does nothing when that is already allowed.
    *
-   * @throws MillraceError INVALID_ARGUMENT
+   * @throws MillraceError INVALID_ARGUMENT, also while the node is being removed
    */
   admit(node: number, replace: boolean): Promise<void>
   /**
@@ -157,7 +157,7 @@ export function clusterMembers(
     async admit(node, replace) {
       proposals.mustLead()
       checkNode(node)
-      if (isBeingRemoved(node)) assertFolderDispensable(machine.state, node)
+      if (isBeingRemoved(node)) throw stillBeingRemoved(node)
       await proposals.propose({ type: 'admitNode', node, replace, catalogue: membersOf(handle) })
     },
     async claim({ replacedFolder, ...joining }) {
@@ -262,16 +262,10 @@ function assertSuccessor(state: CatalogueMachine['state'], handle: GroupHandle, 
     throw invalid(`${refusal} the catalogue, since the rest are learners. Undo another drain, or remove a drained node`)
 }
 
-/**
- * The catalogue does not record which replicas a removed node still has, so any partition may be among them.
- * @throws MillraceError INVALID_ARGUMENT if a partition could lose its majority with the node's data folder
- */
-function assertFolderDispensable(state: CatalogueMachine['state'], node: number): void {
-  for (const { info } of state.topics()) {
-    if (info.partitions.every(({ replicas }) => replicas.length > 2)) continue
-    const remedy = `Keep it running until millrace cluster remove-node ${node} succeeds, or add a node with another number`
-    throw invalid(`node ${node} is still being removed, and topic ${info.name} may need its data folder. ${remedy}`)
-  }
+/** The catalogue has only the desired replicas, so it cannot tell which partitions still depend on the node. */
+function stillBeingRemoved(node: number): MillraceError {
+  const remedy = `Keep it running until millrace cluster remove-node ${node} succeeds, or add a node with another number`
+  return invalid(`node ${node} is still being removed, and a partition may need its data folder. ${remedy}`)
 }
 
 function checkNode(node: number): void {

@@ -4,6 +4,7 @@
  */
 import type { BrokerContext } from './broker-context.ts'
 import { damagedRecords } from './damaged-records.ts'
+import { isRemovalBegun } from './removal.ts'
 
 interface NodeProblem {
   /** Machine-readable problem code, stable across versions. */
@@ -30,7 +31,7 @@ const SOURCES: readonly ProblemSource[] = [
   unreachablePeers,
   clockInDoubt,
   lateRecords,
-  unfinishedRemoval,
+  begunRemoval,
 ]
 
 export function nodeProblems(context: BrokerContext): readonly NodeProblem[] {
@@ -141,9 +142,9 @@ function certificateEnds({ tls }: BrokerContext): readonly NodeProblem[] {
   return tls?.problem === undefined ? [] : [{ code: 'CERTIFICATE_ENDS', message: tls.problem }]
 }
 
-function unfinishedRemoval({ nodeId, members }: BrokerContext): readonly NodeProblem[] {
-  if (!members.nodes().some(({ node, removed, departed }) => node === nodeId && removed && !departed)) return []
-  return [{ code: 'BEING_REMOVED', message: 'it is being removed, and still has replicas: leave it running' }]
+function begunRemoval(context: BrokerContext): readonly NodeProblem[] {
+  if (!isRemovalBegun(context)) return []
+  return [{ code: 'BEING_REMOVED', message: 'it is being removed: leave it running until remove-node succeeds' }]
 }
 
 function unreachablePeers(context: BrokerContext): readonly NodeProblem[] {

@@ -56,9 +56,8 @@ export function plansOf(
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
         const named = order.flatMap(({ node }) => urls.get(node) ?? [])
         const given = replicas.some(({ node }) => node === addresses.asked.node) ? [addresses.asked.url] : []
-        // The catalogue names only the destination of a move, so the only replica may still be on any node.
-        const origins = replicas.length === 1 ? everyNode : []
-        return { group, topic: info.name, partition, urls: [...new Set([...named, ...given, ...origins])] }
+        // The catalogue names only the destinations of a move, so the records may still be on any node.
+        return { group, topic: info.name, partition, urls: [...new Set([...named, ...given, ...everyNode])] }
       }),
     )
 }
