@@ -94,8 +94,12 @@ export const FIRST_NODES: Readonly<Record<string, (world: SimulatedWorld) => Pro
     const startedMs = performance.now()
     await shop.millrace('backup', 'create', '--out', join(folder.path, 'copy'))
     assert.match(await shop.status(), /Healthy/)
+    await shop.millrace('cluster', 'remove-node', '1')
     // Simulated time.
     assert.ok(performance.now() - startedMs < 3_000, 'a command has waited for the removed node')
+    await crash(shop.cluster.nodes[0]!)
+    const advice = await runMillrace(['cluster', 'add-node', '1', '--no-wait'], { env: shop.cluster.env })
+    assert.ok(advice.stderr.includes(`init --join ${shop.cluster.urls[1]},`), advice.stderr)
   },
 
   async 'clients leave a node that is frozen'() {

@@ -24,8 +24,8 @@ interface Layout {
   readonly loads?: number
 }
 
-/** Fills the topic `orders`, and starts to remove node 1. @returns the partitions that have a replica there */
-async function startRemoval(layout: Layout): Promise<[Shop, number[]]> {
+/** Starts a cluster, and fills the topic `orders`. @returns the partitions that have a replica on node 1 */
+async function fill(layout: Layout): Promise<[Shop, number[]]> {
   const { nodes, partitions, replication, secure = false, loads = 1 } = layout
   const shop = new Shop(await startCluster({ nodes, secure, kafka: true, validDays: VALID_DAYS, settings: SLOW_MOVES }))
   const { client } = shop
@@ -36,6 +36,11 @@ async function startRemoval(layout: Layout): Promise<[Shop, number[]]> {
   const topic = client.topic('orders', { value: bytes })
   for (const partition of moving)
     for (let load = 0; load < loads; load++) await topic.appendMany(ballast().map(value => ({ partition, value })))
+  return [shop, moving]
+}
+
+async function startRemoval(layout: Layout): Promise<[Shop, number[]]> {
+  const [shop, moving] = await fill(layout)
   await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
   await sleep(3_000)
   return [shop, moving]
@@ -207,6 +212,20 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     await crash(cluster.nodes[0]!)
     await assert.rejects(shop.millrace('cluster', 'add-node', '1', '--no-wait'), /a partition may need its data folder/)
     await crash(...cluster.nodes.slice(1))
+  },
+
+  async 'the data folder of a drained node is protected while its only replica moves'() {
+    const [shop] = await fill({ nodes: 3, partitions: 3, replication: 1, loads: 20 })
+    const { cluster } = shop
+    await shop.millrace('cluster', 'drain-node', '1', '--no-wait')
+    await sleep(3_000)
+    assert.match(await shop.status(), /node 1 is being drained/)
+    await crash(cluster.nodes[0]!)
+    await sleep(WAIT_MS)
+    await assert.rejects(shop.millrace('cluster', 'replace-node', '1', '--no-wait'), /node 1 is still needed/)
+    await cluster.nodes[0]!.start()
+    await shop.millrace('cluster', 'drain-node', '1')
+    assert.match(await shop.status(), /node 1 is drained/)
   },
 
   async 'status names a removal that waits for a partition of another node'() {

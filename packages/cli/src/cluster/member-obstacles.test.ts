@@ -44,6 +44,12 @@ test('only Raft groups on the node matter, including one that is moving off it',
   expect(groupsAtRisk(2, placedOn(1, 3, 4), troubled)).toHaveLength(1)
 })
 
+test('a Raft group without a leader may still be on any node', () => {
+  expect(groupsAtRisk(1, placedOn(2), reports([1, 2], { down: [1] }))).toEqual([
+    { text: 't/0 has no leader, and may be moving off it', isFinal: false },
+  ])
+})
+
 test('a move off a node names a replica elsewhere that does not count, or a missing leader', () => {
   expect(holdUp(2, placedOn(1, 3, 4), reports(THREE, { down: [2] }))).toBeUndefined()
   expect(holdUp(2, placedOn(1, 3, 4), reports(THREE, { refusing: 3 }))).toBe('t/0: node 3 has an unfit replica')

@@ -16,7 +16,7 @@ export interface GroupAtRisk {
   readonly isFinal: boolean
 }
 
-/** Lists the Raft groups on a node that lack a majority of replicas that count on other nodes. */
+/** Lists the Raft groups that may be on a node, and lack a majority of replicas that count on other nodes. */
 export function groupsAtRisk(
   node: number,
   { groups }: Members,
@@ -28,7 +28,10 @@ export function groupsAtRisk(
   return groups.flatMap(group => {
     const name = nameOf(group)
     const leader = leaders.get(group.group)
-    if (!isOn(node, group, leader)) return []
+    if (!isOn(node, group, leader)) {
+      // Only a leader knows the replicas that a move has not removed yet.
+      return leader === undefined ? { text: `${name} has no leader, and may be moving off it`, isFinal: false } : []
+    }
     const members = leader && judge.membersOf(leader).filter(({ learner }) => !learner)
     const voters = members ?? group.replicas
     const elsewhere = voters.filter(voter => voter.node !== node).length

@@ -52,7 +52,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     ...relayHints(summary),
     ...stopHints(summary),
     ...upgradeHints(summary.nodes.flatMap(({ status }) => status ?? [])),
-    ...drainedHints(members?.nodes ?? []),
+    ...drainedHints(members?.nodes ?? [], summary),
     ...replicationHints((await topics) ?? [], summary.nodes.filter(({ status }) => !isBeingRemoved(status)).length),
     ...growthHints((await topics) ?? []),
   ]
@@ -90,12 +90,14 @@ export function upgradeHints(nodes: readonly NodeStatusResponse[]): readonly str
   return mixed === undefined ? held : [mixed, ...held]
 }
 
-function drainedHints(nodes: readonly MemberNode[]): readonly string[] {
-  return nodes.flatMap(({ node, drained }) =>
-    drained
-      ? [`node ${node} is drained; when its maintenance is over: millrace cluster drain-node ${node} --undo`]
-      : [],
-  )
+function drainedHints(nodes: readonly MemberNode[], { partitions }: ClusterSummary): readonly string[] {
+  return nodes.flatMap(({ node, drained }) => {
+    if (!drained) return []
+    // A partition without a leader may be waiting for its only replica on the node.
+    if (partitions.some(({ leader }) => leader === node || leader === 0))
+      return `node ${node} is being drained: keep it running until millrace cluster drain-node ${node} succeeds`
+    return `node ${node} is drained; when its maintenance is over: millrace cluster drain-node ${node} --undo`
+  })
 }
 
 /**

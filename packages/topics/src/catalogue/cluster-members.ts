@@ -76,7 +76,7 @@ export interface ClusterMembers {
    */
   renew(unfit: UnfitPlace): Promise<RenewedReplica>
   /**
-   * Removes the node and moves its replicas to others. Does nothing while its removal is in progress.
+   * Removes the node and moves its replicas to others. Does nothing once its removal has begun.
    *
    * @throws MillraceError INVALID_ARGUMENT when there are too few other nodes
    */
@@ -134,8 +134,7 @@ export function clusterMembers(
     proposals.mustLead()
     return findAvoided()
   }
-  const isBeingRemoved = (node: number): boolean =>
-    machine.state.members.get(node)?.removed === true && replicaOn(membersOf(handle), node) !== 0
+  const isRemoved = (node: number): boolean => machine.state.members.get(node)?.removed === true
   const balance = async (dryRun: boolean, avoided: AvoidedNodes): Promise<readonly ReplicaMove[]> => {
     const { state } = machine
     const topics = Array.from(state.topics(), ({ info }) => info)
@@ -157,7 +156,7 @@ export function clusterMembers(
     async admit(node, replace) {
       proposals.mustLead()
       checkNode(node)
-      if (isBeingRemoved(node)) throw stillBeingRemoved(node)
+      if (isRemoved(node) && replicaOn(membersOf(handle), node) !== 0) throw stillBeingRemoved(node)
       await proposals.propose({ type: 'admitNode', node, replace, catalogue: membersOf(handle) })
     },
     async claim({ replacedFolder, ...joining }) {
@@ -186,7 +185,7 @@ export function clusterMembers(
     },
     async remove(node) {
       const avoided = await avoidedNodes()
-      if (isBeingRemoved(node)) return
+      if (isRemoved(node)) return
       await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle), avoided })
     },
     async drain(node, undo) {

@@ -58,8 +58,8 @@ function memberCommand(name: string, description: string, action: Action): Comma
 async function admit(terminal: Terminal, node: number, replace: boolean, options: MemberOptions): Promise<void> {
   const cluster = clusterOf(options)
   const isChecked = replace && options.acceptDataLoss !== true
-  const reports = isChecked ? await checkMajorities(cluster, node) : undefined
-  const [url] = replace ? throughOthers(cluster, node, reports ?? (await reportsOf(cluster))).urls : cluster.urls
+  const reports = isChecked ? await checkMajorities(cluster, node) : await reportsOf(cluster)
+  const [url] = throughOthers(cluster, node, reports).urls
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
   const start = `millrace init --join ${url}, then millrace serve`
@@ -87,7 +87,7 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
-/** Puts the addresses at which the other nodes respond first, since the given ones may lead to the node that leaves. */
+/** Puts the addresses at which the other nodes respond first, since the given ones may lead to `node`. */
 function throughOthers(cluster: ClusterTarget, node: number, reports: readonly NodeReport[]): ClusterTarget {
   const others = reports
     .filter(report => report.node !== node && report.status !== undefined && report.through === undefined)
