@@ -228,6 +228,35 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     assert.match(await shop.status(), /node 1 is drained/)
   },
 
+  async 'lists of open records are complete while leaders change'() {
+    const shop = new Shop(await startCluster({ secure: false }))
+    const { client, cluster } = shop
+    const partitions = 12
+    await client.topics.create('orders', { partitions })
+    const topic = client.topic('orders', { value: text })
+    await topic.appendMany(Array.from({ length: partitions }, (_, partition) => ({ partition, value: 'open' })))
+    await client.groups.ensure('orders', 'billing')
+    const count = async () => (await Array.fromAsync(client.groups.allOpenRecords('orders', 'billing'))).length
+    await until('the hand-outs', async () => {
+      await cluster.fetch('/v1/topics/orders/groups/billing/take?max=12&leaseMs=600000', { method: 'POST' })
+      return (await count()) === partitions
+    })
+    const counts = new Set<number>()
+    let isDone = false
+    const list = async () => {
+      while (!isDone) counts.add(await count())
+    }
+    const moveLeaders = async () => {
+      for (const node of ['1', '2']) {
+        await shop.millrace('cluster', 'drain-node', node)
+        await shop.millrace('cluster', 'drain-node', node, '--undo')
+      }
+      isDone = true
+    }
+    await Promise.all([list(), moveLeaders()])
+    assert.deepEqual([...counts], [partitions])
+  },
+
   async 'status names a removal that waits for a partition of another node'() {
     const shop = new Shop(await startCluster({ nodes: 5, secure: false }))
     await shop.client.topics.create('orders', { partitions: 5, replication: 1 })

@@ -93,6 +93,18 @@ export const CHANGES: readonly Mutant[] = [
     edits: [{ file: 'topics/replicas/node-departures.ts', from: '.has(node) ?? true', to: '.has(node) ?? false' }],
   },
   {
+    name: 'open-records-skip-a-partition-between-leaders',
+    description: 'a list of open records that lacks a partition counts as complete if no node is silent',
+    row: 'lists of open records are complete while leaders change',
+    edits: [
+      {
+        file: 'broker/features/groups/list-open-records.ts',
+        from: 'unseen === undefined ||',
+        to: 'page.nodesMissing.length === 0 ||',
+      },
+    ],
+  },
+  {
     name: 'backup-asks-only-the-destination',
     description: 'a backup looks for a moving partition only on the node that it moves to',
     row: 'a backup copies the only replica while it moves',

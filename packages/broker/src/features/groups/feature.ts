@@ -59,7 +59,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
     hidingNotes(onAllNodes(groups.describeGroup, describeGroup), ({ partitions }) =>
       partitions.flatMap(({ handedOutRecords }) => handedOutRecords),
     ),
-    hidingNotes(onAllNodes(groups.listOpenRecords, listOpenRecords), ({ records }) => records),
+    hidingNotes(listOpenRecords(), ({ records }) => records),
     onPartitionLeaders(groups.seekGroup, seekGroup),
     onPartitionLeaders(groups.releaseParked, releaseParked),
     onThisNode(groups.releaseMatching, releaseMatching, { limitMs: () => RELEASE_MS }),

@@ -1,26 +1,57 @@
 /** Paginated list of a consumer group's open records. Each node reports the partitions that it leads. */
 import { create } from '@bufbuild/protobuf'
 import {
-  type GroupService,
+  GroupService,
   type ListOpenRecordsRequest,
   type ListOpenRecordsResponse,
   ListOpenRecordsResponseSchema,
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
-import { checkNumber, reasonMatcher } from '@millrace/record'
+import { checkNumber, MillraceError, reasonMatcher } from '@millrace/record'
+import { performance, sleep } from '@millrace/record/real-timers'
 import type { PartitionInfo, TopicInfo } from '@millrace/topics'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
+import { onAllNodes } from '../../core/calls/routing.ts'
+import type { Row } from '../../core/calls/row.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
+import { ANSWER_MS, type ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { holdersOf, othersUnlessWhole } from './group-view.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
 
-const SIZE_DEFAULT = 100
+type Method = typeof GroupService.method.listOpenRecords
 
-/** @throws MillraceError INVALID_ARGUMENT */
-export const listOpenRecords: ScatterGatherMethod<typeof GroupService.method.listOpenRecords> = {
+const SIZE_DEFAULT = 100
+/** How long a page waits for a partition that is between two leaders. */
+const LEADER_WAIT_MS = 1_000
+const RETRY_MS = 50
+
+/**
+ * A page either covers every partition or has `nodesMissing`.
+ * @throws MillraceError INVALID_ARGUMENT; NO_LEADER if a partition has no leader although its nodes are connected
+ */
+export function listOpenRecords(): Row<Method> {
+  const row = onAllNodes(GroupService.method.listOpenRecords, gatherPage)
+  const run: Row<Method>['run'] = async (context, request, call) => {
+    if (call.forwarded) return row.run(context, request, call)
+    const endMs = Math.min(performance.now() + LEADER_WAIT_MS, call.deadline - ANSWER_MS)
+    for (;;) {
+      const page = create(ListOpenRecordsResponseSchema, await row.run(context, request, call))
+      const seen = new Set(page.partitions)
+      const unseen = context.topics.describe(request.topic).partitions.find(({ partition }) => !seen.has(partition))
+      if (unseen === undefined || !page.nodesMissing.every(context.isConnected)) return page
+      if (performance.now() >= endMs || call.signal.aborted) {
+        if (page.nodesMissing.length > 0) return page
+        throw new MillraceError('NO_LEADER', `${request.topic}/${unseen.partition} has no leader: try again`)
+      }
+      await sleep(RETRY_MS, call.signal)
+    }
+  }
+  return { ...row, run }
+}
+
+const gatherPage: ScatterGatherMethod<Method> = {
   handle: async (context, request) => listHere(context, await findGroup(context, request), request, sizeOf(request)),
   others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),
   join: (context, request, answers) => {
