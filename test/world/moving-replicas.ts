@@ -173,9 +173,9 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       assert.match(outage, /node 1 is being removed, and does not answer/)
       assert.doesNotMatch(outage, /the catalogue is under-replicated/)
       await shop.millrace('cluster', 'may-stop', '1')
-      for (const command of ['add-node', 'replace-node'])
+      for (const command of [['add-node'], ['replace-node', '--accept-data-loss']])
         await assert.rejects(
-          shop.millrace('cluster', command, '1', '--no-wait'),
+          shop.millrace('cluster', ...command, '1', '--no-wait'),
           /a partition may need its data folder/,
         )
       await cluster.nodes[0]!.start()
