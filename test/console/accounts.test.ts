@@ -40,10 +40,6 @@ describe.runIf(hasChromium)('accounts in the console (needs Chromium)', () => {
     await seen.open(address)
     await clickSignIn(page)
   }
-  const untilEnded = async (token: string | null): Promise<void> => {
-    const headers = { authorization: `Bearer ${token}` }
-    await expect.poll(async () => (await cluster.fetch('/v1/topics', { headers })).status, PATIENT).toBe(401)
-  }
   const lookAtAll = async (name: string): Promise<void> => {
     for (const [view, { colorScheme, viewport }] of Object.entries(VIEWS)) {
       await page.emulateMedia({ colorScheme })
@@ -177,16 +173,12 @@ describe.runIf(hasChromium)('accounts in the console (needs Chromium)', () => {
     await liveViewStarted(page)
     await orders.append({ value: 'before the sleep' })
     await page.getByText('before the sleep').waitFor()
-    // The last token before the sleep is a short one, so that it also ends by the node's clock.
-    const first = await tokenOf(page)
-    provider.settings.lifetimeSeconds = 1
-    await page.clock.pauseAt(Date.now() + 200_000)
-    await expect.poll(() => tokenOf(page), PATIENT).not.toBe(first)
-    await untilEnded(await tokenOf(page))
-    provider.settings.lifetimeSeconds = ordinary.lifetimeSeconds
-    await orders.append({ value: 'during the sleep' })
     await provider.goAway()
-    await page.clock.setSystemTime(Date.now() + 3_600_000)
+    await page.clock.pauseAt(Date.now() + 3_600_000)
+    // Only the page's clock has advanced, so the node needs a token that has expired by its own clock.
+    const expired = provider.token(provider.settings.users.ada, { lifetimeSeconds: -1 })
+    await page.evaluate(`sessionStorage.setItem('millrace-token /', '${expired}')`)
+    await orders.append({ value: 'during the sleep' })
     await page.clock.resume()
     await page.getByText('Your sign-in has to be renewed').first().waitFor()
     await provider.comeBack()
