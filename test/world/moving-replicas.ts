@@ -1,13 +1,14 @@
 /** Replicas take long to move, after `remove-node` or `balance`. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes, text } from '@millrace/client'
 import { Kafka, logLevel } from 'kafkajs'
 import { runMillrace, startCluster, type TestCluster, temporaryFolder } from '../end-to-end/testkit.ts'
 import { until, VALID_DAYS } from '../meetings/base/stage.ts'
-import { crash, Shop, WAIT_MS } from './shop.ts'
+import { crash, ORDERS, Shop, stop, WAIT_MS } from './shop.ts'
 
 const SLOW_MOVES = { 'snapshots.bytesPerSecondMax': 65_536 }
 const RECORDS = 4
@@ -255,6 +256,17 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     }
     await Promise.all([list(), moveLeaders()])
     assert.deepEqual([...counts], [partitions])
+  },
+
+  async 'a list of open records fails if a partition has no leader on connected nodes'() {
+    const [shop, , ...majority] = await Shop.open()
+    const { client, cluster } = shop
+    await client.groups.ensure('orders', 'billing')
+    await stop(...cluster.nodes)
+    for (const { layout } of majority) rmSync(join(layout.dataDir, `log/groups/${ORDERS}/base`))
+    await shop.assertWaiting(...cluster.nodes)
+    const records = Array.fromAsync(client.groups.allOpenRecords('orders', 'billing'))
+    await assert.rejects(records, { message: /orders\/0 has no leader/, retryable: true })
   },
 
   async 'status names a removal that waits for a partition of another node'() {
