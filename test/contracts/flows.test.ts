@@ -140,7 +140,9 @@ test('advanceTime keeps the jobs of a flow that is not scheduled yet, and frees 
 
 test('a list has all pages in the order of the ids, by prefix and state', { tags: ['slow'] }, async () => {
   const ids = Array.from({ length: 520 }, (_, i) => `a-${1_000 + i}`)
-  await Promise.all([...ids, 'b'].map(id => schedule(1, id)))
+  // A call's timeout includes its wait behind the others, so only a few run at a time.
+  for (let at = 0; at < ids.length; at += 20) await Promise.all(ids.slice(at, at + 20).map(id => schedule(1, id)))
+  await schedule(1, 'b')
   await client.flows.cancel({ ...FLOW, id: ids[3]! })
   const list = async (options: ListFlowsOptions) => {
     const found: string[] = []
