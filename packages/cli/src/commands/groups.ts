@@ -125,7 +125,8 @@ function recordsCommand(terminal: Terminal): Command {
       const found = await withClient(flags, client => allPages(client, topic, group, wanted, count))
       if (flags.json === true) terminal.print(JSON.stringify(found))
       else printOpenRecords(terminal, found)
-      for (const node of found.nodesMissing) terminal.note(`node ${node} does not answer: this list is incomplete`)
+      if (found.nodesMissing.length > 0)
+        terminal.note(`a partition on node ${found.nodesMissing.join(', ')} does not answer: this list is incomplete`)
     })
 }
 
@@ -173,7 +174,7 @@ async function allPages(
   group: string,
   wanted: Pick<RecordsFlags, 'state' | 'reason'>,
   count: number = Number.POSITIVE_INFINITY,
-): Promise<Omit<OpenRecordsPage, 'next'>> {
+): Promise<Omit<OpenRecordsPage, 'next' | 'partitions'>> {
   const records: OpenRecord[] = []
   const missing = new Set<number>()
   let reasons: OpenRecordsPage['reasons'] | undefined

@@ -45,7 +45,7 @@ export async function releaseParked({ groups }: Client, terminal: Terminal, rele
   return released
 }
 
-/** @throws CliError if a partition's leader does not respond */
+/** @throws CliError if a chosen partition does not respond */
 async function findParked(
   groups: Client['groups'],
   terminal: Terminal,
@@ -57,9 +57,11 @@ async function findParked(
   let after: Pick<OpenRecord, 'partition' | 'offset'> | undefined
   do {
     const wanted = { state: 'parked', reason, max: PAGE_SIZE, ...(after && { after }) } as const
-    const { records, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
-    if (nodesMissing.length > 0)
-      throw new CliError(`parked records of group ${group}: no answer from node ${nodesMissing.join(', ')}; try again`)
+    const { records, partitions, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
+    if (nodesMissing.length > 0 && (partition === undefined || !partitions.includes(partition))) {
+      const missing = `a partition on node ${nodesMissing.join(', ')} does not answer`
+      throw new CliError(`parked records of group ${group}: ${missing}; try again`)
+    }
     const inPartition = records.filter(record => partition === undefined || record.partition === partition)
     listed.push(...inPartition.filter(({ offset }) => offsets?.includes(offset) ?? true))
     after = next

@@ -97,7 +97,7 @@ function partlyReleased(error: MillraceError, records: number): MillraceError {
 
 /**
  * Yields the parked records that match the request.
- * @throws MillraceError NO_LEADER if a partition does not respond
+ * @throws MillraceError NO_LEADER if a requested partition does not respond
  */
 async function* matching(
   context: BrokerContext,
@@ -111,9 +111,9 @@ async function* matching(
   let after = {}
   for (;;) {
     const page = await context.call(GroupService.method.listOpenRecords, { ...list, ...after }, options)
-    if (page.nodesMissing.length > 0) {
-      const message = `parked records of group ${group}: no answer from node ${page.nodesMissing.join(', ')}; try again`
-      throw new MillraceError('NO_LEADER', message)
+    if (page.nodesMissing.length > 0 && (wanted === undefined || !page.partitions.includes(wanted))) {
+      const missing = `a partition on node ${page.nodesMissing.join(', ')} does not answer`
+      throw new MillraceError('NO_LEADER', `parked records of group ${group}: ${missing}; try again`)
     }
     for (const found of page.records) {
       const isOld = parkedBefore === undefined || found.since === undefined || found.since < parkedBefore

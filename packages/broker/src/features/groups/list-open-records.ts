@@ -8,7 +8,7 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
-import { checkNumber, MillraceError, reasonMatcher } from '@millrace/record'
+import { checkNumber, reasonMatcher } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { PartitionInfo, TopicInfo } from '@millrace/topics'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
@@ -29,7 +29,7 @@ const RETRY_MS = 50
 
 /**
  * A page either covers every partition or has `nodesMissing`.
- * @throws MillraceError INVALID_ARGUMENT; NO_LEADER if a partition has no leader although its nodes are connected
+ * @throws MillraceError INVALID_ARGUMENT
  */
 export function listOpenRecords(): Row<Method> {
   const row = onAllNodes(GroupService.method.listOpenRecords, gatherPage)
@@ -37,14 +37,10 @@ export function listOpenRecords(): Row<Method> {
     if (call.forwarded) return row.run(context, request, call)
     const endMs = Math.min(performance.now() + LEADER_WAIT_MS, call.deadline - ANSWER_MS)
     for (;;) {
-      const page = create(ListOpenRecordsResponseSchema, await row.run(context, request, call))
-      const seen = new Set(page.partitions)
-      const unseen = context.topics.describe(request.topic).partitions.find(({ partition }) => !seen.has(partition))
-      if (unseen === undefined || !page.nodesMissing.every(context.isConnected)) return page
-      if (performance.now() >= endMs || call.signal.aborted) {
-        if (page.nodesMissing.length > 0) return page
-        throw new MillraceError('NO_LEADER', `${request.topic}/${unseen.partition} has no leader: try again`)
-      }
+      const page = await row.run(context, request, call)
+      const { nodesMissing = [] } = page
+      const mayComplete = nodesMissing.length > 0 && !nodesMissing.some(node => isDown(context, node))
+      if (!mayComplete || performance.now() >= endMs || call.signal.aborted) return page
       await sleep(RETRY_MS, call.signal)
     }
   }
@@ -83,16 +79,23 @@ function sizeOf(request: ListOpenRecordsRequest): number {
 }
 
 /**
- * The nodes to blame for a missing partition: its unresponsive leader or, without a leader, its disconnected replicas.
+ * The nodes to name for a missing partition: its leader, else its disconnected replicas, else all its replicas, as
+ * when it has halted.
  */
 function missingFor(
-  { topics, nodeId, isConnected }: BrokerContext,
+  context: BrokerContext,
   topic: TopicInfo,
   { partition, replicas }: PartitionInfo,
 ): readonly number[] {
-  const leader = topics.leaderOf(topic.name, partition)
-  if (leader !== 0 && leader !== nodeId) return [leader]
-  return replicas.map(({ node }) => node).filter(node => node !== nodeId && !isConnected(node))
+  const leader = context.topics.leaderOf(topic.name, partition)
+  if (leader !== 0 && leader !== context.nodeId) return [leader]
+  const nodes = replicas.map(({ node }) => node)
+  const down = nodes.filter(node => isDown(context, node))
+  return down.length > 0 ? down : nodes
+}
+
+function isDown({ nodeId, isConnected }: BrokerContext, node: number): boolean {
+  return node !== nodeId && !isConnected(node)
 }
 
 async function listHere(

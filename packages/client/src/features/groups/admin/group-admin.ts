@@ -242,6 +242,7 @@ export class GroupAdmin {
         return { reason: error, records: count, lastTime: numberOf(lastTime) }
       }),
       next: answer.more ? records.at(-1) : undefined,
+      partitions: answer.partitions,
       nodesMissing: answer.nodesMissing,
     }
   }
@@ -249,7 +250,7 @@ export class GroupAdmin {
   /**
    * Iterates over all records that are handed out, await redelivery, or are parked.
    *
-   * @throws UNREACHABLE if a node does not respond, because the list would be incomplete
+   * @throws UNREACHABLE if a partition does not respond, because the list would be incomplete
    */
   async *allOpenRecords(
     topic: string,
@@ -262,7 +263,7 @@ export class GroupAdmin {
       const page = await this.openRecords(topic, group, { ...options, max: 1_000, ...(next && { after: next }) })
       if (page.nodesMissing.length > 0) {
         const nodes = page.nodesMissing.join(', ')
-        throw new MillraceError('UNREACHABLE', `open records of ${group}: no answer from node ${nodes}`)
+        throw new MillraceError('UNREACHABLE', `open records of ${group}: a partition on node ${nodes} does not answer`)
       }
       yield* page.records
       next = page.next
@@ -500,24 +501,23 @@ function described({ topic, group, order, settings }: WireGroup): ConsumerGroup 
 }
 
 function partitionOf(partition: WirePartition): GroupPartition {
-  const { highWatermark, cursor, unsettled, oldestTime, removed, stoppedAt, members, failed } = partition
   return {
     partition: partition.partition,
     leaderNode: partition.leaderNode,
     ...(partition.haltReason && { haltReason: partition.haltReason }),
-    highWatermark: Number(highWatermark),
-    cursor: Number(cursor),
-    unsettled: Number(unsettled),
-    oldestTime: numberOf(oldestTime),
+    highWatermark: Number(partition.highWatermark),
+    cursor: Number(partition.cursor),
+    unsettled: Number(partition.unsettled),
+    oldestTime: numberOf(partition.oldestTime),
     oldestOpenTime: numberOf(partition.oldestOpenTime),
     handedOut: partition.handedOut,
     waiting: partition.waiting,
     parked: partition.parked,
-    removed: Number(removed),
-    stoppedAt: Number(stoppedAt),
+    removed: Number(partition.removed),
+    stoppedAt: Number(partition.stoppedAt),
     full: partition.full,
-    members: members.map(groupMember),
-    failed: failed.map(failedRecord),
+    members: partition.members.map(groupMember),
+    failed: partition.failed.map(failedRecord),
     handedOutRecords: partition.handedOutRecords.map(openRecord),
     waitingRecords: partition.waitingRecords.map(openRecord),
     parkedRecords: partition.parkedRecords.map(openRecord),

@@ -99,7 +99,9 @@ export interface OpenRecordsPage {
   }[]
   /** Pass this as `after` to get the next page. Undefined on the last page. */
   readonly next: Pick<OpenRecord, 'partition' | 'offset'> | undefined
-  /** Partition leaders that did not respond. Their records are missing from this page. */
+  /** The partitions that were searched. */
+  readonly partitions: readonly number[]
+  /** The nodes of the partitions that did not respond, whose records are missing from this page. */
   readonly nodesMissing: readonly number[]
 }
 

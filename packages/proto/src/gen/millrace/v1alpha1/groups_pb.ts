@@ -1675,7 +1675,7 @@ export type ListOpenRecordsResponse = Message<"millrace.v1alpha1.ListOpenRecords
   reasons: FailureReason[];
 
   /**
-   * Leader nodes that did not respond, or that predate this RPC.
+   * The nodes of the partitions that did not respond, or leaders that predate this RPC.
    *
    * @generated from field: repeated uint32 nodes_missing = 3;
    */
