@@ -1,7 +1,9 @@
 /** The report of `millrace cluster status`: leaders, replica lag, disks and problems. */
 import {
   ClusterService,
-  type MemberNode,
+  type DescribeClusterResponse,
+  type DescribeMembersResponse,
+  type MemberGroup,
   type NodeStatusResponse,
   ReplicationBy,
   StopStage,
@@ -12,7 +14,7 @@ import { buildName, mixedBuilds } from '@millrace/proto/build-name'
 import { fieldsIn, NODE_FIELDS, TOPIC_FIELDS, type ValuesOf } from '@millrace/record'
 import { nameOf, problemsOf, warningsOf } from '../cluster/cluster-problems.ts'
 import { type ClusterSummary, leadersPerNode, type NodeReport, summarize } from '../cluster/cluster-summary.ts'
-import type { ClusterTarget } from '../cluster/cluster-target.ts'
+import { type ClusterTarget, nodeUrl } from '../cluster/cluster-target.ts'
 import { lagText } from '../cluster/lag-text.ts'
 import { ask, describeCluster } from '../cluster/node-api.ts'
 import { nodeReports } from '../cluster/node-reports.ts'
@@ -35,7 +37,7 @@ export interface ClusterStatus {
 }
 
 export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatus> {
-  const cluster = await describeCluster(target)
+  const cluster = await describeByMember(target)
   const { clusterId, node: from, nodes } = cluster
   const topics = ask(target, TopicService.method.listTopics, {}).then(
     answer => answer.topics,
@@ -52,7 +54,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     ...relayHints(summary),
     ...stopHints(summary),
     ...upgradeHints(summary.nodes.flatMap(({ status }) => status ?? [])),
-    ...drainedHints(members?.nodes ?? [], summary),
+    ...(members === undefined ? [] : drainedHints(members, summary)),
     ...replicationHints((await topics) ?? [], summary.nodes.filter(({ status }) => !isBeingRemoved(status)).length),
     ...growthHints((await topics) ?? []),
   ]
@@ -63,6 +65,16 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     }),
   )
   return { clusterId, summary, settings, problems, warnings: warningsOf(summary), hints }
+}
+
+/** A removed node omits itself once it has no partitions. Only the others know whether its removal is complete. */
+async function describeByMember(target: ClusterTarget): Promise<DescribeClusterResponse> {
+  const first = await describeCluster(target)
+  if (first.nodes.some(({ node }) => node === first.node)) return first
+  const others = first.nodes.map(({ clientUrl }) => nodeUrl(target, clientUrl))
+  const second = await describeCluster({ ...target, urls: [...others, ...target.urls] })
+  // An advertised address such as localhost:7070 may lead to another cluster.
+  return second.clusterId === first.clusterId ? second : first
 }
 
 function relayHints({ nodes }: ClusterSummary): readonly string[] {
@@ -90,12 +102,17 @@ export function upgradeHints(nodes: readonly NodeStatusResponse[]): readonly str
   return mixed === undefined ? held : [mixed, ...held]
 }
 
-function drainedHints(nodes: readonly MemberNode[], { partitions }: ClusterSummary): readonly string[] {
+function drainedHints({ nodes, groups }: DescribeMembersResponse, { partitions }: ClusterSummary): readonly string[] {
+  const led = new Map(partitions.filter(({ voters }) => voters > 0).map(partition => [nameOf(partition), partition]))
   return nodes.flatMap(({ node, drained }) => {
     if (!drained) return []
-    // A partition without a leader may be waiting for its only replica on the node.
-    if (partitions.some(({ leader }) => leader === node || leader === 0))
+    const isLeaving = (group: MemberGroup): boolean =>
+      led.get(nameOf(group))?.lag.has(node) === true && !group.replicas.some(place => place.node === node)
+    if (partitions.some(({ leader }) => leader === node) || groups.some(isLeaving))
       return `node ${node} is being drained: keep it running until millrace cluster drain-node ${node} succeeds`
+    // Only a leader knows the replicas that a move has not removed yet.
+    const unknown = groups.find(group => !led.has(nameOf(group)))
+    if (unknown !== undefined) return `node ${node} may still be needed: no leader of ${nameOf(unknown)} answers`
     return `node ${node} is drained; when its maintenance is over: millrace cluster drain-node ${node} --undo`
   })
 }
