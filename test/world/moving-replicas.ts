@@ -229,6 +229,25 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     assert.match(await shop.status(), /node 1 is drained/)
   },
 
+  async 'a new node is not advised to join through one that is being removed'() {
+    const [{ cluster }] = await startRemoval({ nodes: 3, partitions: 3, replication: 1, loads: 20 })
+    const { stderr } = await runMillrace(['cluster', 'add-node', '4', '--no-wait'], { env: cluster.env })
+    assert.ok(stderr.includes(`--join ${cluster.urls[1]},`), stderr)
+    await crash(...cluster.nodes)
+  },
+
+  async 'status calls a node drained only when its replicas have moved'() {
+    const [shop] = await fill({ nodes: 5, partitions: 5, replication: 2, loads: 20 })
+    await shop.millrace('cluster', 'drain-node', '1', '--no-wait')
+    await sleep(WAIT_MS)
+    assert.match(await shop.status(), /node 1 is being drained/)
+    await shop.millrace('cluster', 'drain-node', '1')
+    assert.match(await shop.status(), /node 1 is drained/)
+    await crash(shop.cluster.nodes[0]!, shop.cluster.nodes[4]!)
+    await sleep(WAIT_MS)
+    assert.match(await shop.status(), /node 1 may still be needed: no leader of orders\/\d answers/)
+  },
+
   async 'lists of open records are complete while leaders change'() {
     const shop = new Shop(await startCluster({ secure: false }))
     const { client, cluster } = shop
@@ -258,15 +277,30 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     assert.deepEqual([...counts], [partitions])
   },
 
-  async 'a list of open records fails if a partition has no leader on connected nodes'() {
-    const [shop, , ...majority] = await Shop.open()
+  async 'a partition without a leader makes a list of open records incomplete'() {
+    const shop = new Shop(await startCluster({ secure: false }))
     const { client, cluster } = shop
-    await client.groups.ensure('orders', 'billing')
+    await client.topics.create('orders', { partitions: 2 })
+    const topic = client.topic('orders', { value: text })
+    await topic.appendMany(['one', 'two'].map(value => ({ partition: 1, value })))
+    const worker = topic.consume({ group: 'billing' }).run((_, delivery) => delivery.park('declined'))
+    const parked = () => client.groups.openRecords('orders', 'billing', { state: 'parked' })
+    await until('the parked records', async () => (await parked()).records.length === 2)
+    await worker.stop()
     await stop(...cluster.nodes)
-    for (const { layout } of majority) rmSync(join(layout.dataDir, `log/groups/${ORDERS}/base`))
+    for (const { layout } of cluster.nodes.slice(1)) rmSync(join(layout.dataDir, `log/groups/${ORDERS}/base`))
     await shop.assertWaiting(...cluster.nodes)
-    const records = Array.fromAsync(client.groups.allOpenRecords('orders', 'billing'))
-    await assert.rejects(records, { message: /orders\/0 has no leader/, retryable: true })
+    const { records, partitions, nodesMissing } = await parked()
+    assert.deepEqual([records.length, partitions, nodesMissing], [2, [1], [1, 2, 3]])
+    const missing = /a partition on node 1, 2, 3 does not answer/
+    await assert.rejects(Array.fromAsync(client.groups.allOpenRecords('orders', 'billing')), missing)
+    const retry = ['groups', 'retry', 'orders', 'billing', '--reason', 'declined']
+    await assert.rejects(shop.millrace(...retry), missing)
+    await assert.rejects(client.groups.retry('orders', 'billing', { reason: 'declined', partition: 0 }), missing)
+    await client.groups.retry('orders', 'billing', { reason: 'declined', partition: 1, max: 1 })
+    assert.equal((await parked()).records.length, 1)
+    await shop.millrace(...retry, '--partition', '1')
+    assert.equal((await parked()).records.length, 0)
   },
 
   async 'status names a removal that waits for a partition of another node'() {
@@ -276,11 +310,16 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     await sleep(WAIT_MS)
     await shop.millrace('cluster', 'remove-node', '1', '--no-wait')
     await sleep(4 * WAIT_MS)
-    const { stdout } = await runMillrace(['cluster', 'status'], { env: shop.cluster.via(2).env })
-    assert.match(stdout, /node 1: it is being removed/)
+    for (const node of [1, 2]) {
+      const { stdout } = await runMillrace(['cluster', 'status'], { env: shop.cluster.via(node).env })
+      assert.match(stdout, /node 1: it is being removed/)
+    }
+    await assert.rejects(shop.millrace('cluster', 'replace-node', '9'), /node 9 does not belong to the cluster/)
     await shop.cluster.nodes[4]!.start()
     await shop.millrace('cluster', 'remove-node', '1')
     assert.match(await shop.status(), /Healthy/)
+    await shop.millrace('cluster', 'add-node', '1', '--no-wait')
+    await assert.rejects(shop.millrace('cluster', 'remove-node', '1'), /node 1 does not belong to the cluster/)
   },
 
   async 'clients reach the only replica while its node is being removed'() {

@@ -95,12 +95,12 @@ export const CHANGES: readonly Mutant[] = [
   {
     name: 'open-records-skip-a-partition-between-leaders',
     description: 'a list of open records that lacks a partition counts as complete if no node is silent',
-    row: 'lists of open records are complete while leaders change',
+    row: 'a partition without a leader makes a list of open records incomplete',
     edits: [
       {
         file: 'broker/features/groups/list-open-records.ts',
-        from: 'unseen === undefined ||',
-        to: 'page.nodesMissing.length === 0 ||',
+        from: 'down.length > 0 ? down : nodes',
+        to: 'down',
       },
     ],
   },

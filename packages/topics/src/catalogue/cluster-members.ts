@@ -185,7 +185,8 @@ export function clusterMembers(
     },
     async remove(node) {
       const avoided = await avoidedNodes()
-      if (isRemoved(node)) return
+      // Repeating a removal succeeds, unless that would hide a later admission of the node.
+      if (isRemoved(node) && machine.state.members.get(node)?.admits !== true) return
       await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle), avoided })
     },
     async drain(node, undo) {

@@ -8,7 +8,7 @@ import { groupsAtRisk, holdUp } from '../../cluster/member-obstacles.ts'
 import { memberProgress } from '../../cluster/member-progress.ts'
 import { ask, change } from '../../cluster/node-api.ts'
 import { reportsOf } from '../../cluster/node-reports.ts'
-import type { Commits } from '../../cluster/replica-faults.ts'
+import { type Commits, isBeingRemoved } from '../../cluster/replica-faults.ts'
 import { commitsOf } from '../../cluster/stop-decision.ts'
 import { watchCluster, withReason } from '../../cluster/watch-cluster.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, parseNode } from '../../options/common-options.ts'
@@ -35,7 +35,7 @@ export function memberCommands(terminal: Terminal): readonly Command[] {
       'replace-node',
       'replace the lost data folder of a node with an empty one, and wait until it has caught up',
       (node, options) => admit(terminal, node, true, options),
-    ).option('--accept-data-loss', 'replace it even if a partition has no majority on other nodes'),
+    ).option('--accept-data-loss', 'replace it even if a partition has no leader, or no majority on other nodes'),
     memberCommand(
       'remove-node',
       'move the replicas of a node to other nodes, and wait until it can be switched off',
@@ -77,7 +77,8 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   const cluster = clusterOf(options)
   const watched = options.wait ? throughOthers(cluster, node, await reportsOf(cluster)) : undefined
   await change(cluster, ClusterService.method.removeNode, { node })
-  if (watched === undefined) return terminal.note(`node ${node} is being removed; leave it running`)
+  if (watched === undefined)
+    return terminal.note(`node ${node} is leaving; keep it running until remove-node succeeds without --no-wait`)
   await watchCluster(watched, terminal, (members, statuses, reports) => {
     const { groups } = memberProgress(members, statuses, node)
     if (groups === 0) return undefined
@@ -87,10 +88,11 @@ async function remove(terminal: Terminal, node: number, options: MemberOptions):
   terminal.note(`node ${node} is removed: stop it; its data folder is not needed any more`)
 }
 
-/** Puts the addresses at which the other nodes respond first, since the given ones may lead to `node`. */
+/** Puts the addresses of the other nodes that respond and stay first, since the given ones may lead to `node`. */
 function throughOthers(cluster: ClusterTarget, node: number, reports: readonly NodeReport[]): ClusterTarget {
   const others = reports
     .filter(report => report.node !== node && report.status !== undefined && report.through === undefined)
+    .filter(({ status }) => !isBeingRemoved(status))
     .map(({ url }) => nodeUrl(cluster, url))
   return { ...cluster, urls: [...new Set([...others, ...cluster.urls])] }
 }
@@ -107,11 +109,12 @@ async function checkMajorities(cluster: ClusterTarget, node: number): Promise<re
     const members = await ask(cluster, ClusterService.method.describeMembers, {})
     const reports = await reportsOf(cluster)
     const risks = groupsAtRisk(node, members, reports, earlier)
-    if (risks.length === 0) return reports
+    // The cluster refuses an unknown node with the right reason.
+    if (risks.length === 0 || !members.nodes.some(member => member.node === node)) return reports
     const named = risks.find(({ isFinal }) => isFinal || isLastAttempt)
     if (named !== undefined) {
       const more = risks.length > 1 ? `, and ${risks.length - 1} more` : ''
-      const remedy = 'Keep its data folder and start it again; if the folder is lost for good, add --accept-data-loss'
+      const remedy = 'Keep its data folder and start the stopped nodes; if the folder is lost, add --accept-data-loss'
       throw new CliError(`node ${node} is still needed: ${named.text}${more}. ${remedy}`, EXIT.usage)
     }
     earlier = commitsOf(reports)
