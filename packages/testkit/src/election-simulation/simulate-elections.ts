@@ -15,6 +15,9 @@ interface Situation {
 }
 
 const THREE = [1, 2, 3]
+const FAILOVER_MS_MAX = 500
+/** Among the roughly 330 groups that lose their leader. */
+const SPLIT_VOTES_MAX = 5
 /** A time without an election that counts as rest. */
 const REST_MS = 5_000
 const STORM_MS_MAX = 120_000
@@ -46,10 +49,20 @@ export async function simulateElections(
   }
 }
 
-/** With good disks the limit must cost little: 1,000 groups. */
+/**
+ * With good disks the limit must cost little: 1,000 groups. Only a split vote excuses a late group. It happens when both
+ * survivors get their election slots at the same moment, and it costs a second term.
+ */
 async function failover(cluster: ElectionCluster, random: RandomStream, print: (line: string) => void): Promise<void> {
+  const terms = cluster.groups.map(group => cluster.leaderOf(group)!.term)
   await cluster.crash(random.pick(THREE))
-  print(`all groups are led after ${await untilLed(cluster, cluster.groups, 'a failover is quick', 500)} ms`)
+  const ms = await cluster.run(FAILOVER_MS_MAX, () => unled(cluster, cluster.groups).length === 0)
+  const late = unled(cluster, cluster.groups)
+  print(`all but ${late.length} groups are led after ${ms} ms`)
+  invariant(late.length <= SPLIT_VOTES_MAX, 'a failover is quick', () => `${late.length} groups have no leader`)
+  await untilLed(cluster, late, 'a split vote is resolved', FAILOVER_MS_MAX)
+  const unexcused = late.filter(group => cluster.leaderOf(group)!.term <= terms[group]! + 1)
+  invariant(unexcused.length === 0, 'a failover is quick', () => `groups ${unexcused} are late without a split vote`)
 }
 
 /** Slow disks on a busy machine, whose nodes crash one after the other. */
@@ -88,7 +101,7 @@ async function urgentGroup(cluster: ElectionCluster, _: RandomStream, print: (li
   for (const node of THREE) cluster.syncMs.set(node, 100)
   await cluster.crash(cluster.leaderOf(URGENT_GROUP)!.leaderNode)
   const ms = await untilLed(cluster, [URGENT_GROUP], 'the catalogue goes first', 10_000)
-  const waiting = cluster.groups.filter(group => cluster.leaderOf(group) === undefined).length
+  const waiting = unled(cluster, cluster.groups).length
   print(`the catalogue is led after ${ms} ms, before ${waiting} other groups`)
   invariant(waiting >= 15, 'the catalogue goes first', () => `only ${waiting} groups come later`)
 }
@@ -100,10 +113,14 @@ async function untilLed(
   name: string,
   limitMs: number,
 ): Promise<number> {
-  const unled = (): number => groups.filter(group => cluster.leaderOf(group) === undefined).length
-  const ms = await cluster.run(limitMs, () => unled() === 0)
-  invariant(unled() === 0, name, () => `${unled()} groups have no leader after ${limitMs} ms`)
+  const ms = await cluster.run(limitMs, () => unled(cluster, groups).length === 0)
+  const left = unled(cluster, groups).length
+  invariant(left === 0, name, () => `${left} groups have no leader after ${limitMs} ms`)
   return ms
+}
+
+function unled(cluster: ElectionCluster, groups: readonly number[]): number[] {
+  return groups.filter(group => cluster.leaderOf(group) === undefined)
 }
 
 function groupsOn(nodes: readonly number[], count: number): readonly (readonly number[])[] {
