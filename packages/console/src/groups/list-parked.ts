@@ -2,7 +2,7 @@
  * Lists a consumer group's parked records. Nodes treat an empty reason as no filter, so records without a reason are
  * filtered here.
  */
-import { call } from '../base/call.ts'
+import { CallError, call } from '../base/call.ts'
 import type { Answer } from '../base/wire.ts'
 
 type Page = Answer<'GroupService', 'listOpenRecords'>
@@ -31,11 +31,23 @@ export function listParked({ topic, group }: Name, error: string, signal: AbortS
   return call('GroupService', 'listOpenRecords', { topic, group, state: STATE, error, size: 100 }, signal)
 }
 
-export async function listWithoutReason({ topic, group }: Name, max: number, signal?: AbortSignal): Promise<Parked[]> {
+interface Search {
+  readonly signal?: AbortSignal
+  /** Whether a partition that does not answer fails the search, instead of being left out. */
+  readonly needsAll?: boolean
+}
+
+export async function listWithoutReason(
+  { topic, group }: Name,
+  max: number,
+  { signal, needsAll }: Search,
+): Promise<Parked[]> {
   const found: Parked[] = []
   for (let after = {}; ; ) {
     const request = { topic, group, state: STATE, size: 1_000, ...after }
-    const { records, more } = await call('GroupService', 'listOpenRecords', request, signal)
+    const { records, more, nodesMissing } = await call('GroupService', 'listOpenRecords', request, signal)
+    if (needsAll && nodesMissing.length > 0)
+      throw new CallError('NO_LEADER', `a partition on node ${nodesMissing.join(', ')} does not answer; try again`)
     found.push(...records.filter(({ record }) => record!.error === ''))
     const last = records.at(-1)
     if (last === undefined || !more || found.length >= max) return found.slice(0, max)

@@ -45,7 +45,7 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
       const page = await listParked(name, '', signal)
       return {
         ...page,
-        reasons: await reasonsOf(page, parked, () => listWithoutReason(name, 1, signal)),
+        reasons: await reasonsOf(page, parked, () => listWithoutReason(name, 1, { signal })),
         seenMs,
         values: await valuesOf(topic, page.records, missing, signal),
       }
@@ -60,7 +60,9 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
   const known = data?.reasons ?? []
   const selected = new Selection(known, reasons, records)
   const release = async (how: 'retry' | 'drop', max?: number): Promise<void> => {
-    const unnamed = selected.hasUnnamed ? await listWithoutReason(name, max ?? Number.POSITIVE_INFINITY) : []
+    const unnamed = selected.hasUnnamed
+      ? await listWithoutReason(name, max ?? Number.POSITIVE_INFINITY, { needsAll: true })
+      : []
     for (const body of selected.requests(data!.seenMs, unnamed, max))
       await route('POST', `topics/${pathOf(topic)}/groups/${pathOf(group)}/${how}`, body)
     setReasons(new Set())
@@ -217,7 +219,7 @@ function Reason(props: ReasonProps): VNode {
       if (!isOpen) return undefined
       const records =
         reason.text === ''
-          ? await listWithoutReason(name, PORTION, signal)
+          ? await listWithoutReason(name, PORTION, { signal })
           : (await listParked(name, reason.text, signal)).records
       return { records, values: await valuesOf(name.topic, records, missing, signal) }
     },

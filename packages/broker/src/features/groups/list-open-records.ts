@@ -28,7 +28,7 @@ const LEADER_WAIT_MS = 1_000
 const RETRY_MS = 50
 
 /**
- * A page either covers every partition or has `nodesMissing`.
+ * A page has `nodesMissing` unless it covers every partition that it spans. The first page spans all, for its reasons.
  * @throws MillraceError INVALID_ARGUMENT
  */
 export function listOpenRecords(): Row<Method> {
@@ -59,17 +59,32 @@ const gatherPage: ScatterGatherMethod<Method> = {
       for (const { error, records: count, lastTime } of answer.reasons)
         reasons.add(error, count, lastTime === undefined ? undefined : Number(lastTime))
     const seen = new Set(answers.flatMap(answer => answer.partitions))
-    const unseen = topic.partitions.filter(({ partition }) => !seen.has(partition))
+    const page = records.slice(0, size)
+    const more = records.length > size || answers.some(answer => answer.more)
+    const unseen = topic.partitions.filter(
+      ({ partition }) => !seen.has(partition) && spans(request, page, more, partition),
+    )
     return {
-      records: records.slice(0, size),
+      records: page,
       reasons: reasons.list(),
-      more: records.length > size || answers.some(({ more }) => more),
+      more,
       partitions: [...seen].sort((a, b) => a - b),
       nodesMissing: [...new Set(unseen.flatMap(partition => missingFor(context, topic, partition)))].sort(
         (a, b) => a - b,
       ),
     }
   },
+}
+
+/** Whether a page would differ if the partition had matching records. Other pages need not wait for its leader. */
+function spans(
+  { afterPartition }: ListOpenRecordsRequest,
+  page: readonly OpenRecordMessage[],
+  more: boolean,
+  partition: number,
+): boolean {
+  if (afterPartition === undefined) return true
+  return partition >= afterPartition && (!more || partition < page.at(-1)!.partition)
 }
 
 function sizeOf(request: ListOpenRecordsRequest): number {
