@@ -36,15 +36,15 @@ export interface ClusterStatus {
   readonly hints: readonly string[]
 }
 
-export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatus> {
-  const cluster = await describeByMember(target)
+export async function clusterStatus(given: ClusterTarget): Promise<ClusterStatus> {
+  const [target, cluster] = await describeByMember(given)
   const { clusterId, node: from, nodes } = cluster
   const topics = ask(target, TopicService.method.listTopics, {}).then(
     answer => answer.topics,
     () => undefined,
   )
   const membership = ask(target, ClusterService.method.describeMembers, {}).catch(() => undefined)
-  const summary = summarize(await nodeReports(target, cluster))
+  const summary = summarize(await nodeReports(given, cluster))
   const unreachable = nodes.flatMap(({ node, peerAddress, reachable }) =>
     reachable ? [] : [{ node, from, peerAddress }],
   )
@@ -67,14 +67,18 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
   return { clusterId, summary, settings, problems, warnings: warningsOf(summary), hints }
 }
 
-/** A removed node omits itself once it has no partitions. Only the others know whether its removal is complete. */
-async function describeByMember(target: ClusterTarget): Promise<DescribeClusterResponse> {
-  const first = await describeCluster(target)
-  if (first.nodes.some(({ node }) => node === first.node)) return first
-  const others = first.nodes.map(({ clientUrl }) => nodeUrl(target, clientUrl))
-  const second = await describeCluster({ ...target, urls: [...others, ...target.urls] })
-  // An advertised address such as localhost:7070 may lead to another cluster.
-  return second.clusterId === first.clusterId ? second : first
+/**
+ * A removed node omits itself once it has no partitions. Only the others know whether its removal is complete.
+ * @returns the addresses for further calls, and the description
+ */
+async function describeByMember(given: ClusterTarget): Promise<[ClusterTarget, DescribeClusterResponse]> {
+  const first = await describeCluster(given)
+  if (first.nodes.some(({ node }) => node === first.node)) return [given, first]
+  const others = first.nodes.map(({ clientUrl }) => nodeUrl(given, clientUrl))
+  const target = { ...given, urls: [...others, ...given.urls] }
+  // An advertised address such as localhost:7070 may lead to another cluster, or to another program.
+  const second = await describeCluster(target).catch(() => undefined)
+  return second?.clusterId === first.clusterId ? [target, second] : [given, first]
 }
 
 function relayHints({ nodes }: ClusterSummary): readonly string[] {
