@@ -292,6 +292,14 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     await shop.assertWaiting(...cluster.nodes)
     const { records, partitions, nodesMissing } = await parked()
     assert.deepEqual([records.length, partitions, nodesMissing], [2, [1], [1, 2, 3]])
+    // A later page neither waits for a partition that it has passed, nor reports it.
+    const later = await client.groups.openRecords('orders', 'billing', { after: records[0]! })
+    assert.deepEqual([later.records.length, later.nodesMissing], [1, []])
+    const spanning = await client.groups.openRecords('orders', 'billing', {
+      after: { partition: 0, offset: 0 },
+      max: 1,
+    })
+    assert.deepEqual(spanning.nodesMissing, [1, 2, 3])
     const missing = /a partition on node 1, 2, 3 does not answer/
     await assert.rejects(Array.fromAsync(client.groups.allOpenRecords('orders', 'billing')), missing)
     const retry = ['groups', 'retry', 'orders', 'billing', '--reason', 'declined']
@@ -314,10 +322,14 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
       const { stdout } = await runMillrace(['cluster', 'status'], { env: shop.cluster.via(node).env })
       assert.match(stdout, /node 1: it is being removed/)
     }
-    await assert.rejects(shop.millrace('cluster', 'replace-node', '9'), /node 9 does not belong to the cluster/)
+    await shop.millrace('cluster', 'add-node', '6', '--no-wait')
+    for (const node of ['6', '9'])
+      await assert.rejects(shop.millrace('cluster', 'replace-node', node), /does not belong to the cluster/)
     await shop.cluster.nodes[4]!.start()
     await shop.millrace('cluster', 'remove-node', '1')
     assert.match(await shop.status(), /Healthy/)
+    await sleep(WAIT_MS)
+    assert.match((await runMillrace(['cluster', 'status'], { env: shop.cluster.via(1).env })).stdout, /Healthy/)
     await shop.millrace('cluster', 'add-node', '1', '--no-wait')
     await assert.rejects(shop.millrace('cluster', 'remove-node', '1'), /node 1 does not belong to the cluster/)
   },

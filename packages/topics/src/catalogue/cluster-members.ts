@@ -35,6 +35,8 @@ export interface MemberNode {
   readonly node: number
   /** Whether a new data folder may join as this node. */
   readonly admits: boolean
+  /** Whether the node is admitted but has never joined. It has no address, and the cluster does not miss it. */
+  readonly awaited: boolean
   /** Whether the node's removal has begun. */
   readonly removed: boolean
   /** Whether the node is removed, and is either disconnected or has no partitions left. Its peers then ignore it. */
@@ -216,7 +218,8 @@ export function clusterMembers(
           const { admits = false, removed = false, drained = false } = state.members.get(node) ?? {}
           const rack = state.rackOf(node)
           const departed = removed && !stillServes(node)
-          return { node, admits, removed, departed, drained, ...(rack !== undefined && { rack }) }
+          const awaited = admits && state.node(node) === undefined
+          return { node, admits, awaited, removed, departed, drained, ...(rack !== undefined && { rack }) }
         })
     },
     groups: () => memberGroups(machine),

@@ -158,8 +158,8 @@ export function unreachableNodes({
   isConnected,
   connectionProblem,
 }: UnreachableContext): readonly string[] {
-  return members.nodes().flatMap(({ node, removed }) => {
-    if (removed || node === nodeId || isConnected(node)) return []
+  return members.nodes().flatMap(({ node, awaited, removed }) => {
+    if (awaited || removed || node === nodeId || isConnected(node)) return []
     const reason = connectionProblem(node)
     return [`node ${node} cannot be reached${reason === undefined ? '' : ` at ${reason}`}`]
   })

@@ -75,5 +75,5 @@ export function countLeaderless({ nodeId, topics, seen, isConnected }: Partition
 }
 
 export function otherMembers({ nodeId, members }: PartitionSources): readonly { readonly node: number }[] {
-  return members.nodes().filter(({ node, removed }) => node !== nodeId && !removed)
+  return members.nodes().filter(({ node, awaited, removed }) => node !== nodeId && !awaited && !removed)
 }

@@ -22,7 +22,7 @@ export const describeNodes: ScatterGatherMethod<typeof ConsoleService.method.des
   join: (context, _request, answers) => {
     const { directory, members, topics } = context
     const known = new Map(answers.flatMap(({ nodes }) => nodes.map(row => [row.node, row])))
-    const listed = members.nodes().filter(({ departed }) => !departed)
+    const listed = members.nodes().filter(({ awaited, departed }) => !awaited && !departed)
     const nodes = listed.map(({ node, drained }) => {
       const clientUrl = directory.clientUrl(node) ?? ''
       const row = known.get(node) ?? create(NodeRowSchema, { node, answers: false })

@@ -35,7 +35,16 @@ const topics = {
 async function values(): Promise<readonly number[]> {
   const registry = new Registry()
   const members = {
-    nodes: () => [1, 2, 3].map(node => ({ node, admits: false, removed: false, departed: false, drained: false })),
+    // Node 4 is admitted and has never joined, so no metric counts it.
+    nodes: () =>
+      [1, 2, 3, 4].map(node => ({
+        node,
+        admits: node === 4,
+        awaited: node === 4,
+        removed: false,
+        departed: false,
+        drained: false,
+      })),
   }
   const seen = () => seeReplicas(topics)
   addPartitionMetrics(registry, { nodeId: 1, topics, seen, members, isConnected: node => reached.includes(node) })

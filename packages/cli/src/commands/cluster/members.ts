@@ -1,5 +1,5 @@
 /** `millrace cluster add-node`, `replace-node` and `remove-node`: change the membership of a running cluster. */
-import { ClusterService } from '@millrace/proto'
+import { ClusterService, type DescribeMembersResponse } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
 import { Command, Option } from 'commander'
 import type { NodeReport } from '../../cluster/cluster-summary.ts'
@@ -97,6 +97,13 @@ function throughOthers(cluster: ClusterTarget, node: number, reports: readonly N
   return { ...cluster, urls: [...new Set([...others, ...cluster.urls])] }
 }
 
+/** Whether the node may have replicas. A removed one may, until they have all moved. */
+function hasJoined(node: number, { nodes, groups }: DescribeMembersResponse): boolean {
+  const known = nodes.find(member => member.node === node)
+  if (known === undefined) return false
+  return !known.admits || groups.some(({ replicas }) => replicas.some(place => place.node === node))
+}
+
 /**
  * @returns the reports that passed the check
  * @throws CliError unless every Raft group on the node has a majority without it
@@ -109,8 +116,8 @@ async function checkMajorities(cluster: ClusterTarget, node: number): Promise<re
     const members = await ask(cluster, ClusterService.method.describeMembers, {})
     const reports = await reportsOf(cluster)
     const risks = groupsAtRisk(node, members, reports, earlier)
-    // The cluster refuses an unknown node with the right reason.
-    if (risks.length === 0 || !members.nodes.some(member => member.node === node)) return reports
+    // The cluster refuses a node that has never joined with the right reason.
+    if (risks.length === 0 || !hasJoined(node, members)) return reports
     const named = risks.find(({ isFinal }) => isFinal || isLastAttempt)
     if (named !== undefined) {
       const more = risks.length > 1 ? `, and ${risks.length - 1} more` : ''
