@@ -134,12 +134,18 @@ it('groups: create, list, describe, seek, pause, retry and delete', async () => 
   })
 })
 
-it('a worker gets its records through the given addresses where those of the nodes do not work', async () => {
+it('a worker gets its records through the given address where that of the node does not work', async () => {
+  // A single node, since nodes forward calls to each other through the same address.
+  await using alone = await startCluster({ nodes: 1 })
+  const run = async (args: readonly string[], input = ''): Promise<string> => {
+    const { stdout, stderr, exitCode } = await runMillrace(args, { env: alone.env, input })
+    expect(exitCode, stderr).toBe(0)
+    return stdout
+  }
+  await run(['topics', 'create', 'jobs', '--partitions', '1'])
+  await run(['append', 'jobs'], 'one\ntwo\n')
   // Nobody listens there.
-  for (const node of ['1', '2', '3'])
-    expect(await millrace(['cluster', 'update-node', node, '--client-url', `http://127.0.0.1:${node}`])).toMatchObject({
-      exitCode: 0,
-    })
-  const { stdout, exitCode } = await millrace(['consume', 'jobs', '--group', 'behind', '-n', '3'])
-  expect({ stdout, exitCode }).toEqual({ stdout: 'one\ntwo\nthree\n', exitCode: 0 })
+  await run(['cluster', 'update-node', '1', '--client-url', 'http://127.0.0.1:1'])
+  expect(JSON.parse(await run(['cluster', 'status', '--json'])).nodes[0].url).toMatch(/127\.0\.0\.1:1$/)
+  expect(await run(['consume', 'jobs', '--group', 'behind', '-n', '2'])).toBe('one\ntwo\n')
 })

@@ -10,6 +10,7 @@ import { FIRST_NODES } from './first-node.ts'
 import { FULL_DISKS } from './full-disks.ts'
 import { LASTING_TROUBLES } from './lasting-trouble.ts'
 import { MOVING_REPLICAS } from './moving-replicas.ts'
+import { NEW_ADDRESSES } from './new-addresses.ts'
 import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
 import { STARVED } from './starved.ts'
@@ -52,6 +53,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     ...FIRST_NODES,
     ...FULL_DISKS,
     ...MOVING_REPLICAS,
+    ...NEW_ADDRESSES,
     ...PLACEMENTS,
     ...STARVED,
     ...TROUBLED_NODES,

@@ -114,13 +114,15 @@ function moveLeaderCommand(terminal: Terminal): Command {
 
 function updateCommand(terminal: Terminal): Command {
   const command = new Command('update-node')
-    .description('set the rack of a node, or an address that overrides the configured one')
+    .description('set the rack of a node, or tell the running nodes its new address')
     .argument('<NODE>', 'number of the node', parseNode)
   addFieldOptions(command, NODE_FIELDS, NODE_MEANINGS, false)
   return addClusterOptions(command).action(async (node: number, flags: ClusterFlags) => {
     const request = { node, ...namedFields(NODE_FIELDS, flags) }
     await change(clusterOf(flags), ClusterService.method.updateNode, request)
     terminal.note(`node ${node} is changed`)
+    if ('clientUrl' in request || 'peerAddress' in request)
+      terminal.note('wherever cluster.nodes lists it, change it there too: that address applies after a restart')
   })
 }
 

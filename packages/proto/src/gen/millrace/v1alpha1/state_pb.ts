@@ -330,7 +330,7 @@ export type RegisterNodeCommand = Message<"millrace.v1alpha1.RegisterNodeCommand
   rack: string;
 
   /**
-   * Whether an operator set the addresses, which then override those in configuration files.
+   * Whether an operator set the addresses, which a leader then does not replace with its configured ones.
    *
    * @generated from field: bool chosen = 5;
    */
