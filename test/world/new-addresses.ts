@@ -19,14 +19,21 @@ function changeEntry(inFileOf: NodeProcess, node: number, addresses: object): vo
   })
 }
 
-/** Follows the manual for a node that is down. */
-async function move(shop: Shop, moved: NodeProcess): Promise<void> {
+/**
+ * Gives a node new addresses in the configuration files.
+ * @returns a function that runs `update-node` with them
+ */
+async function readdress(
+  shop: Shop,
+  moved: NodeProcess,
+  inFilesOf: readonly NodeProcess[] = shop.cluster.nodes,
+): Promise<() => Promise<unknown>> {
   const [client, peer] = (await freePorts(2)).map(port => `127.0.0.1:${port}`)
   const addresses = { clientUrl: `http://${client}`, peerAddress: peer! }
   changeSettings(moved, ({ listen }: Settings) => Object.assign(listen, { client, peer }))
-  for (const node of shop.cluster.nodes) changeEntry(node, moved.node, addresses)
+  for (const node of inFilesOf) changeEntry(node, moved.node, addresses)
   const flags = ['--client-url', addresses.clientUrl, '--peer-address', addresses.peerAddress]
-  await shop.millrace('cluster', 'update-node', String(moved.node), ...flags)
+  return () => shop.millrace('cluster', 'update-node', String(moved.node), ...flags)
 }
 
 /** Without node 3, an append needs both directions between nodes 1 and 2. */
@@ -41,7 +48,8 @@ export const NEW_ADDRESSES: Readonly<Record<string, () => Promise<void>>> = {
   async 'a founding node returns at another address'() {
     const [shop, , second, third] = await Shop.open()
     await second.stop()
-    await move(shop, second)
+    const update = await readdress(shop, second)
+    await update()
     await second.restart()
     await assertServes(shop, third)
   },
@@ -50,9 +58,22 @@ export const NEW_ADDRESSES: Readonly<Record<string, () => Promise<void>>> = {
     const [shop, first, second, third] = await Shop.open()
     await crash(second)
     rmSync(second.layout.dataDir, { recursive: true })
-    await move(shop, second)
+    const update = await readdress(shop, second)
+    await update()
     await shop.millrace('cluster', 'replace-node', '2', '--no-wait')
     await shop.millrace('init', '--join', first.url, '--config', second.layout.configFile)
+    await second.restart()
+    await assertServes(shop, third)
+  },
+
+  async 'update-node can be repeated for a node that has restarted with the old address'() {
+    const [shop, first, second, third] = await Shop.open()
+    await second.stop()
+    const update = await readdress(shop, second, [second, third])
+    await update()
+    await first.stop()
+    await first.restart()
+    await update()
     await second.restart()
     await assertServes(shop, third)
   },

@@ -10,7 +10,7 @@ import type { StateChanges } from '../checkpoints/checkpoint-writer.ts'
 import { CheckpointedMachine } from '../checkpoints/checkpointed-machine.ts'
 import type { StateEntry, StateStore, StoredState } from '../checkpoints/state-store.ts'
 import { decodeCatalogue, encodeAll, encodeEntry, entryKey } from './catalogue-checkpoint.ts'
-import { decodeCommand } from './catalogue-command.ts'
+import { decodeCommand, type NodeChanges } from './catalogue-command.ts'
 import type { CatalogueKey, CatalogueResult } from './catalogue-result.ts'
 import { CatalogueState } from './catalogue-state.ts'
 
@@ -34,6 +34,8 @@ export interface CatalogueMachineOptions {
    */
   readonly onApplied: () => void
   readonly onLeadership: (leading: boolean) => void
+  /** Called when an operator's change of a node was applied, before `onApplied` and under the same rules. */
+  readonly onNodeUpdated?: (node: number, changes: NodeChanges) => void
 }
 
 /** The catalogue takes snapshots at the applied index and trims its log up to them. */
@@ -83,8 +85,13 @@ export class CatalogueMachine extends CheckpointedMachine {
       case FrameKind.noop:
       case FrameKind.configuration:
         return undefined
-      case FrameKind.command:
-        return this.state.apply(decodeCommand(framePayload(frame)), { index, timestamp })
+      case FrameKind.command: {
+        const command = decodeCommand(framePayload(frame))
+        const result = this.state.apply(command, { index, timestamp })
+        if (command.type === 'updateNode' && result.type === 'registered')
+          this.#options.onNodeUpdated?.(command.node, command.changes)
+        return result
+      }
       default:
         throw this.broken(frame, `is of kind ${kind}, which needs newer software`)
     }

@@ -34,3 +34,22 @@ test('a change of one address leaves the other as configured', () => {
   const clientUrl = 'http://b:7070'
   expect(addresses.follow([{ ...chosen(1, 'restored'), clientUrl }], true)).toEqual([{ ...at(1, 'a'), clientUrl }])
 })
+
+test('a command counts once, even if the catalogue has its address already', () => {
+  const addresses = new NodeAddresses([at(1, 'a')])
+  addresses.follow([chosen(1, 'b')], true)
+  addresses.command(1, { rack: 'west' })
+  expect(addresses.follow([chosen(1, 'b')], true)).toEqual([])
+  addresses.command(1, { peerAddress: 'b:7080' })
+  addresses.command(1, { rack: 'east' })
+  expect(addresses.follow([chosen(1, 'b')], true)).toEqual([{ ...at(1, 'a'), peerAddress: 'b:7080' }])
+  expect(addresses.follow([chosen(1, 'b')], true)).toEqual([])
+})
+
+test('a replayed command does not count later', () => {
+  const addresses = new NodeAddresses([at(1, 'a')])
+  addresses.follow([at(1, 'a')], false)
+  addresses.command(1, { peerAddress: 'b:7080' })
+  expect(addresses.follow([chosen(1, 'b')], true)).toEqual([])
+  expect(addresses.follow([chosen(1, 'b')], true)).toEqual([])
+})

@@ -3,17 +3,27 @@
  * because the catalogue may have been restored from another cluster, or all machines may have moved. An address that an
  * operator sets afterwards replaces the configured one until this node stops.
  */
-import type { NodeInfo } from './catalogue-command.ts'
+import type { NodeChanges, NodeInfo } from './catalogue-command.ts'
 
 export class NodeAddresses {
   readonly #configured: Map<number, NodeInfo>
   /** The catalogue's nodes at the last call of `follow`. */
   #known: ReadonlyMap<number, NodeInfo> = new Map()
+  /** What operators have set since the last call of `follow`. */
+  readonly #commanded = new Map<number, NodeChanges>()
   /** Whether `#known` was current. Changes that are replayed before that are history, not an operator's command. */
   #wasCurrent = false
 
   constructor(configured: readonly NodeInfo[]) {
     this.#configured = new Map(configured.map(info => [info.node, info]))
+  }
+
+  /**
+   * Takes an operator's command for the next call of `follow`. The catalogue's state does not show a command that names
+   * the address which it has already, for example from the node's join.
+   */
+  command(node: number, changes: NodeChanges): void {
+    this.#commanded.set(node, { ...this.#commanded.get(node), ...changes })
   }
 
   /**
@@ -24,6 +34,7 @@ export class NodeAddresses {
   follow(nodes: readonly NodeInfo[], isCurrent: boolean): readonly NodeInfo[] {
     const moved = nodes.flatMap(info => this.#follow(info) ?? [])
     this.#known = new Map(nodes.map(info => [info.node, info]))
+    this.#commanded.clear()
     this.#wasCurrent = isCurrent
     return moved
   }
@@ -39,13 +50,14 @@ export class NodeAddresses {
   #follow(info: NodeInfo): NodeInfo | undefined {
     const { node } = info
     const before = this.#known.get(node)
-    if (hasSameAddresses(before, info)) return undefined
     const configured = this.#configured.get(node)
-    if (configured === undefined) return info
+    if (configured === undefined) return hasSameAddresses(before, info) ? undefined : info
     if (before === undefined || !this.#wasCurrent || info.isChosen !== true) return undefined
-    const { clientUrl } = info.clientUrl === before.clientUrl ? configured : info
-    const { peerAddress } = info.peerAddress === before.peerAddress ? configured : info
-    const moved = { node, clientUrl, peerAddress }
+    // A snapshot brings the result of a command without the command.
+    const addressOf = (field: 'clientUrl' | 'peerAddress'): string =>
+      this.#commanded.get(node)?.[field] ?? (info[field] === before[field] ? configured : info)[field]
+    const moved = { node, clientUrl: addressOf('clientUrl'), peerAddress: addressOf('peerAddress') }
+    if (hasSameAddresses(configured, moved)) return undefined
     this.#configured.set(node, moved)
     return moved
   }
