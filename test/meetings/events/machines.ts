@@ -1,9 +1,8 @@
 /** Faults of links, disks, clocks and power, which only the simulation can cause. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { currentWorld, type Host, PowerCut } from '../../../packages/testkit/src/world/index.ts'
-import type { NodeProcess } from '../../end-to-end/testkit.ts'
+import { type NodeProcess, runMillrace } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
-import { verifyLogs } from './restarts.ts'
 
 /** Longer than an election timeout and than the SDK's attempt, and shorter than a lease. */
 const CUT_MS = 4_000
@@ -100,6 +99,15 @@ export const powerCut: ClusterEvent = async (stage, programs) => {
     Object.assign(host, { powerCut: undefined, flushUs })
     await cut.restore()
   }
-  await verifyLogs(stage)
+  await Promise.all(cluster.nodes.map(({ layout }) => verifyAfterPowerCut(layout.dataDir)))
   await cluster.processes.start()
+}
+
+/** The mark has two copies because a power cut may tear one. `log verify` cannot tell that from damage, and reports it. */
+async function verifyAfterPowerCut(dataDir: string): Promise<void> {
+  const { exitCode, stdout, stderr } = await runMillrace(['log', 'verify', dataDir, '--json'])
+  if (exitCode === 0) return
+  const { damage } = JSON.parse(stdout || '{"damage":[]}') as { damage: readonly { file: string; what: string }[] }
+  const isTornMark = damage.length === 1 && /^log\/mark-[ab]$/.test(damage[0]!.file) && /checksum/.test(damage[0]!.what)
+  if (!isTornMark) throw new Error(`millrace log verify ${dataDir} ended with ${exitCode}: ${stderr}${stdout}`)
 }

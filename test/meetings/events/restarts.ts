@@ -28,7 +28,7 @@ export async function killAndRestart(stage: Stage, node: NodeProcess, programs: 
 }
 
 /** No node may run. */
-export async function verifyLogs(stage: Stage): Promise<void> {
+async function verifyLogs(stage: Stage): Promise<void> {
   await Promise.all(stage.cluster.nodes.map(({ layout }) => stage.millrace('log', 'verify', layout.dataDir)))
 }
 
