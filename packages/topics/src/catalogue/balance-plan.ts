@@ -2,8 +2,8 @@
  * Plans the fewest replica moves that give every node about the same number of replicas and preferred leaders. Pure.
  */
 import type { TopicInfo } from '../base/topic-config.ts'
+import { type AvoidedNodes, NONE_AVOIDED, rankOf } from '../placement/replica-load.ts'
 import type { MovedGroup } from './catalogue-command.ts'
-import { type AvoidedNodes, NONE_AVOIDED, rankOf } from './replica-load.ts'
 
 /** A replica that moves from one node to another. */
 export interface ReplicaMove {

@@ -2,10 +2,10 @@
 import type { ReplicaPlace } from '@millrace/raft-node'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { TOPIC_DEFAULTS } from '../base/topic-config.ts'
+import { foundingOf } from '../placement/topic-placement.ts'
 import type { CatalogueCommand } from './catalogue-command.ts'
 import type { CatalogueResult } from './catalogue-result.ts'
 import { CatalogueState } from './catalogue-state.ts'
-import { foundingOf } from './topic-placement.ts'
 import { desiredMembersByGroup, WantedReplicas } from './wanted-replicas.ts'
 
 const FOUNDED = { replicas: [1, 2, 3].map(node => ({ replica: node, node })), nextReplica: 4 }

@@ -8,9 +8,9 @@
  * has found that it is an older copy.
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
+import type { DesiredMembers } from '../placement/desired-members.ts'
+import { extended, renewed, replaced, withoutNodes } from '../placement/desired-members.ts'
 import type { CatalogueKey } from './catalogue-result.ts'
-import type { DesiredMembers } from './desired-members.ts'
-import { extended, renewed, replaced, withoutNodes } from './desired-members.ts'
 
 export interface CatalogueMember {
   readonly node: number

@@ -1,10 +1,10 @@
 /** Derives from the catalogue which replicas belong on a node, and which groups are deleted. */
 import type { ReplicaPlace } from '@millrace/raft-node'
 import type { PartitionInfo } from '../base/topic-config.ts'
+import type { DesiredMembers } from '../placement/desired-members.ts'
+import type { CatalogueTopicEntry } from '../placement/topic-placement.ts'
+import { desiredMembersOf, foundingOf } from '../placement/topic-placement.ts'
 import type { CatalogueState } from './catalogue-state.ts'
-import type { DesiredMembers } from './desired-members.ts'
-import type { CatalogueTopicEntry } from './topic-placement.ts'
-import { desiredMembersOf, foundingOf } from './topic-placement.ts'
 
 /** A replica that belongs on this node, according to the catalogue. */
 export interface ReplicaPlan {

@@ -4,7 +4,7 @@
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
 import type { TopicInfo } from '../base/topic-config.ts'
-import { placeReplicas, replicaIds } from '../catalogue/replica-placement.ts'
+import { placeReplicas, replicaIds } from '../placement/replica-placement.ts'
 
 /**
  * The replicas of a topic by group, the preferred leader first. With fewer nodes than the topic's replication, each

@@ -10,7 +10,7 @@ import type { Clock, GroupHandle, GroupStatus, NodeEvent, ReplicaPlace } from '@
 import { MillraceError } from '@millrace/record'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { CATALOGUE_GROUP } from '../catalogue/catalogue-machine.ts'
-import type { DesiredMembers } from '../catalogue/desired-members.ts'
+import type { DesiredMembers } from '../placement/desired-members.ts'
 import { type NextChange, nextChange } from './next-member-change.ts'
 import type { ReplicaSet } from './replica-set.ts'
 

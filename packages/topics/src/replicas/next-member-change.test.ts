@@ -5,8 +5,8 @@
 import type { GroupConfiguration, MemberChange, ReplicaPlace } from '@millrace/raft-node'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { DesiredMembers } from '../catalogue/desired-members.ts'
-import { extended, replaced, withoutNodes } from '../catalogue/desired-members.ts'
+import type { DesiredMembers } from '../placement/desired-members.ts'
+import { extended, replaced, withoutNodes } from '../placement/desired-members.ts'
 import { type NextChange, nextChange } from './next-member-change.ts'
 
 /** Accepts a change only for the current configuration; leaves a joint configuration at once. */

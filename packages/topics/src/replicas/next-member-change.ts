@@ -6,7 +6,7 @@
  * replica id that the local catalogue has not assigned yet.
  */
 import type { GroupConfiguration, MemberChange } from '@millrace/raft-node'
-import type { DesiredMembers } from '../catalogue/desired-members.ts'
+import type { DesiredMembers } from '../placement/desired-members.ts'
 
 export type NextChange =
   | { readonly type: 'change'; readonly what: string; readonly change: MemberChange }

@@ -5,7 +5,7 @@
  * The first survey that misses a node therefore waits for it. Those that follow soon do not wait again.
  */
 import type { Clock } from '@millrace/raft-node'
-import type { AvoidedNodes } from '../catalogue/replica-load.ts'
+import type { AvoidedNodes } from '../placement/replica-load.ts'
 
 /** How long a survey waits for a missing node. A running peer is dialled at least once a second. */
 const WAIT_MS = 1_500

@@ -1,6 +1,6 @@
 import { partitionOf } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { PartitionHistory } from '../../../catalogue/partition-history.ts'
+import { PartitionHistory } from '../../../placement/partition-history.ts'
 import { MovedKeys } from './moved-keys.ts'
 
 /** They have moved from partition 0 to partition 1. */

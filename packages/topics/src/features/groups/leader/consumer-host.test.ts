@@ -2,7 +2,7 @@
 import { keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
-import { PartitionHistory } from '../../../catalogue/partition-history.ts'
+import { PartitionHistory } from '../../../placement/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
 import { NO_FLOWS } from '../../../testing/topics-options.ts'
 import type { MemberMessage } from '../dispatch/member-table.ts'

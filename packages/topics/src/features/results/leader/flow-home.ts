@@ -1,7 +1,7 @@
 /** Maps a flow to its home partition, and its last record to a target partition. */
 import { keyHash, partitionOf, recordSetIndex, schedulePartitionOf } from '@millrace/record'
 import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
-import type { CatalogueTopicEntry } from '../../../catalogue/topic-placement.ts'
+import type { CatalogueTopicEntry } from '../../../placement/topic-placement.ts'
 
 /** A flow's home depends on the topic's original partition count, so it never changes. */
 export function homeOfFlow({ growths, info }: CatalogueTopicEntry, id: string): number {
