@@ -2,7 +2,7 @@
 /** The calls of the console on three nodes: each knows what it leads, and the one that is asked adds it up. */
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
-import { ConsoleService, type SearchRecordsRequest, type SearchRecordsResponse } from '@millrace/proto'
+import { ClusterService, ConsoleService, type SearchRecordsRequest, type SearchRecordsResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import * as timers from '@millrace/record/real-timers'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -165,6 +165,13 @@ test('what cannot be asked is refused by name', async () => {
   await expect(consoleOf(0).searchRecords({ topic: 'mails' })).rejects.toThrow(/topic mails/)
   await expect(consoleOf(0).readHistory({ series: ['disk/1'] })).rejects.toThrow('series "disk/1"')
   await expect(consoleOf(0).listTopicRows({ page: { order: 'price' } })).rejects.toThrow('is none of name')
+})
+
+test('a node that is admitted but has never joined is not listed', async () => {
+  const cluster = createClient(ClusterService, createConnectTransport({ baseUrl: nodes[0]!.url, httpVersion: '2' }))
+  await cluster.admitNode({ node: 4 })
+  await expect.poll(async () => (await cluster.describeMembers({})).nodes.map(({ node }) => node)).toContain(4)
+  expect((await consoleOf(0).describeNodes({})).nodes.map(({ node }) => node)).toEqual([1, 2, 3])
 })
 
 test('a node that is gone is named, and the others answer', async () => {
