@@ -9,8 +9,8 @@ export class NodeAddresses {
   readonly #configured: Map<number, NodeInfo>
   /** The catalogue's nodes at the last call of `follow`. */
   #known: ReadonlyMap<number, NodeInfo> = new Map()
-  /** What operators have set since the last call of `follow`. */
-  readonly #commanded = new Map<number, NodeChanges>()
+  /** The changes of `updateNode` commands since the last call of `follow`, by node. */
+  readonly #updates = new Map<number, NodeChanges>()
   /** Whether `#known` was current. Changes that are replayed before that are history, not an operator's command. */
   #wasCurrent = false
 
@@ -19,22 +19,22 @@ export class NodeAddresses {
   }
 
   /**
-   * Takes an operator's command for the next call of `follow`. The catalogue's state does not show a command that names
-   * the address which it has already, for example from the node's join.
+   * Records an `updateNode` command for the next call of `follow`. Comparing states would miss a command whose address
+   * the catalogue already has, for example from the node's join.
    */
-  command(node: number, changes: NodeChanges): void {
-    this.#commanded.set(node, { ...this.#commanded.get(node), ...changes })
+  recordUpdate(node: number, changes: NodeChanges): void {
+    this.#updates.set(node, { ...this.#updates.get(node), ...changes })
   }
 
   /**
-   * Takes the catalogue's nodes after a change.
+   * Compares the catalogue's nodes with those of the last call.
    * @param isCurrent whether this node has caught up with the catalogue
    * @returns the nodes that this node must reach at another address from now on
    */
   follow(nodes: readonly NodeInfo[], isCurrent: boolean): readonly NodeInfo[] {
     const moved = nodes.flatMap(info => this.#follow(info) ?? [])
     this.#known = new Map(nodes.map(info => [info.node, info]))
-    this.#commanded.clear()
+    this.#updates.clear()
     this.#wasCurrent = isCurrent
     return moved
   }
@@ -55,7 +55,7 @@ export class NodeAddresses {
     if (before === undefined || !this.#wasCurrent || info.isChosen !== true) return undefined
     // A snapshot brings the result of a command without the command.
     const addressOf = (field: 'clientUrl' | 'peerAddress'): string =>
-      this.#commanded.get(node)?.[field] ?? (info[field] === before[field] ? configured : info)[field]
+      this.#updates.get(node)?.[field] ?? (info[field] === before[field] ? configured : info)[field]
     const moved = { node, clientUrl: addressOf('clientUrl'), peerAddress: addressOf('peerAddress') }
     if (hasSameAddresses(configured, moved)) return undefined
     this.#configured.set(node, moved)
