@@ -4,6 +4,7 @@
  * seeds only there, `--unhosted` none. From 100 seeds on, a fault, operation or transition that never occurred is a
  * failure, too. `--seconds N` runs as many seeds as fit in that time. Then the simulations of partitions and of
  * changes run; `--only partitions` runs just one of them, and `--only consumers,schedules` partitions with these focuses.
+ * `--verdicts` prints `NAME, seed N: ok` or `FAILED` after each run.
  *
  * `pnpm sim --seed S [--without NAME,NAME] [--safety-ms N] [--trace]` runs one schedule and prints its result.
  * `pnpm sim --only NAME --seed S [--trace]` does the same for another simulation.
@@ -43,7 +44,7 @@ const PARTITION_SEEDS = 3
 const { values } = parseArgs({
   args: scriptArguments,
   options: {
-    seeds: { type: 'string', default: '20' },
+    seeds: { type: 'string' },
     seconds: { type: 'string' },
     from: { type: 'string', default: '1' },
     only: { type: 'string' },
@@ -53,6 +54,7 @@ const { values } = parseArgs({
     hosted: { type: 'boolean', default: false },
     unhosted: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
+    verdicts: { type: 'boolean', default: false },
     digest: { type: 'boolean', default: false },
     checkout: { type: 'string' },
   },
@@ -78,6 +80,10 @@ function namesOf(text: string): Schedule['without'] {
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`)
+}
+
+function onSeed(name: string, seed: number, isPassed: boolean): void {
+  if (values.verdicts) print(`${name}, seed ${seed}: ${isPassed ? 'ok' : 'FAILED'}`)
 }
 
 /** Runs one schedule in this thread. */
@@ -128,6 +134,7 @@ class Tally {
     }
     if (same && result.failure === undefined) this.passed++
     else this.failed++
+    onSeed('raft', result.schedule.seed, same && result.failure === undefined)
   }
 
   servedText(): string {
@@ -157,9 +164,12 @@ async function runMany(from: number, count: number, endMs: number): Promise<bool
   const schedules = schedulesOf(from, count)
   const planned = endMs === Number.POSITIVE_INFINITY ? schedules.length : 'as many as fit'
   let printedMs = performance.now()
+  let lastSeed = from - 1
   await pool.run(
     () => {
-      const schedule = performance.now() < endMs ? schedules.shift() : undefined
+      // A seed gets all its runs, so that `--seeds` can repeat a run that `--seconds` has ended.
+      const schedule = performance.now() < endMs || schedules[0]?.seed === lastSeed ? schedules.shift() : undefined
+      lastSeed = schedule?.seed ?? lastSeed
       return schedule && { schedule, twice: schedule.seed % TWICE_EVERY === 0, shrink: tally.failed < SHOWN_MAX }
     },
     report => {
@@ -175,12 +185,12 @@ async function runMany(from: number, count: number, endMs: number): Promise<bool
   print(coverageText(tally.counts))
   print(`clients were served again after ${tally.servedText()} election timeouts (half of the seeds, 9 in 10, all)`)
   print(`settled within ${tally.settledAfterMost} election timeouts after the last fault; ${tally.summary()}`)
-  const covers = count >= COVERAGE_SEEDS && endMs === Number.POSITIVE_INFINITY && !values.hosted
+  const covers = lastSeed - from + 1 >= COVERAGE_SEEDS && !values.hosted
   const missing = covers ? neverOccurred(tally.counts) : []
   for (const name of missing) print(`NEVER OCCURRED: ${name}`)
   const ran = tally.passed + tally.failed
-  const partitions = await runSmall('partitions', PARTITION_SEEDS * from, PARTITION_SEEDS * ran)
-  const changes = await runSmall('changes', from, ran)
+  const partitions = await runSmall('partitions', PARTITION_SEEDS * from, PARTITION_SEEDS * ran, { onSeed })
+  const changes = await runSmall('changes', from, ran, { onSeed })
   const failed = tally.failed + missing.length + partitions.failed + changes.failed
   return printVerdict(tally.passed + partitions.passed + changes.passed, failed)
 }
@@ -199,7 +209,7 @@ function smallSimulationOf(name: string): SmallSimulation {
 async function runOnly(text: string, from: number, count: number, endMs: number): Promise<boolean> {
   let [passed, failed] = [0, 0]
   for (const name of text.split(',').map(smallSimulationOf)) {
-    const tally = await runSmall(name, from, count, endMs)
+    const tally = await runSmall(name, from, count, { endMs, onSeed })
     passed += tally.passed
     failed += tally.failed
   }
@@ -225,24 +235,24 @@ async function printDigests(name: string, from: number, count: number): Promise<
   return printVerdict(count - failed, failed)
 }
 
-/** With `--seconds`: more seeds than any machine runs in that time. */
+const DEFAULT_SEEDS = 20
+/** The default with `--seconds`: more seeds than any machine runs in that time. */
 const SEEDS_IN_TIME = 100_000
 
 async function run(): Promise<boolean> {
   const { seed, seconds, only } = values
+  const count = numberOf('seeds', values.seeds ?? String(seconds === undefined ? DEFAULT_SEEDS : SEEDS_IN_TIME))
   if (values.digest) {
-    const count = seed === undefined ? numberOf('seeds', values.seeds) : 1
     return printDigests(
       only ?? 'partitions',
       seed === undefined ? numberOf('from', values.from) : numberOf('seed', seed),
-      count,
+      seed === undefined ? count : 1,
     )
   }
   if (values.checkout !== undefined) throw new RangeError('--checkout needs --digest')
   if (seed !== undefined)
     return only === undefined ? replay(numberOf('seed', seed)) : replayOnly(only, numberOf('seed', seed))
   const from = numberOf('from', values.from)
-  const count = seconds === undefined ? numberOf('seeds', values.seeds) : SEEDS_IN_TIME
   const endMs =
     seconds === undefined ? Number.POSITIVE_INFINITY : performance.now() + 1000 * numberOf('seconds', seconds)
   return only === undefined ? runMany(from, count, endMs) : runOnly(only, from, count, endMs)

@@ -1,4 +1,4 @@
-/** Runs seeds on several threads, one seed per thread at a time. */
+/** Runs seeds on several threads, one seed per thread at a time. `SIM_THREADS` sets their number; default: one per core. */
 import { availableParallelism } from 'node:os'
 import { Worker, type WorkerOptions } from 'node:worker_threads'
 import type { SeedReport, SeedTask } from './seed-worker.ts'
@@ -22,7 +22,7 @@ export class SeedPool<Task, Report> {
 
   /** @param program answers each message, a task, with one message, its report */
   constructor(program: URL, options: WorkerOptions) {
-    const length = Math.max(1, availableParallelism())
+    const length = Math.max(1, Number(process.env.SIM_THREADS) || availableParallelism())
     this.#workers = Array.from({ length }, () => new Worker(program, options))
   }
 

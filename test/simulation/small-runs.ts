@@ -30,12 +30,17 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
 }
 const PROGRESS_MS = 10_000
 
-/** @param endMs no seed starts after it (performance.now()) */
+interface SmallOptions {
+  /** No seed starts after this time of `performance.now()`. */
+  readonly endMs?: number
+  readonly onSeed?: (name: SmallSimulation, seed: number, isPassed: boolean) => void
+}
+
 export async function runSmall(
   name: SmallSimulation,
   from: number,
   count: number,
-  endMs: number = Number.POSITIVE_INFINITY,
+  { endMs = Number.POSITIVE_INFINITY, onSeed }: SmallOptions,
 ): Promise<SmallTally> {
   const pool = smallSeedPool(name)
   const counts: Record<string, number> = {}
@@ -53,6 +58,7 @@ export async function runSmall(
         print(`${name}, seed ${seed} FAILED: ${failure.message}`)
         print(`  again: pnpm sim --only ${name} --seed ${seed} --trace`)
       }
+      onSeed?.(name, seed, failure === undefined)
       if (performance.now() - printedMs > PROGRESS_MS) {
         printedMs = performance.now()
         print(`${TITLES[name]}: ${passed + failed} seeds, ${failed} failed`)
