@@ -1,27 +1,47 @@
 /**
- * `pnpm test [--slow | --night | SUITE…]`: runs the quick, the slow, the nightly or the named suites. It prints one line for
- * each suite and the output of those that fail, and ends with `N passed, N failed`. Tests that this machine cannot run are
- * listed as not run. The time that each file took is written to `node_modules/.cache/test-times/SUITE.txt`.
+ * `pnpm test [--slow | SUITE…]`: runs the quick, the slow or the named suites. It prints one line for each suite and the
+ * output of those that fail, and ends with `N passed, N failed`. Tests that this machine cannot run are listed as not run.
+ * The time that each file took is written to `node_modules/.cache/test-times/SUITE.txt`.
+ *
+ * `pnpm test --night [--budget 30m]`: shares a budget among the long suites, or continues an interrupted night.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { commitHash } from './runner/commit-choices.ts'
+import { parseBudget } from './runner/night/duration.ts'
+import { nightSuites } from './runner/night/night-suites.ts'
+import { runNight } from './runner/night/run-night.ts'
 import { Progress } from './runner/progress.ts'
 import { type Outcome, runSuite, type Suite } from './runner/run-suite.ts'
 import { SUITES } from './runner/suites.ts'
 import { scriptArguments } from './script-arguments.ts'
 
 const TIMES_FOLDER = 'node_modules/.cache/test-times'
+const NIGHT_FOLDER = 'node_modules/.cache/test-night'
 
-/** @throws TypeError for an unknown option or suite */
-function chosenSuites(): readonly Suite[] {
-  const options = { slow: { type: 'boolean' }, night: { type: 'boolean' } } as const
+/** @throws TypeError, RangeError for a wrong command line */
+function chosenRun(): () => Promise<number> {
+  const options = { slow: { type: 'boolean' }, night: { type: 'boolean' }, budget: { type: 'string' } } as const
   const { values, positionals } = parseArgs({ args: scriptArguments, options, allowPositionals: true })
+  if (!values.night) {
+    if (values.budget !== undefined) throw new TypeError('--budget needs --night')
+    const suites = chosenSuites(positionals, values.slow ?? false)
+    return () => runSuites(suites)
+  }
+  if (values.slow || positionals.length > 0)
+    throw new TypeError('--night chooses its own suites; run other suites with a separate command')
+  const budgetMs = values.budget === undefined ? undefined : parseBudget(values.budget)
+  return async () => runNight({ suites: await nightSuites(), path: NIGHT_FOLDER, commit: commitHash(), budgetMs })
+}
+
+/** @throws TypeError for an unknown suite */
+function chosenSuites(named: readonly string[], isSlow: boolean): readonly Suite[] {
   const names = SUITES.map(suite => suite.name)
-  const unknown = positionals.filter(name => !names.includes(name))
+  const unknown = named.filter(name => !names.includes(name))
   if (unknown.length > 0) throw new TypeError(`no suite ${unknown.join(', ')}; there are: ${names.join(', ')}`)
-  const chosen = SUITES.filter(({ name, run }) => positionals.includes(name) || (run !== 'quick' && values[run]))
+  const chosen = SUITES.filter(({ name, run }) => named.includes(name) || (isSlow && run === 'slow'))
   return chosen.length > 0 ? chosen : SUITES.filter(({ run }) => run === 'quick')
 }
 
@@ -52,18 +72,7 @@ async function runInOrder(suites: Iterable<Suite>, progress: Progress): Promise<
   return outcomes
 }
 
-async function main(): Promise<number> {
-  let suites: readonly Suite[]
-  try {
-    suites = chosenSuites()
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error
-    process.stderr.write(`${error.message}\n`)
-    return 2
-  }
-  // Tests start hundreds of nodes and commands. With this cache, their sources are compiled once.
-  const cache = mkdtempSync(join(tmpdir(), 'millrace-test-'))
-  process.env.NODE_COMPILE_CACHE ??= cache
+async function runSuites(suites: readonly Suite[]): Promise<number> {
   using progress = new Progress(process.stdout)
   progress.print(`Suites: ${suites.map(({ name }) => name).join(', ')}`)
   const foreground = suites.filter(suite => !suite.background)
@@ -74,12 +83,26 @@ async function main(): Promise<number> {
     ...(await runInOrder(background, progress)),
   ])
   const outcomes = (await Promise.all([first, runInOrder(background, progress)])).flat()
-  rmSync(cache, { recursive: true })
   for (const failure of outcomes.flatMap(({ failures }) => failures)) progress.print(failure)
   const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0)
   const failed = outcomes.reduce((sum, outcome) => sum + outcome.failed, 0)
   progress.print(`${passed} passed, ${failed} failed`)
   return failed === 0 && passed > 0 ? 0 : 1
+}
+
+async function main(): Promise<number> {
+  let run: () => Promise<number>
+  try {
+    run = chosenRun()
+  } catch (error) {
+    if (!(error instanceof TypeError || error instanceof RangeError)) throw error
+    process.stderr.write(`${error.message}\n`)
+    return 2
+  }
+  // Tests start hundreds of nodes and commands. With this cache, their sources are compiled once.
+  using cache = mkdtempDisposableSync(join(tmpdir(), 'millrace-test-'))
+  process.env.NODE_COMPILE_CACHE ??= cache.path
+  return await run()
 }
 
 process.exitCode = await main()

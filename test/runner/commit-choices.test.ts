@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { COMMIT_SEEDS, firstExtraSeed, mutantsOf, NIGHT_SEEDS } from './commit-choices.ts'
+import { COMMIT_SEEDS, firstExtraSeed, LONG_RUN_SEEDS, mutantsOf } from './commit-choices.ts'
 
 const COMMITS = Array.from({ length: 2_000 }, (_, i) => i.toString(16).padStart(40, '0'))
 
-test('extra seeds follow the fixed ones, and stay within those of the nightly run', () => {
+test('extra seeds follow the fixed ones, and stay within those of simulation-long', () => {
   const firsts = COMMITS.map(firstExtraSeed)
   expect(Math.min(...firsts)).toBe(COMMIT_SEEDS + 1)
-  expect(Math.max(...firsts) + COMMIT_SEEDS - 1).toBe(NIGHT_SEEDS)
+  expect(Math.max(...firsts) + COMMIT_SEEDS - 1).toBe(LONG_RUN_SEEDS)
 })
 
 test('each commit has three different mutants, and the same ones every time', () => {

@@ -6,8 +6,8 @@ import { type Mutant, SEEDS } from '../simulation/mutants/mutant.ts'
 
 /** Every commit runs the seeds from 1 to this number, and as many extra seeds. It is even, since every second seed runs twice. */
 export const COMMIT_SEEDS = 6
-/** The nightly run covers the seeds from 1 to this number, which include the extra seeds of every commit. */
-export const NIGHT_SEEDS = 300
+/** `pnpm test simulation-long` covers the seeds from 1 to this number, which include the extra seeds of every commit. */
+export const LONG_RUN_SEEDS = 300
 const COMMIT_MUTANTS = 3
 /** A seed of Raft groups or of elections takes seconds, and a seed of the other simulations a tenth of a second. */
 const LONG_SEEDS_MAX = 30
@@ -24,11 +24,11 @@ function draw(commit: string, purpose: string, count: number): number {
 }
 
 export function firstExtraSeed(commit: string): number {
-  return COMMIT_SEEDS + 1 + draw(commit, 'simulation', NIGHT_SEEDS - 2 * COMMIT_SEEDS + 1)
+  return COMMIT_SEEDS + 1 + draw(commit, 'simulation', LONG_RUN_SEEDS - 2 * COMMIT_SEEDS + 1)
 }
 
-/** The value of `TEST_SEED` in the nightly run. */
-export function nightTestSeed(commit: string): number {
+/** The value of `TEST_SEED` in an exhaustive suite that is run by its name. */
+export function commitTestSeed(commit: string): number {
   return 1 + draw(commit, 'tests', 999_999_999)
 }
 

@@ -1,10 +1,11 @@
 /**
  * Runs one suite in a process of its own. All suites report in lines of text:
  *
- *     progress: 12 of 40 files     optional, while it runs
- *     duration: 1500 ms FILE       optional, for each file
- *     not run: NAME                a test that this machine cannot run
- *     FAILED NAME: REASON          any line with this word is repeated at the end of the run
+ *     progress: 12 of 40 files         optional, while it runs
+ *     duration: 1500 ms FILE           optional, for each file
+ *     not run: NAME                    a test that this machine cannot run
+ *     FAILED NAME: REASON              any line with this word is repeated at the end of the run
+ *     file: FILE, 3 passed, 0 failed   optional, after the other lines about that file
  *     39 passed, 1 failed
  */
 import { spawn } from 'node:child_process'
@@ -15,7 +16,7 @@ import { stripVTControlCharacters } from 'node:util'
 
 export interface Suite {
   readonly name: string
-  /** The run that includes the suite: `pnpm test`, `--slow` or `--night`. */
+  /** The run that includes the suite: `pnpm test`, `--slow` or `--night`. A suite of the night runs whole if it is named. */
   readonly run: 'quick' | 'slow' | 'night'
   readonly command: readonly [file: string, ...args: string[]]
   /** Variables that are added to those of this process. */
@@ -41,11 +42,12 @@ export interface Outcome {
   readonly failures: readonly string[]
   /** The time that each file took, longest first. */
   readonly durations: readonly FileDuration[]
-  /** Standard output and standard error, without lines of progress and durations. */
+  /** Standard output and standard error, without the lines of progress and those for each file. */
   readonly output: string
 }
 
-const FAILURE_LENGTH_MAX = 400
+export const FAILURE_LENGTH_MAX = 400
+export const FAILURE_LINE = /\bFAILED\b|^NEVER OCCURRED/
 const DURATION_LINE = /^duration: (\d+) ms (.+)/
 
 /** A suite that ends without counts, or with an error although it counts no failure, has one failure. */
@@ -55,19 +57,33 @@ export async function runSuite(suite: Suite, onProgress: (detail: string) => voi
     return { passed: 0, failed: 0, notRun, failures: [], durations: [], output: '' }
   }
   const { lines, error } = await execute(suite, onProgress)
-  const counts = lines.map(line => /^(\d+) passed, (\d+) failed$/.exec(line)).findLast(match => match !== null)
-  const failed = Number(counts?.[2] ?? 0)
-  const failures = failed === 0 ? [] : lines.filter(line => /\bFAILED\b|^NEVER OCCURRED/.test(line))
+  const counts = lines.map(countsOf).findLast(found => found !== undefined)
+  const failed = counts?.failed ?? 0
+  const failures = failed === 0 ? [] : lines.filter(line => FAILURE_LINE.test(line))
   const problem = error ?? (counts === undefined ? 'ended without a result' : undefined)
   if (failed === 0 && problem !== undefined) failures.push(`FAILED ${suite.name}: ${problem}`)
   return {
-    passed: Number(counts?.[1] ?? 0),
+    passed: counts?.passed ?? 0,
     failed: failed || failures.length,
-    notRun: lines.flatMap(line => /^not run: (.*)/.exec(line)?.[1] ?? []),
+    notRun: lines.flatMap(notRunOf),
     failures: failures.map(line => line.slice(0, FAILURE_LENGTH_MAX)),
     durations: lines.flatMap(durationOf).sort((a, b) => b.ms - a.ms),
-    output: lines.filter(line => !DURATION_LINE.test(line)).join('\n'),
+    output: lines.filter(line => !DURATION_LINE.test(line) && fileCountsOf(line) === undefined).join('\n'),
   }
+}
+
+export function countsOf(line: string): { passed: number; failed: number } | undefined {
+  const match = /^(\d+) passed, (\d+) failed$/.exec(line)
+  return match === null ? undefined : { passed: Number(match[1]), failed: Number(match[2]) }
+}
+
+export function fileCountsOf(line: string): { file: string; passed: number; failed: number } | undefined {
+  const match = /^file: (.+), (\d+) passed, (\d+) failed$/.exec(line)
+  return match === null ? undefined : { file: match[1]!, passed: Number(match[2]), failed: Number(match[3]) }
+}
+
+export function notRunOf(line: string): string[] {
+  return /^not run: (.*)/.exec(line)?.slice(1) ?? []
 }
 
 function durationOf(line: string): FileDuration[] {

@@ -1,19 +1,16 @@
-/** The suites of `pnpm test`, in the order in which they run. */
+/** The suites of `pnpm test`, in the order in which they run. `night/night-suites.ts` fits the long ones into a budget. */
 import { globSync } from 'node:fs'
-import { COMMIT_SEEDS, commitHash, firstExtraSeed, mutantsOf, NIGHT_SEEDS, nightTestSeed } from './commit-choices.ts'
+import { exhaustiveVariables, mutants, script, simulation, vitest, withVariables, world } from './commands.ts'
+import {
+  COMMIT_SEEDS,
+  commitHash,
+  commitTestSeed,
+  firstExtraSeed,
+  LONG_RUN_SEEDS,
+  mutantsOf,
+} from './commit-choices.ts'
 import type { Suite } from './run-suite.ts'
 import { hasOnlySlowTests, hasSlowTests } from './slow-files.ts'
-
-type Command = Suite['command']
-
-function script(file: string, ...args: readonly string[]): Command {
-  return [process.execPath, '--conditions=millrace-source', file, ...args]
-}
-
-function vitest(project: string, ...args: readonly string[]): Command {
-  const reporters = ['--reporter=minimal', '--reporter=./test/runner/vitest-reporter.ts']
-  return ['vitest', 'run', '--project', project, ...reporters, ...args]
-}
 
 const TEST_FILES = globSync('**/*.test.ts', { exclude: ['**/node_modules', '**/dist'] })
 
@@ -26,16 +23,7 @@ const README_TEST = 'test/docs/readme-commands.test.ts'
 /** Test data of etcd's Raft, which is not part of this repository. */
 const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
 
-const simulation = (args: string): Command => script('test/simulation/main.ts', ...args.split(' '))
-/** The flags save a fifth of the processor time. */
-const world = (...args: readonly string[]): Command => [
-  process.execPath,
-  '--max-semi-space-size=64',
-  '--single-threaded-gc',
-  ...script('test/world/main.ts', ...args).slice(1),
-]
-const costs: Command = [process.execPath, '--single-threaded', ...script('test/costs/main.ts').slice(1)]
-const mutants = (...names: readonly string[]): Command => script('test/simulation/mutants.ts', ...names)
+const costs: Suite['command'] = [process.execPath, '--single-threaded', ...script('test/costs/main.ts').slice(1)]
 
 const commit = commitHash()
 const extraSeeds = `--seeds ${COMMIT_SEEDS} --from ${firstExtraSeed(commit)}`
@@ -43,9 +31,8 @@ const commitMutants = mutantsOf(commit)
 
 /** Runs all tests of a project with all their cases, and with the commit's seed. */
 function exhaustive(name: string, project: string, variables: Suite['env'] = {}): Suite {
-  const env = { ...variables, TEST_ALL: '1', TEST_SEED: String(nightTestSeed(commit)) }
-  const assignments = Object.entries(env).map(entry => entry.join('='))
-  return { name, run: 'night', command: vitest(project), env, repeat: `${assignments.join(' ')} pnpm unit FILE` }
+  const env = exhaustiveVariables(commitTestSeed(commit), variables)
+  return { name, run: 'night', command: vitest(project), env, repeat: withVariables(env, 'pnpm unit FILE') }
 }
 
 export const SUITES: readonly Suite[] = [
@@ -85,11 +72,13 @@ export const SUITES: readonly Suite[] = [
   exhaustive('unit-exhaustive', 'unit*'),
   exhaustive('end-to-end-exhaustive', 'end-to-end', { SECURE: 'other' }),
   { name: 'keycloak', run: 'night', command: vitest('keycloak') },
-  { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${NIGHT_SEEDS}`) },
+  { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${LONG_RUN_SEEDS}`) },
   { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },
   { name: 'keys-long', run: 'night', command: simulation('--only keys --seeds 10000') },
-  { name: 'compaction-long', run: 'night', command: simulation('--only compaction,erasure --seeds 10000') },
-  { name: 'results-long', run: 'night', command: simulation('--only results,flows --seeds 10000') },
+  { name: 'compaction-long', run: 'night', command: simulation('--only compaction --seeds 10000') },
+  { name: 'erasure-long', run: 'night', command: simulation('--only erasure --seeds 10000') },
+  { name: 'results-long', run: 'night', command: simulation('--only results --seeds 10000') },
+  { name: 'flows-long', run: 'night', command: simulation('--only flows --seeds 10000') },
   { name: 'elections-long', run: 'night', command: simulation('--only elections --seeds 24') },
   { name: 'mutants-all', run: 'night', command: mutants() },
   {
@@ -98,5 +87,6 @@ export const SUITES: readonly Suite[] = [
     command: world('table:', '--seed', '2', '--seeds', '2'),
     env: { TEST_ALL: '1' },
   },
-  { name: 'drawn-long', run: 'night', command: world('drawn', '--seeds', String(NIGHT_SEEDS)) },
+  { name: 'drawn-long', run: 'night', command: world('drawn', '--seeds', String(LONG_RUN_SEEDS)) },
+  { name: 'events-long', run: 'night', command: world('events', '--seeds', String(LONG_RUN_SEEDS)) },
 ]

@@ -5,7 +5,9 @@ import { hasSlowTests } from './slow-files.ts'
 export default class SuiteReporter implements Reporter {
   #tagsFilter: readonly string[] = []
   #files = 0
-  #filesDone = 0
+  readonly #reported = new Set<string>()
+  #passed = 0
+  #failed = 0
 
   onInit({ config }: Vitest): void {
     this.#tagsFilter = config.tagsFilter ?? []
@@ -25,16 +27,21 @@ export default class SuiteReporter implements Reporter {
   onTestModuleEnd(file: TestModule): void {
     const { collectDuration, duration } = file.diagnostic()
     print(`duration: ${Math.round(collectDuration + duration)} ms ${file.relativeModuleId}`)
-    print(`progress: ${++this.#filesDone} of ${this.#files} files`)
+    this.#report(file)
+    print(`progress: ${this.#reported.size} of ${this.#files} files`)
   }
 
   onTestRunEnd(files: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
-    const tests = files.flatMap(file => [...file.children.allTests()]).filter(test => this.#isSelected(test))
-    const failures = [
-      ...files.flatMap(failuresOf),
-      ...files.filter(hidesSlowTests).map(hiddenSlowTests),
-      ...unhandledErrors.map(error => `unhandled: ${summaryOf([error])}`),
-    ]
+    // A file whose process has crashed may not have ended.
+    for (const file of files) if (!this.#reported.has(file.moduleId)) this.#report(file)
+    for (const error of unhandledErrors) print(`FAILED unhandled: ${summaryOf([error])}`)
+    print(`${this.#passed} passed, ${this.#failed + unhandledErrors.length} failed`)
+  }
+
+  /** Prints the results of a file as soon as it has ended, so that an interrupted night keeps them. */
+  #report(file: TestModule): void {
+    const tests = [...file.children.allTests()].filter(test => this.#isSelected(test))
+    const failures = [...failuresOf(file), ...(hidesSlowTests(file) ? [hiddenSlowTests(file)] : [])]
     let passed = 0
     for (const test of tests) {
       const result = test.result()
@@ -43,7 +50,10 @@ export default class SuiteReporter implements Reporter {
         print(`not run: ${test.fullName}${result.state === 'skipped' && result.note ? ` (${result.note})` : ''}`)
     }
     for (const failure of failures) print(`FAILED ${failure}`)
-    print(`${passed} passed, ${failures.length} failed`)
+    print(`file: ${file.relativeModuleId}, ${passed} passed, ${failures.length} failed`)
+    this.#reported.add(file.moduleId)
+    this.#passed += passed
+    this.#failed += failures.length
   }
 
   /** Vitest also reports the tests that the filter `slow` or `!slow` excludes, as skipped. */
