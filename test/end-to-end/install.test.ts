@@ -9,7 +9,7 @@ import * as broker from '@millrace/broker'
 import { BUILD_NAME } from '@millrace/broker/version'
 import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { sampleVariants } from '../../packages/log-store/src/testing/sample.ts'
+import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { packMillrace } from '../../release/pack.ts'
 import { runTwice } from '../docs/page-programs.ts'
 import { hasRegistry, NEW_NODE, nodeOfVersion, OLD_NODE, run } from './registry.ts'
@@ -260,8 +260,8 @@ describe('the package millrace', () => {
     await expect(failed).rejects.toThrow('Error: millrace needs Node.js 22 or newer; this is 20.20.2')
   })
 
-  // Each variant installs the tools and builds the package, which takes minutes.
-  for (const { how, install } of sampleVariants(FROM_GIT)) {
+  // Each variant installs the tools and builds the package, which takes minutes, so they need `TEST_ALL=1`.
+  for (const { how, install } of isExhaustive() ? FROM_GIT : []) {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
       const other = projectOfTest()
       await install(other)

@@ -1,5 +1,8 @@
 // @module-tag turbofan
-/** Compares what a node's memory account says with what its process keeps, for each kind. Prints the bytes of one item. */
+/**
+ * Compares what a node's memory account says with what its process keeps, for each kind. Prints the bytes of one item.
+ * The suite `end-to-end` includes this file only with `TEST_ALL=1`, as the night does.
+ */
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text as readText } from 'node:stream/consumers'

@@ -1,5 +1,6 @@
 /** The suites of `pnpm test`, in the order in which they run. `night/night-suites.ts` fits the long ones into a budget. */
 import { globSync } from 'node:fs'
+import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { exhaustiveVariables, mutants, script, simulation, vitest, withVariables, world } from './commands.ts'
 import {
   COMMIT_SEEDS,
@@ -19,6 +20,9 @@ const SLOW = ['--tags-filter=slow', ...TEST_FILES.filter(hasSlowTests)]
 
 /** Runs the README's commands against three processes. They start from the sources, so the quick run needs no build. */
 const README_TEST = 'test/docs/readme-commands.test.ts'
+
+/** This file takes too long for every commit. `pnpm unit FILE` still runs it. */
+const END_TO_END = isExhaustive() ? [] : ['--exclude=test/end-to-end/memory-sizes.test.ts']
 
 /** Test data of etcd's Raft, which is not part of this repository. */
 const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
@@ -46,7 +50,7 @@ export const SUITES: readonly Suite[] = [
     needs: CONFORMANCE,
   },
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
-  { name: 'end-to-end', run: 'slow', command: vitest('end-to-end') },
+  { name: 'end-to-end', run: 'slow', command: vitest('end-to-end', ...END_TO_END) },
   { name: 'check', run: 'slow', command: script('test/check.ts'), background: true },
   { name: 'table', run: 'slow', command: world('table:'), background: true },
   { name: 'lasting', run: 'slow', command: world('lasting:'), background: true },
