@@ -56,8 +56,9 @@ export function appendEach<T, K>(
     refusal = error
   }
   let index = 0
+  let producer: TopicProducer | undefined
   try {
-    const producer = producerWithCapacity(target, records)
+    producer = producerWithCapacity(target, records)
     const nowMs = producer.nowMs()
     let route = routeOf(target, {})
     for (; index < records.length; index++) {
@@ -73,7 +74,8 @@ export function appendEach<T, K>(
     refusal = error
   }
   if (index < inputs.length) call.refuseFrom(index, refusal)
-  if (signal !== undefined) call.watch(signal, waiter => target.producer().drop(waiter))
+  // Without a producer, all records are refused and nothing is left to cancel.
+  if (signal !== undefined) call.watch(signal, waiter => producer!.drop(waiter))
   return call.promise
 }
 

@@ -395,6 +395,18 @@ describe('outcomes', () => {
     abort.abort()
     await expect(gone).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'unknown' })
   })
+
+  test('a signal cancels appendMany while the client closes', async () => {
+    for (const node of cluster.nodes) await cluster.kill(node.id)
+    const client = open()
+    const abort = new AbortController()
+    const gone = client.topic('single', { value: text }).appendMany([{ value: 'a' }], { signal: abort.signal })
+    const closed = client.close()
+    await expect(client.topic('single', { value: text }).append({ value: 'b' })).rejects.toThrow('the client is closed')
+    abort.abort()
+    await expect(gone).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'not_stored' })
+    await closed
+  })
 })
 
 describe('flush and close', () => {
