@@ -182,3 +182,18 @@ test('records of an answer that could not be delivered are free at once', async 
   session.close()
   await expectFree(value)
 })
+
+test('a trim between a hand-out and its answer leaves the later records of their key with the caller', async () => {
+  for (const value of ['trimmed', 'kept']) await post('/v1/topics/jobs/records?partition=0&key=ann', value)
+  const { host } = nodes[nodes[0]!.topics.leaderOf('jobs', 0) - 1]!.topics.partition('jobs', 0)!.groups
+  const committed = host.committed.bind(host)
+  vi.spyOn(host, 'committed').mockImplementation(async group => {
+    await committed(group)
+    if (host.state(group.id)?.handOuts.size === 1)
+      await fetch(`${nodes[0]!.url}/v1/topics/jobs/records?partition=0&before=1&force=true`, { method: 'DELETE' })
+  })
+  const taken = await take('max=2&waitMs=5000')
+  expect(taken).toMatchObject([{ value: 'kept' }])
+  expect(await take()).toEqual([])
+  await settle(taken)
+})

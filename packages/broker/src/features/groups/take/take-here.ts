@@ -19,7 +19,7 @@ import { topicReplaced } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { isLeaderMoved } from '../../../core/cluster/not-leader.ts'
 import type { GroupInTopic } from '../group-admin.ts'
-import { cancelCompacted, handedOutRecords } from '../handed-out.ts'
+import { handedOutRecords, type Withheld } from '../handed-out.ts'
 import { formatReceipt } from '../receipts.ts'
 import { returnRecords } from './return-taken.ts'
 
@@ -269,10 +269,11 @@ class LocalTake {
 }
 
 async function* recordsOf(link: JoinedPartition, group: ConsumerGroupInfo): AsyncGenerator<TakenRecord> {
-  const { partition, handOuts } = link
-  const compacted = (offsets: readonly number[]): Promise<void> => cancelCompacted(partition, group, offsets)
+  const { partition, host, handOuts } = link
   for (const handOut of handOuts) {
-    for await (const record of handedOutRecords(partition, handOut, compacted)) yield takenRecord(link, handOut, record)
+    const end = ({ trimmed, compacted }: Withheld): Promise<void> =>
+      host.endWithheld(group, handOut, trimmed, compacted)
+    for await (const record of handedOutRecords(partition, handOut, end)) yield takenRecord(link, handOut, record)
   }
 }
 
