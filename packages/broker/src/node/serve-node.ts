@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'
 import { inspectDataFolder, LogError } from '@millrace/log-store'
 import { createGrpcTransport, type GrpcTransport } from '@millrace/raft-node'
-import { checkOptions, FEATURE_LEVEL } from '@millrace/record'
+import { checkOptions, FEATURE_LEVEL, invariants } from '@millrace/record'
 import type { Logger } from 'pino'
 import { type Address, formatAddress } from '../base/config/address.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../base/config/node-config.ts'
@@ -115,7 +115,11 @@ async function serveFolder(config: NodeConfig, hooks: StartHooks, log: Logger): 
   })
   const nodes = clusterNodes(config, ports.client)
   const transport = peerTransport(config, storage.identity.clusterId, nodes, ports.tls, log)
-  const timing = { heartbeatMs: config.raft.heartbeatMs, electionTimeoutMinMs: config.raft.electionTimeoutMinMs }
+  const timing = {
+    heartbeatMs: config.raft.heartbeatMs,
+    electionTimeoutMinMs: config.raft.electionTimeoutMinMs,
+    ...(invariants?.sometimes('checkpoints follow each other closely') && { checkpointIntervalMs: 300 }),
+  }
   const { signal, onRemoved } = hooks
   const node = await runNode({
     config,

@@ -214,6 +214,7 @@ export class AppendLane {
     this.#expire(now)
     const link = this.#link
     if (link.state === 'linked' && this.#attemptDeadline() <= now) {
+      invariants?.reached('an attempt of a lane times out')
       this.#actions.push({ type: 'suspect', link: link.link })
       this.unlinked(link.link, now)
     }
@@ -317,6 +318,7 @@ export class AppendLane {
         this.#settleFailed(slot, failure, 'not_stored')
         this.#remove(slot)
       } else {
+        invariants?.reached('a batch that was sent reaches its deadline')
         this.#settleFailed(slot, failure, isRefused ? 'not_stored' : 'unknown')
         slot.abandoned = true
         if (isRefused) {

@@ -8,7 +8,7 @@
  * A waiter is dropped as soon as it is called, because it keeps its proposal (up to megabytes) in memory.
  */
 import type { LogIndex, Term } from '@millrace/raft-core'
-import { Fifo, type Frame } from '@millrace/record'
+import { Fifo, type Frame, invariants } from '@millrace/record'
 import type { ProposalWaiter } from '../group/group-handle.ts'
 
 interface Pending {
@@ -34,12 +34,14 @@ export class ProposalWaiters {
     for (let front = this.#queue.first; front !== undefined; front = this.#queue.first) {
       if (front.term === term && front.index === index) {
         this.#queue.shift()
+        invariants?.reached('an entry is committed, and not answered yet')
         front.waiter.applied(frame, result)
         return
       }
       if (front.term >= term) return
       this.#queue.shift()
       const replaced = `the entry of term ${term} at index ${index} was committed in its place`
+      invariants?.reached('a new leader replaces a proposal')
       front.waiter.failed('not_stored', replaced)
     }
   }

@@ -5,7 +5,7 @@
  * The checks in `release` give safety. The hold only makes them succeed, so it may expire at any time.
  */
 import type { Clock, CommitHold, GroupHandle } from '@millrace/raft-node'
-import { MillraceError } from '@millrace/record'
+import { invariants, MillraceError } from '@millrace/record'
 
 /** The commit index of a Raft group according to a leader. */
 export interface HeldCommit {
@@ -55,7 +55,8 @@ export class CommitHolds {
       this.#freeAtMs = clock.monotonicMs() + PAUSE_MS
       for (const { hold } of groups) hold.resume()
     }
-    const timer = clock.setTimer(Math.min(holdMs, HOLD_MS_MAX), resume)
+    const expiresMs = invariants?.sometimes('a hold expires at once') ? 0 : Math.min(holdMs, HOLD_MS_MAX)
+    const timer = clock.setTimer(expiresMs, resume)
     this.#freeAtMs = Number.POSITIVE_INFINITY
     this.#current = { cut, groups, resume }
     return groups.map(({ handle: { group }, hold: { term, index } }) => ({ group, term, index }))

@@ -3,7 +3,9 @@
  *
  * Invariant: collected changes are either stored or marked as pending again, so a failed checkpoint loses nothing.
  */
+
 import type { AppliedPosition } from '@millrace/raft-node'
+import { invariants } from '@millrace/record'
 import type { StateEntry, StateStore } from './state-store.ts'
 
 /** The state changes for one checkpoint, collected synchronously so that they match the applied position. */
@@ -85,6 +87,7 @@ export class CheckpointWriter {
     this.#full = false
     try {
       await this.#store.commit(this.#group, { applied, full, puts, deletes })
+      await invariants?.pause('a checkpoint is written, and not flushed')
       await this.#store.flush()
     } catch (error) {
       this.#full ||= full

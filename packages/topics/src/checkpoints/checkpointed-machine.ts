@@ -9,7 +9,7 @@
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import type { AppliedPosition, LeadershipEvent, MachineSnapshots, StateMachine, StateView } from '@millrace/raft-node'
 import { BIRTH_INDEX } from '@millrace/raft-node'
-import type { Frame } from '@millrace/record'
+import { type Frame, invariants } from '@millrace/record'
 import { InvariantError } from '../base/invariant-error.ts'
 import { digestOf } from './checkpoint-entries.ts'
 import { CheckpointWriter, type StateChanges } from './checkpoint-writer.ts'
@@ -189,6 +189,7 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#isApplying = false
     this.#applied = stored?.applied ?? { index: snapshot.index, term: snapshot.term }
     this.#nextIndex = this.#applied.index + 1
+    await invariants?.pause('a snapshot has replaced the state, and is not durable')
     const durable = await this.#checkpoints.replace()
     this.replaced()
     return durable

@@ -20,7 +20,7 @@
  * For a batch without ids, conditions or jobs, no step may create a promise or a closure.
  */
 
-import { FrameCodec, MillraceError, recordSetFlows, recordSetIndex } from '@millrace/record'
+import { FrameCodec, invariants, MillraceError, recordSetFlows, recordSetIndex } from '@millrace/record'
 import type { EndRequest, MemoryAccount, MemoryRequest } from '../base/memory-account.ts'
 import { MEMORY_SIZES } from '../base/memory-sizes.ts'
 import {
@@ -119,7 +119,8 @@ function currentCatalogue(append: FeatureAppend, parts: AppendParts): Verdict {
 }
 
 function readCatalogue(append: FeatureAppend, { replica }: AppendParts): Promise<void> | undefined {
-  return replica.confirmCatalogue()?.then(() => {
+  return replica.confirmCatalogue()?.then(async () => {
+    await invariants?.pause('a job waits for the catalogue')
     append.catalogue = 'current'
   })
 }
@@ -177,7 +178,10 @@ function keyConditions({ batch, identified }: FeatureAppend, { replica, conditio
 function distinctTimestamp(append: FeatureAppend, { ties }: AppendParts): Verdict {
   if (ties === undefined) return ACCEPT
   const over = ties.wait(append.batch)
-  if (over !== undefined) return { type: 'wait', over }
+  if (over !== undefined) {
+    invariants?.reached('a batch waits for a distinct timestamp')
+    return { type: 'wait', over }
+  }
   append.done = ties.watch(append.batch, append.done)
   return ACCEPT
 }

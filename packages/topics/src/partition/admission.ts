@@ -117,9 +117,11 @@ export class Admission<A extends Append = Append, P = unknown> {
         this.#hold(append, verdict)
         return
       case 'stored':
+        invariants?.reached('a retry finds its batch stored')
         done.stored({ ...verdict.batch, duplicate: true })
         return
       case 'join':
+        invariants?.reached('a retry finds its batch in flight')
         if (!verdict.pending.join(done)) done.failed(tooManyWaiting())
         return
     }
@@ -128,7 +130,9 @@ export class Admission<A extends Append = Append, P = unknown> {
   /** Makes a batch wait while an earlier batch of its producer waits. */
   behindEarlier(producer: string): Verdict {
     const held = this.#held.size === 0 ? undefined : this.#held.get(producer)
-    return held === undefined ? ACCEPT : { type: 'wait', over: held.over }
+    if (held === undefined) return ACCEPT
+    invariants?.reached('a batch waits behind one of its producer')
+    return { type: 'wait', over: held.over }
   }
 
   /** Proposes a batch without any check. */

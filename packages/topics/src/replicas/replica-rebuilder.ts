@@ -6,8 +6,10 @@
  * Invariant: a replica's files stay in place until a majority has worked without it, and aside until its copy votes. An id
  * is used only if no earlier state of this folder can have used it.
  */
+
 import { LogError, type LogStore, REPLACE_NODE_ADVICE } from '@millrace/log-store'
 import type { Clock, GroupStatus, NodeEvent } from '@millrace/raft-node'
+import { invariants } from '@millrace/record'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { CATALOGUE_GROUP } from '../catalogue/catalogue-machine.ts'
 import type { RenewedReplica } from '../catalogue/cluster-members.ts'
@@ -224,6 +226,7 @@ export class ReplicaRebuilder {
       const { replica, isNew } = await renew(group, plan.replica)
       if (isNew) this.#renewed.set(group, replica)
     } else if (await replicas.discard(group, () => this.#setAside(group, cause))) {
+      invariants?.reached('a replica is rebuilt')
       this.#copied.add(group)
       const message = `${plan.topic}/${plan.partition} is rebuilt from its peers, as replica ${plan.replica}`
       this.#options.log({ level: 'warn', group, message })

@@ -6,7 +6,7 @@
  */
 import { create } from '@bufbuild/protobuf'
 import { AppendRequestSchema, ExpectationSchema, ProducerPositionSchema } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import { invariants, MillraceError } from '@millrace/record'
 import { performance, TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
@@ -133,6 +133,7 @@ async function appendRemotely(
     request.expect = create(ExpectationSchema, { condition })
   }
   if (batch.conditions !== undefined) request.keyConditions = batch.conditions.map(conditionMessage)
+  invariants?.reached('an append is forwarded')
   const { appended } = await context.forwarder.run(node, clients =>
     clients.log.append(request, { signal, ...(isLimited && { timeoutMs: leftMs }) }),
   )

@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto'
 import { BackupService } from '@millrace/proto'
-import { Condition, MillraceError } from '@millrace/record'
+import { Condition, invariants, MillraceError } from '@millrace/record'
 import { CATALOGUE_GROUP, CUT_LEVEL, type TopicInfo } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -35,13 +35,16 @@ export const takeCut: Handler<Calls['takeCut']> = async (context, { topicIds, ho
   const held = new Map<number, Held>()
   const answered = new Condition()
   const hold = async (node: number): Promise<void> => {
+    await invariants?.pause('before a node is asked to hold')
     const { commits } = await call(BackupService.method.holdCommits, { node, cut, topicIds, holdMs })
     for (const { group, term, index } of commits)
       if (term > (held.get(Number(group))?.term ?? 0n)) held.set(Number(group), { node, term, index })
     answered.notify()
   }
-  const release = async (node: number): Promise<ReadonlySet<number>> =>
-    new Set((await call(BackupService.method.releaseCommits, { node, cut })).groups.map(Number))
+  const release = async (node: number): Promise<ReadonlySet<number>> => {
+    await invariants?.pause('between the rounds of a cut')
+    return new Set((await call(BackupService.method.releaseCommits, { node, cut })).groups.map(Number))
+  }
 
   const others = directory.nodes.flatMap(({ node }) => (node !== nodeId && isConnected(node) ? node : []))
   const holds = new Map([nodeId, ...others].map(node => [node, hold(node)]))
@@ -49,6 +52,7 @@ export const takeCut: Handler<Calls['takeCut']> = async (context, { topicIds, ho
   const wanted = new Map([[CATALOGUE_GROUP, 'the catalogue']])
   const firstRound = async (): Promise<void> => {
     await holds.get(nodeId)
+    await invariants?.pause('in the first round of a cut')
     for (const [group, name] of await heldGroups(context, held.get(CATALOGUE_GROUP), topicIds)) wanted.set(group, name)
     // A silent node is not waited for once its Raft groups have other leaders.
     const isCovered = (): boolean => [...wanted.keys()].every(group => held.has(group))
@@ -66,8 +70,11 @@ export const takeCut: Handler<Calls['takeCut']> = async (context, { topicIds, ho
   const confirmed = new Map<number, ReadonlySet<number> | undefined>()
   const leaders = new Set(commits.map(({ held }) => held!.node))
   await within(ROUND_MS, Promise.all(Array.from(leaders, async node => confirmed.set(node, await releases.get(node)))))
-  for (const { group, name, held } of commits)
-    if (confirmed.get(held!.node)?.has(group) !== true) throw notTaken(`the leader of ${name} did not confirm its hold`)
+  const unconfirmed = commits.find(({ group, held }) => confirmed.get(held!.node)?.has(group) !== true)
+  if (unconfirmed !== undefined) {
+    invariants?.reached('a cut is not confirmed')
+    throw notTaken(`the leader of ${unconfirmed.name} did not confirm its hold`)
+  }
   return {
     time,
     commits: commits.map(({ group, held }) => ({ group: BigInt(group), index: held!.index, term: held!.term })),

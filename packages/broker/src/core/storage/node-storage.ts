@@ -16,7 +16,7 @@ import {
   type SnapshotStores,
 } from '@millrace/log-store'
 import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
-import { Semaphore } from '@millrace/record'
+import { invariants, Semaphore } from '@millrace/record'
 import {
   type AsideFiles,
   DiskKeptStore,
@@ -164,7 +164,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
     if (founding.state === 'none' || founding.state === 'begun') throw interrupted(folder.path)
     const logStore = await openSegmentedLogStore({
       dir: folder.logDir,
-      segmentBytesMax: storage.segmentBytesMax,
+      segmentBytesMax: invariants?.sometimes('segments are tiny') ? 2_048 : storage.segmentBytesMax,
       diskReserveBytes: storage.diskReserveBytes,
       checkBytesPerSecondMax: storage.checkBytesPerSecondMax,
       ballastBytes: storage.diskReserveBytes === 0 ? 0 : BALLAST_BYTES,

@@ -1,7 +1,7 @@
 /** Erases keys in all partitions of their topic, since Kafka's producers and appends with `partition` may have put them anywhere. */
 
 import { ErasureService, type KeyPlace, type LogService, PartitionCommandSchema } from '@millrace/proto'
-import { keyHash, type MillraceError, partitionOf, partlyDone } from '@millrace/record'
+import { invariants, keyHash, type MillraceError, partitionOf, partlyDone } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
@@ -60,6 +60,7 @@ export const eraseKeys: Handler<typeof LogService.method.eraseKeys> = async (
       if (placeholders.length > 0) await context.call(prepare, { ...target, placeholders }, call)
     }
     const { places } = await context.call(prepare, target, call)
+    await invariants?.pause('a batch of erasures is prepared')
     const tombstones = [...places, ...homesOfUnplaced(topic, keys, places)]
     await context.call(store, { ...target, tombstones, time, isUrgent: now }, call)
     return { time }

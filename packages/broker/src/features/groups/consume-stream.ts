@@ -20,7 +20,7 @@ import {
   SettledAs,
   type SettledRecords,
 } from '@millrace/proto'
-import { abortable, Condition, MillraceError } from '@millrace/record'
+import { abortable, Condition, invariants, MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition, TopicInfo } from '@millrace/topics'
 import {
@@ -461,6 +461,7 @@ class MemberStream {
         events.push(create(ConsumeEventSchema, { ...head, event: eventOf(message) }))
         continue
       }
+      invariants?.reached('a hand-out is about to be sent')
       if (!(this.#reserve() || (yield* this.#waitForMemory()))) return
       for await (const part of this.#records(link!, message.handOut)) {
         this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))

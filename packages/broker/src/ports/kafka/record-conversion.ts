@@ -17,6 +17,7 @@ import {
   crc32,
   type Frame,
   FrameRecords,
+  invariants,
   LIMITS,
   MillraceError,
   type RecordHeader,
@@ -142,6 +143,7 @@ export interface SentBatch {
  */
 export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch, void> {
   const stored = new FrameRecords(frame)
+  if (from > stored.first) invariants?.reached('a fetch begins inside a batch')
   let baseOffset = 0
   let nextOffset = 0
   let records: KafkaRecord[] = []

@@ -7,7 +7,7 @@
  * batch must do that work without knowing the key.
  */
 
-import { MillraceError } from '@millrace/record'
+import { invariants, MillraceError } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import { confirmLeader } from '../../base/leader-entries.ts'
 import type { TopicConfig } from '../../base/topic-config.ts'
@@ -223,6 +223,7 @@ export class ErasureHost {
     // A store must not fail while a tombstone is in flight, or the next search for left jobs could precede it.
     await Promise.allSettled(appends)
     await Promise.all(appends)
+    await invariants?.pause('an erasure has stored its tombstones')
     await cancelJobsOf(replica, keys)
     const leftSinceMs = isBatch ? await this.#cancelLeftJobs(keys.length === 0) : timeMs
     if (isUrgent) this.#urgentMs = Math.max(this.#urgentMs, timeMs)

@@ -9,7 +9,7 @@
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
 import { FoldSchema } from '@millrace/proto'
 import { type Clock, isGivenUp, type NodeEvent, type RateLimit } from '@millrace/raft-node'
-import { abortable, type Semaphore } from '@millrace/record'
+import { abortable, invariants, type Semaphore } from '@millrace/record'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
 import type { PartitionPeers } from '../../partition-peers.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
@@ -316,6 +316,7 @@ export class Compactor {
 
   async #install(manifest: Manifest): Promise<void> {
     const { clock, store } = this.#options
+    await invariants?.pause('kept files are written, and not installed')
     const deadlineMs = clock.monotonicMs() + COMPACTION_LIMITS.leaseMsMax
     while (this.source.leaseLeftMs > 0 && clock.monotonicMs() < deadlineMs) await this.#sleep(this.source.leaseLeftMs)
     await store.install(this.#replica.group, manifest)
