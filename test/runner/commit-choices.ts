@@ -27,6 +27,10 @@ export function firstExtraSeed(commit: string): number {
   return COMMIT_SEEDS + 1 + draw(commit, 'simulation', LONG_RUN_SEEDS - 2 * COMMIT_SEEDS + 1)
 }
 
+export function firstDrawnSeed(commit: string): number {
+  return 1 + draw(commit, 'world', 999_999_999)
+}
+
 /** The value of `TEST_SEED` in an exhaustive suite that is run by its name. */
 export function commitTestSeed(commit: string): number {
   return 1 + draw(commit, 'tests', 999_999_999)

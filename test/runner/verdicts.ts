@@ -8,6 +8,8 @@ export interface Findings {
   readonly figures?: string
   /** Printed below the verdict, one per line. */
   readonly details?: readonly string[]
+  /** Printed below the violations, one per line. */
+  readonly epilogue?: readonly string[]
 }
 
 export type Run = readonly [name: string, run: () => Promise<Findings>]
@@ -20,18 +22,21 @@ const VIOLATIONS_SHOWN_MAX = 20
  * @returns the command's exit code
  */
 export async function printVerdicts(
-  runs: readonly Run[],
+  runs: Iterable<Run>,
   print: (line: string) => void = line => process.stdout.write(`${line}\n`),
 ): Promise<number> {
+  let passed = 0
   let failed = 0
   for (const [name, run] of runs) {
-    const { violations, figures, details = [] } = await findingsOf(run)
+    const { violations, figures, details = [], epilogue = [] } = await findingsOf(run)
     if (violations.length > 0) failed++
+    else passed++
     print(`${name}: ${violations.length === 0 ? 'ok' : 'FAILED'}${figures === undefined ? '' : `, ${figures}`}`)
     for (const line of [...details, ...violations.slice(0, VIOLATIONS_SHOWN_MAX)]) print(`  ${line}`)
     if (violations.length > VIOLATIONS_SHOWN_MAX) print(`  and ${violations.length - VIOLATIONS_SHOWN_MAX} more`)
+    for (const line of epilogue) print(`  ${line}`)
   }
-  print(`${runs.length - failed} passed, ${failed} failed`)
+  print(`${passed} passed, ${failed} failed`)
   return failed === 0 ? 0 : 1
 }
 

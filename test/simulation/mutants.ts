@@ -1,12 +1,16 @@
 /**
  * `pnpm sim:mutants [NAME…]`: plants one defect after the other, and runs its test, its row or seeds until it is found. A defect
  * that is not found, or an edit that no longer applies, is a failure. Ends with `N passed, N failed`.
+ *
+ * `--seed N` is the first drawn seed of the simulated world. By default, the commit's hash chooses it.
  */
 import { parseArgs } from 'node:util'
 import { CHECKOUT } from '../defects/defect.ts'
 import { detect } from '../defects/detect.ts'
-import { detectByRow } from '../defects/detect-by-row.ts'
 import { detectByTest } from '../defects/detect-by-test.ts'
+import { detectByDrawnSeeds, detectByRow } from '../defects/detect-in-world.ts'
+import { commitHash, firstDrawnSeed } from '../runner/commit-choices.ts'
+import { countOf } from '../runner/verdicts.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { MUTANTS } from './mutants/all.ts'
 import { type Mutant, SEEDS } from './mutants/mutant.ts'
@@ -84,7 +88,8 @@ function detectBySeeds(mutant: Mutant): Promise<string> {
   })
 }
 
-function detectMutant(mutant: Mutant): Promise<string> {
+function detectMutant(mutant: Mutant, firstSeed: number): Promise<string> {
+  if (mutant.isDrawn) return detectByDrawnSeeds(mutant, firstSeed)
   if (mutant.test !== undefined) return detectByTest(mutant, mutant.test)
   return mutant.row === undefined ? detectBySeeds(mutant) : detectByRow(mutant, mutant.row)
 }
@@ -97,13 +102,15 @@ function chosen(names: readonly string[]): readonly Mutant[] {
   return names.length === 0 ? MUTANTS : MUTANTS.filter(({ name }) => names.includes(name))
 }
 
-const mutants = chosen(parseArgs({ args: scriptArguments, allowPositionals: true }).positionals)
+const options = { seed: { type: 'string', default: String(firstDrawnSeed(commitHash())) } } as const
+const { values, positionals } = parseArgs({ args: scriptArguments, options, allowPositionals: true })
+const mutants = chosen(positionals)
 let failed = 0
 for (const mutant of mutants) {
   const started = performance.now()
   const seconds = (): string => `${((performance.now() - started) / 1000).toFixed(1)} s`
   try {
-    const finding = await detectMutant(mutant)
+    const finding = await detectMutant(mutant, countOf('seed', values.seed))
     print(`found   ${mutant.name}, ${seconds()}: ${finding.slice(0, 240)}`)
   } catch (error) {
     print(`FAILED  ${mutant.name} (${mutant.description}), ${seconds()}: ${String(error)}`)

@@ -3,100 +3,102 @@
  *
  *     pnpm world [NAME…]     the runs whose names contain one of these texts; default: the table
  *       --seed N, --seeds N  the first seed, and how many
+ *       --seconds N          starts no further run after this time
+ *       --bail               starts no further run after a failure
  *       --twice              repeats each run in a new process, and compares the digests
  *       --log                prints the logs of all nodes and programs
  *       --trace FILE         writes all that the digest covers, to find where two runs part
+ *
+ *     pnpm world drawn       draws calls and faults, and compares the answers with the model
+ *       --keep ID,ID…        only these calls and faults
+ *       --shrink N           the seconds for shrinking a failure; default 90, and 0 with --log
  */
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { inspect, parseArgs } from 'node:util'
-import { watchInvariants } from '@millrace/record'
+import { parseArgs } from 'node:util'
 import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
-import { SimulatedWorld } from '../../packages/testkit/src/world/index.ts'
-import { type Findings, printVerdicts, type Run, seedsOf } from '../runner/verdicts.ts'
+import { Hunt } from '../model/hunt.ts'
+import { countOf, type Findings, printVerdicts, type Run, seedsOf } from '../runner/verdicts.ts'
 import { scriptArguments } from '../script-arguments.ts'
-import { SCENARIOS, type Scenario } from './scenarios.ts'
-import './scripts.ts'
+import { runWorld } from './run-world.ts'
+import { SCENARIOS } from './scenarios.ts'
 
 const OPTIONS = {
   seed: { type: 'string', default: '1' },
   seeds: { type: 'string', default: '1' },
+  seconds: { type: 'string' },
+  bail: { type: 'boolean' },
   twice: { type: 'boolean' },
   log: { type: 'boolean' },
   trace: { type: 'string' },
+  keep: { type: 'string' },
+  shrink: { type: 'string', default: '90' },
 } as const
 
 type Flags = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values']
 
-const SHARED_MEMORY = '/dev/shm'
-const FOLDER_BYTES_MIN = 2 ** 30
+const DRAWN = 'drawn'
+const NAMES = [...SCENARIOS.keys(), DRAWN]
 
-/** LMDB flushes for real, which costs nothing in memory. */
-function parentOfFolders(): string {
-  if (process.platform !== 'linux') return tmpdir()
-  const { bavail, bsize } = statfsSync(SHARED_MEMORY)
-  return bavail * bsize >= FOLDER_BYTES_MIN ? SHARED_MEMORY : tmpdir()
+async function simulate(name: string, seed: number, flags: Flags, hunt: Hunt): Promise<Findings> {
+  const command = `${isExhaustive() ? 'TEST_ALL=1 ' : ''}pnpm world '${name}' --seed ${seed}`
+  const run =
+    name === DRAWN ? await hunt.run(seed) : { ...(await runWorld(seed, SCENARIOS.get(name)!, flags)), details: [] }
+  const violations = [...run.violations]
+  if (flags.twice && !replay(name, seed, flags).includes(run.digest))
+    violations.push('a new process gets another digest')
+  const replayed = `FAILED; to replay: ${command}${flags.keep === undefined ? '' : ` --keep ${flags.keep}`} --log`
+  return { violations, figures: run.figures, details: violations.length > 0 ? [replayed] : [], epilogue: run.details }
 }
 
-async function simulate(name: string, scenario: Scenario, seed: number, flags: Flags): Promise<Findings> {
-  const traced: string[] = []
-  const world = new SimulatedWorld(seed, {
-    log: flags.log ? line => process.stdout.write(`${line}\n`) : undefined,
-    trace: flags.trace === undefined ? undefined : line => traced.push(line),
+function replay(name: string, seed: number, { keep }: Flags): string {
+  const options = ['--seed', String(seed), '--shrink', '0', ...(keep === undefined ? [] : ['--keep', keep])]
+  return spawnSync(process.execPath, [...process.execArgv, process.argv[1]!, name, ...options], { encoding: 'utf8' })
+    .stdout
+}
+
+function chosenNames(texts: readonly string[]): string[] {
+  const names = (texts.length > 0 ? texts : ['table:']).flatMap(text => {
+    const matching = NAMES.filter(name => name.includes(text))
+    if (matching.length > 0) return matching
+    throw new RangeError(`no run has "${text}" in its name; there are:\n  ${NAMES.join('\n  ')}`)
   })
-  const folder = mkdtempSync(join(parentOfFolders(), 'millrace-world-'))
-  const removeFolder = (): void => rmSync(folder, { recursive: true })
-  process.once('exit', removeFolder)
-  process.env.TMPDIR = folder
-  const before = process.cpuUsage()
-  const stopWatching = watchInvariants(broken => world.fail(inspect(broken)))
-  const found = await world.run(() => scenario(world)).catch(error => [inspect(error)])
-  stopWatching()
-  const { user, system } = process.cpuUsage(before)
-  removeFolder()
-  process.off('exit', removeFolder)
-  delete process.env.TMPDIR
-  if (flags.trace !== undefined) writeFileSync(flags.trace, traced.join('\n'))
-
-  const digest = world.digest()
-  const violations = [...new Set(world.faults), ...found]
-  if (flags.twice && !replay(name, seed).includes(digest)) violations.push('a new process gets another digest')
-  const seconds = (us: number): string => `${(us / 1e6).toFixed(1)} s`
-  const command = `${isExhaustive() ? 'TEST_ALL=1 ' : ''}pnpm world '${name}' --seed ${seed} --log`
-  return {
-    violations,
-    figures: `digest ${digest}, ${seconds(world.nowUs)} simulated in ${seconds(user + system)} of processor`,
-    details: violations.length > 0 ? [`FAILED; to replay: ${command}`] : [],
-  }
-}
-
-function replay(name: string, seed: number): string {
-  const args = [...process.execArgv, process.argv[1]!, name, '--seed', String(seed)]
-  return spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout
+  return [...new Set(names)]
 }
 
 /** @throws TypeError, RangeError for a wrong command line */
-function chosenRuns(): Run[] {
-  const { values, positionals } = parseArgs({ args: scriptArguments, options: OPTIONS, allowPositionals: true })
-  const names = (positionals.length > 0 ? positionals : ['table:']).flatMap(text => {
-    const matching = [...SCENARIOS.keys()].filter(name => name.includes(text))
-    if (matching.length > 0) return matching
-    throw new RangeError(`no run has "${text}" in its name; there are:\n  ${[...SCENARIOS.keys()].join('\n  ')}`)
+function chosenRuns(): Iterable<Run> {
+  const { values: flags, positionals } = parseArgs({ args: scriptArguments, options: OPTIONS, allowPositionals: true })
+  const [names, seeds] = [chosenNames(positionals), seedsOf(flags)]
+  const endMs =
+    performance.now() +
+    (flags.seconds === undefined ? Number.POSITIVE_INFINITY : 1_000 * countOf('seconds', flags.seconds))
+  const hunt = new Hunt({
+    log: flags.log,
+    trace: flags.trace,
+    keep: flags.keep?.split(',').flatMap(id => (id === '' ? [] : countOf('keep', id))),
+    shrinkMs: flags.shrink === '0' || flags.log ? 0 : 1_000 * countOf('shrink', flags.shrink),
   })
-  return seedsOf(values).flatMap(seed =>
-    [...new Set(names)].map(
-      (name): Run => [`${name}, seed ${seed}`, () => simulate(name, SCENARIOS.get(name)!, seed, values)],
-    ),
-  )
+  let hasFailed = false
+  const run = async (name: string, seed: number): Promise<Findings> => {
+    const findings = await simulate(name, seed, flags, hunt)
+    hasFailed ||= findings.violations.length > 0
+    return findings
+  }
+  function* runs(): Iterable<Run> {
+    for (const seed of seeds) {
+      if (performance.now() > endMs || (flags.bail && hasFailed)) break
+      for (const name of names) yield [`${name}, seed ${seed}`, () => run(name, seed)]
+    }
+    if (hunt.isLong) yield ['named branches', async () => hunt.coverage()]
+  }
+  return runs()
 }
 
 /** @returns the exit code */
 export async function main(): Promise<number> {
   // A run would log this error, which causes the next one.
   process.stdout.on('error', () => process.exit(1))
-  let runs: Run[]
+  let runs: Iterable<Run>
   try {
     runs = chosenRuns()
   } catch (error) {

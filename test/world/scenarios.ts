@@ -16,16 +16,14 @@ import { NEW_ADDRESSES } from './new-addresses.ts'
 import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
 import { REPEATED_CALLS } from './repeated-calls.ts'
+import type { Scenario } from './run-world.ts'
 import { STARVED } from './starved.ts'
 import { TROUBLED_NODES } from './troubled-node.ts'
-
-/** @returns what is wrong */
-export type Scenario = (world: SimulatedWorld) => Promise<string[]>
 
 const DRAWN_EVENTS = 4
 
 /** The seed decides the speed of links, disks and processors, two or three programs, and the events. */
-const drawn: Scenario = world => {
+const events: Scenario = world => {
   const random = world.stream('draw')
   world.links.latencyUs = random.pick([100, 100, 1_000, 5_000])
   world.links.lossRate = random.pick([0, 0, 1e-4, 1e-3])
@@ -63,5 +61,5 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     ...TROUBLED_NODES,
   }),
   ...named('repeated', REPEATED_CALLS),
-  ['drawn', drawn],
+  ['events', events],
 ])

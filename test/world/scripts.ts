@@ -17,6 +17,9 @@ import '../../packages/topics/src/offline/index.ts'
 
 await buildProgram(streamTerminal(process.stdout, process.stderr))
 
+// The SDK warns of some calls that a seed draws.
+process.removeAllListeners('warning').on('warning', ({ message }) => currentWorld()?.log(`warning: ${message}`))
+
 scripts.set(WORKER_MAIN, { host: () => 'workers', main: runWorker })
 scripts.set(fileURLToPath(moduleUrl('main')), {
   host: args => (args[0] === 'serve' ? /node-\d+/.exec(args[2]!)![0] : 'operator'),

@@ -8,7 +8,7 @@ import { morePartitions } from './topics.ts'
 /** Founds and starts the first node alone. The configuration of each node lists only itself. */
 export class GrowingCluster extends LocalCluster {
   override configure(): void {
-    for (const layout of this.layouts) writeNodeConfigs([layout], {}, this.security)
+    for (const layout of this.layouts) writeNodeConfigs([layout], this.settings, this.security)
   }
 
   override async found(): Promise<string | undefined> {

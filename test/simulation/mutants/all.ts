@@ -5,6 +5,7 @@ import { CHANGES } from './changes.ts'
 import { CLIENT } from './client.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
+import { DRAWN } from './drawn.ts'
 import { ELECTION } from './election.ts'
 import { FAN_OUT } from './fan-out.ts'
 import { FLOW_IDS } from './flow-ids.ts'
@@ -60,4 +61,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...GUARDS,
   ...BROKER,
   ...CLIENT,
+  ...DRAWN,
 ]

@@ -9,6 +9,8 @@ export interface Mutant extends Defect {
   readonly simulation?: SmallSimulation
   /** The row of the table, or another run of the simulated world, that has to find it, instead of a simulation. */
   readonly row?: string
+  /** Whether the drawn seeds of the simulated world have to find it, instead of a simulation. */
+  readonly isDrawn?: boolean
   /** Whether replicas run in the host of a node instead of the simulator's own. */
   readonly hosted?: boolean
   /** Number of seeds that must find it. Default {@link SEEDS}. */

@@ -27,7 +27,7 @@ export class LocalCluster {
   readonly nodes: readonly NodeProcess[]
   /** Addresses and credentials for calling the cluster from this process. */
   readonly target: ClusterTarget<string>
-  private readonly settings: ExtraSettings
+  protected readonly settings: ExtraSettings
   protected readonly security: LocalSecurity | undefined
 
   constructor(options: LocalClusterOptions) {

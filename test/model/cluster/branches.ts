@@ -1,0 +1,62 @@
+/** Counts the named branches of the product that a run reaches, and forces or disturbs those that its plan names. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { RareBranches } from '@millrace/record'
+import { currentProcess, type WorldProcess } from '../../../packages/testkit/src/world/world-process.ts'
+import type { FaultOf } from '../base/plan.ts'
+
+interface Trap {
+  readonly fault: FaultOf<'branch'>
+  skips: number
+  /** @returns false if the process cannot be disturbed now */
+  spring(process: WorldProcess): boolean
+}
+
+export class Branches implements RareBranches {
+  /** How often each branch was reached. A forced one counts when it is taken. */
+  readonly counts = new Map<string, number>()
+  readonly #forced: readonly string[]
+  readonly #traps = new Set<Trap>()
+
+  constructor(forced: readonly string[]) {
+    this.#forced = forced
+  }
+
+  /** @param spring kills the process or breaks its links, if the fault asks for that */
+  arm(fault: FaultOf<'branch'>, spring: Trap['spring']): void {
+    this.#traps.add({ fault, skips: fault.skips, spring })
+  }
+
+  disarm(): void {
+    this.#traps.clear()
+  }
+
+  reached(name: string): void {
+    const fault = this.#pass(name)
+    if (fault?.action === 'delay') currentProcess()!.compute(fault.forMs * 1_000)
+  }
+
+  pause(name: string): Promise<void> | undefined {
+    const fault = this.#pass(name)
+    return fault?.action === 'delay' || fault?.action === 'kill' ? sleep(fault.forMs) : undefined
+  }
+
+  sometimes(name: string): boolean {
+    if (this.#forced.includes(name)) this.#count(name)
+    return this.#forced.includes(name)
+  }
+
+  #pass(name: string): FaultOf<'branch'> | undefined {
+    this.#count(name)
+    const process = currentProcess()
+    for (const trap of this.#traps) {
+      if (trap.fault.name !== name || trap.skips-- > 0 || process === undefined || !trap.spring(process)) continue
+      this.#traps.delete(trap)
+      return trap.fault
+    }
+    return undefined
+  }
+
+  #count(name: string): void {
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1)
+  }
+}

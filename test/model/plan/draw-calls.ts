@@ -1,0 +1,131 @@
+/** Draws the callers of a seed, and when each of them makes which call. */
+import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
+import type { Back, Call, Operation, Way } from '../base/calls.ts'
+import type { CallerPlan, Plan } from '../base/plan.ts'
+import { CALL_KINDS, type CallDraw, type DrawnOp } from './call-kinds.ts'
+import { named, type Trait } from './draw-records.ts'
+import { ENABLED, logUniform, several, someOf } from './draws.ts'
+
+/** What a seed has enabled. */
+export interface Workload {
+  readonly ops: readonly DrawnOp[]
+  readonly traits: ReadonlySet<Trait>
+  readonly durationMs: number
+}
+
+type Setting = Pick<Plan, 'cluster' | 'topics' | 'groups' | 'callers'>
+
+const OPS = Object.keys(CALL_KINDS) as DrawnOp[]
+const LIMIT_MS = { min: 50, max: 60_000 }
+
+/** Appends are always enabled, and workers in half of the seeds, since most other calls matter only beside them. */
+export function drawOps(random: RandomStream): DrawnOp[] {
+  const drawn = OPS.filter(op => op === 'append' || random.chance(op === 'work' ? 0.5 : ENABLED))
+  return drawn.filter(op => drawn.includes((CALL_KINDS[op].beside ?? op) as DrawnOp))
+}
+
+/** Each enabled kind of call gets a caller that can make it. */
+export function drawCallers(random: RandomStream, ops: readonly DrawnOp[], nodes: number): CallerPlan[] {
+  const ways = someOf<Way>(random, ['sdk', 'http', 'kafka'])
+  for (const op of ops)
+    if (!CALL_KINDS[op].ways.some(way => ways.includes(way))) ways.push(random.pick(CALL_KINDS[op].ways))
+  return [...ways, ...several(random.int(3), () => random.pick(ways))].map(way => ({
+    way,
+    limitMs: logUniform(random, LIMIT_MS.min, LIMIT_MS.max),
+    isCompressed: random.chance(ENABLED),
+    options: {
+      ...(random.chance(0.2) && { routing: 'any' }),
+      ...(random.chance(0.6) && { attemptTimeoutMs: logUniform(random, LIMIT_MS.min, 1_000) }),
+      ...(random.chance(ENABLED) && { topicAgeMaxMs: 500 }),
+    },
+    node: random.between(1, nodes),
+  }))
+}
+
+export function drawCalls(random: RandomStream, setting: Setting, workload: Workload): Call[] {
+  const list = new CallList(random, setting, workload)
+  const { ops, durationMs } = workload
+  const count = logUniform(random, 20, durationMs > 10_000 ? 50 : 120)
+  if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', 0, topic)
+  if (ops.includes('backup')) list.add('backup', random.int(durationMs / 2))
+  const weighted = ops.flatMap(op => several(CALL_KINDS[op].weight, () => op))
+  // Half of the calls follow the one before at once, so that they meet in a batch or a queue.
+  for (let at = 0, atMs = 0; at < count; at++) {
+    atMs = random.chance(0.5) ? atMs + random.int(10) : random.int(durationMs)
+    list.add(random.pick(weighted), atMs)
+  }
+  return list.calls.toSorted((a, b) => a.atMs - b.atMs)
+}
+
+class CallList {
+  readonly calls: Call[] = []
+  readonly #random: RandomStream
+  readonly #setting: Setting
+  readonly #workload: Workload
+  readonly #ids: readonly string[]
+
+  constructor(random: RandomStream, setting: Setting, workload: Workload) {
+    this.#random = random
+    this.#setting = setting
+    this.#workload = workload
+    this.#ids = several(random.pick([5, 5, 100]), at => `id-${at}`)
+  }
+
+  /** Adds a call, and those that follow it: its repeats, and the calls that show its effect. */
+  add(op: DrawnOp, atMs: number, topic?: string): void {
+    const random = this.#random
+    const { topics, groups, callers } = this.#setting
+    const { keys, isRepeatable, draw: drawOperation, observers } = CALL_KINDS[op]
+    const caller = this.#callerFor(op)!
+    const draw: CallDraw = {
+      random,
+      way: callers[caller]!.way,
+      traits: this.#workload.traits,
+      ids: this.#ids,
+      topic:
+        topic ?? random.pick(Object.keys(topics).filter(name => topics[name]!.keys === (keys ?? topics[name]!.keys))),
+      topics,
+      group: random.pick(Object.keys(groups).slice(0, topic === undefined ? undefined : 1)),
+      leftMs: Math.max(0, this.#workload.durationMs - atMs),
+    }
+    const operation = { op, ...drawOperation(draw) } as Operation<Back>
+    const abortMs = op !== 'work' && random.chance(0.05) ? { abortMs: logUniform(random, 1, 2_000) } : {}
+    let after = this.#push({ caller, atMs, operation, ...abortMs })
+    const repeat = (repeated: Operation<Back>, count: number): void => {
+      for (let at = 0; at < count; at++)
+        after = this.#push({ caller, atMs, operation: repeated, after, isRepeat: true })
+    }
+    if (isRepeatable) repeat(operation, op === 'append' ? random.int(2) : random.between(1, 3))
+    if (op === 'deleteTopic') {
+      after = this.#push({ caller, atMs, operation: { op: 'createTopic', topic: draw.topic }, after })
+      repeat({ op: 'createTopic', topic: draw.topic }, 2)
+    }
+    for (const observer of observers?.(operation as never, draw) ?? []) {
+      const other = this.#callerFor(observer.op as DrawnOp, 'key' in observer)
+      const isUseless = observer.op === 'openRecords' && !this.#workload.ops.includes('work')
+      if (other !== undefined && !isUseless && random.chance(0.7))
+        this.#push({ caller: other, atMs, operation: observer, after })
+    }
+  }
+
+  #callerFor(op: DrawnOp, needsKeys = false): number | undefined {
+    const { callers } = this.#setting
+    const ways = CALL_KINDS[op].ways.filter(way => way !== 'kafka' || !needsKeys)
+    const able = [...callers.keys()].filter(caller => ways.includes(callers[caller]!.way))
+    return able.length === 0 ? undefined : this.#random.pick(able)
+  }
+
+  #push(call: Omit<Call, 'id' | 'node'>): number {
+    const id = this.calls.length + 1
+    const node = this.#random.between(1, this.#setting.cluster.nodes)
+    this.calls.push({ ...call, id, node, operation: withNames(call.operation, id) })
+    return id
+  }
+}
+
+/** Gives the records of a call their names. A repeat has other names, so the log shows which call was stored. */
+export function withNames(operation: Operation<Back>, call: number): Operation<Back> {
+  if (operation.op === 'schedule') return { ...operation, record: named(operation.record, call, 0) }
+  if (operation.op !== 'append' && operation.op !== 'appendAll') return operation
+  return { ...operation, records: operation.records.map((record, at) => named(record, call, at)) } as Operation<Back>
+}

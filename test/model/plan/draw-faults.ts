@@ -1,0 +1,146 @@
+/** Draws the faults of a seed. They overlap, and at most one node loses data, so no fault excuses a loss. */
+import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
+import {
+  callerHost,
+  type Fault,
+  type FaultKind,
+  type FaultOf,
+  type Faults,
+  nodeHost,
+  type Plan,
+  WORKERS_HOST,
+} from '../base/plan.ts'
+import { ENABLED, logUniform, several, someOf } from './draws.ts'
+import type { BranchName } from './named-branches.ts'
+
+type Setting = Pick<Plan, 'cluster' | 'topics' | 'callers' | 'calls'>
+
+interface FaultDraw extends Setting {
+  readonly random: RandomStream
+  readonly node: number
+  readonly nodes: readonly number[]
+  readonly forMs: number
+  readonly durationMs: number
+}
+
+/** Ids of calls are lower. */
+const FIRST_ID = 1_001
+/** Nodes tolerate clocks that differ by 5 s. */
+const SKEW_MS_MAX = 2_000
+
+function onNode({ node, forMs }: FaultDraw): Faults['slowDisk'] {
+  return { node, forMs }
+}
+
+function onNodes({ random, node, nodes, forMs }: FaultDraw): Faults['kill'] {
+  return { nodes: random.chance(0.7) ? [node] : random.pick([nodes, someOf(random, nodes)]), forMs }
+}
+
+/** Cuts a node off from some hosts, in one direction or both. A short loss takes a single message with it. */
+function drawLink({ random, node, nodes, callers, forMs }: FaultDraw): Faults['link'] {
+  const peers = nodes.filter(other => other !== node).map(nodeHost)
+  const clients = [...[...callers.keys()].map(callerHost), WORKERS_HOST]
+  const side = random.pick([peers, clients, [...peers, ...clients]].filter(hosts => hosts.length > 0))
+  const others = random.chance(0.5) ? side : someOf(random, side)
+  const outward = others.map(other => [nodeHost(node), other] as const)
+  const inward = outward.map(([from, to]) => [to, from] as const)
+  const how = random.pick(['stall', 'lose'] as const)
+  return {
+    how,
+    links: random.pick([outward, inward, [...outward, ...inward]]),
+    forMs: how === 'lose' && random.chance(0.5) ? logUniform(random, 5, 300) : forMs,
+  }
+}
+
+/** The faults that may come several times, with how often each is drawn among the enabled ones. */
+const REPEATED: { readonly [K in FaultKind]?: readonly [weight: number, draw: (draw: FaultDraw) => Faults[K]] } = {
+  kill: [3, onNodes],
+  stop: [2, onNodes],
+  suspend: [2, onNodes],
+  powerCut: [1, onNodes],
+  link: [6, drawLink],
+  lossy: [
+    6,
+    ({ random, durationMs }) => ({
+      side: random.pick(['peers', 'callers', 'callers', 'all'] as const),
+      rate: random.pick([0.01, 0.03, 0.1]),
+      silenceMs: logUniform(random, 1, 2_000),
+      forMs: random.between(1_000, Math.min(durationMs, 10_000)),
+    }),
+  ],
+  slowDisk: [1, onNode],
+  slowProcessor: [1, onNode],
+  fullDisk: [1, onNode],
+  skew: [1, draw => ({ ...onNode(draw), skewMs: draw.random.between(-SKEW_MS_MAX, SKEW_MS_MAX) })],
+  drain: [1, onNode],
+}
+
+/** The faults of which a seed has at most one, since each uses up the tolerance of the cluster. */
+function drawGrave(draw: FaultDraw): FaultOf | undefined {
+  const { random, cluster, topics, calls, node, nodes, forMs } = draw
+  if (!cluster.isGrown && calls.some(({ operation }) => operation.op === 'backup') && random.chance(ENABLED))
+    return { kind: 'restore' }
+  if (cluster.nodes < 3 || Object.values(topics).some(({ replication = 3 }) => replication < 3)) return undefined
+  if (!random.chance(cluster.isGrown ? 2 * ENABLED : ENABLED)) return undefined
+  const [a, b] = random.shuffled(nodes)
+  // The first node of a grown cluster is the only one whose settings and oldest folder know no other.
+  const victim = cluster.isGrown && random.chance(0.7) ? 1 : node
+  const older: FaultOf = {
+    kind: 'olderFolder',
+    node: victim,
+    forMs,
+    isBeforeGrowth: cluster.isGrown && victim === 1 && random.chance(0.5),
+  }
+  const broken: FaultOf = { kind: 'brokenLink', nodes: [a!, b!] }
+  return random.pick<FaultOf>([
+    ...(cluster.isGrown ? [older, older, older] : [older, broken]),
+    broken,
+    { kind: 'damagedLastWrite', node: victim, forMs },
+    { kind: 'lostFolder', node: victim, forMs },
+  ])
+}
+
+function drawAtBranch({ random }: FaultDraw, { name, kind }: BranchName): FaultOf {
+  const actions = ['delay', 'kill', 'peers', 'peers', 'callers', 'callers', 'all'] as const
+  const action =
+    kind === 'pause' && random.chance(0.5) ? random.pick(['delay', 'delay', 'kill'] as const) : random.pick(actions)
+  return { kind: 'branch', name, skips: logUniform(random, 1, 6) - 1, action, forMs: logUniform(random, 20, 1_500) }
+}
+
+export function drawFaults(
+  random: RandomStream,
+  setting: Setting,
+  durationMs: number,
+  branches: readonly BranchName[],
+): Fault[] {
+  const nodes = several(setting.cluster.nodes, at => at + 1)
+  const newDraw = (): FaultDraw => ({
+    ...setting,
+    random,
+    nodes,
+    node: random.pick(nodes),
+    forMs: logUniform(random, 50, durationMs / 2),
+    durationMs,
+  })
+  // Half of the faults begin together with a call. The rarer its kind is, the more likely a call is chosen.
+  const byOp = [...Map.groupBy(setting.calls, ({ operation }) => operation.op).values()]
+  const drawTime = (): number =>
+    random.chance(0.5) ? random.pick(random.pick(byOp)).atMs + logUniform(random, 1, 30) - 1 : random.int(durationMs)
+  const kinds = someOf(random, Object.entries(REPEATED)).flatMap(([kind, [weight, draw]]) =>
+    several(weight, () => (): FaultOf => ({ kind, ...draw(newDraw()) }) as FaultOf),
+  )
+  const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
+  const grave = drawGrave(newDraw())
+  return [
+    ...several(logUniform(random, 1, 6), () => ({ ...random.pick(kinds)(), atMs: drawTime() })),
+    ...points.flatMap(point =>
+      several(logUniform(random, 1, point.kind === 'pause' ? 3 : 6), at => ({
+        ...drawAtBranch(newDraw(), point),
+        atMs: at === 0 && point.kind === 'pause' ? 0 : drawTime(),
+      })),
+    ),
+    ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
+  ]
+    .sort((a, b) => a.atMs - b.atMs)
+    .map((fault, at) => ({ ...fault, id: FIRST_ID + at }))
+}

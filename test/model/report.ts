@@ -1,0 +1,42 @@
+/** Tells the story of a failed run: its cluster, and its calls and faults in their order. */
+import { FIRST_AUDIT_ID } from './audit.ts'
+import type { Plan } from './base/plan.ts'
+import { answerText, faultText, requestText } from './base/texts.ts'
+import type { Struck } from './cluster/fault-runner.ts'
+import type { Recorder } from './cluster/recorder.ts'
+import { GUARANTEES, type Violation } from './rules/guarantees.ts'
+
+const LINES_MAX = 60
+
+export function violationText({ guarantee, text, calls }: Violation): string {
+  const about = calls.length === 0 ? '' : ` (call ${[...new Set(calls)].join(', ')})`
+  return `breaks "${GUARANTEES[guarantee]}": ${text}${about}`
+}
+
+/** @param about the calls that are shown in any case */
+export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[], about: readonly number[]): string[] {
+  const seconds = (ms: number): string => (Number.isFinite(ms) ? (ms / 1_000).toFixed(3) : '').padStart(7)
+  const drawn = recorder.attempts.filter(({ id }) => id < FIRST_AUDIT_ID)
+  const shown = recorder.attempts.filter(
+    each => about.includes(each.id) || (drawn.includes(each) && drawn.length <= LINES_MAX),
+  )
+  const events = [
+    ...shown.map(attempt => {
+      const { id, caller, way, request, beganMs, endedMs } = attempt
+      const answer = answerText(attempt, recorder.history)
+      return { beganMs, text: `${seconds(endedMs)}  call ${id}, ${way} ${caller}: ${requestText(request)} → ${answer}` }
+    }),
+    ...struck.map(({ fault, beganMs, host }) => ({
+      beganMs,
+      text: `${seconds(Number.NaN)}  fault ${fault.id}${host === undefined ? '' : ` at ${host}`}: ${faultText(fault)}`,
+    })),
+  ]
+  const { hosts: _, ...cluster } = plan.cluster
+  const { topics, groups, idWindowMs, forced, programs } = plan
+  return [
+    ...[cluster, { topics, groups, idWindowMs, forced, programs }].map(part =>
+      JSON.stringify(part).replaceAll('"', ''),
+    ),
+    ...events.sort((a, b) => a.beganMs - b.beganMs).map(({ beganMs, text }) => `${seconds(beganMs)} ${text}`),
+  ]
+}

@@ -1,0 +1,195 @@
+/** Rules for consumer groups. */
+import type { Ending } from '../base/calls.ts'
+import type { History, StoredRecord } from '../base/history.ts'
+import { type Violation, violation } from './guarantees.ts'
+import { type GroupPartition, groupPartitions, type Job, recordOf } from './jobs.ts'
+import { erasuresOf } from './keys.ts'
+import { attemptsOf, difference, isOk, livesOf, placeText, recordText, senderOf } from './queries.ts'
+import { erasedMs, removableMs } from './removal.ts'
+
+const DONE: readonly (Ending | undefined)[] = ['return', 'ack']
+const FAILED: readonly (Ending | undefined)[] = ['throw', 'nack']
+/** No run loses so many workers. */
+const DEATHS_NEVER = 100
+
+export function* jobsAreAsStored({ topics, handlings }: History): Iterable<Violation> {
+  for (const handling of handlings.filter(({ isUncertain }) => !isUncertain)) {
+    const { record, worker } = handling
+    const [stored] = topics.flatMap(topic => topic.partitions.flatMap(log => recordOf(handling, topic, log) ?? []))
+    const changed = stored && difference(record, stored)
+    if (stored === undefined) yield violation('groups', `a worker got ${placeText(record)} without a hand-out`, worker)
+    else if (changed !== undefined)
+      yield violation('gaps', `a worker got ${recordText(stored)} with ${changed}`, senderOf(stored), worker)
+  }
+}
+
+/** Only a seek brings back a job that was acknowledged or cancelled. */
+export function* endedJobsStayEnded(history: History): Iterable<Violation> {
+  for (const part of groupPartitions(history))
+    for (const job of part.certainJobs) {
+      const { stored, fence, beganMs, handedOutMs, worker } = job
+      const isSought = (sinceMs: number): boolean => part.calls('seek', sinceMs, beganMs).length > 0
+      const acked = part.certainJobs.find(
+        other =>
+          other.stored === stored &&
+          other.ending === 'ack' &&
+          other.confirmedMs < beganMs &&
+          other.fence <= fence &&
+          !isSought(other.beganMs),
+      )
+      if (acked !== undefined)
+        yield violation(
+          'acknowledged',
+          `${recordText(stored)} ran again after its ack`,
+          senderOf(stored),
+          acked.worker,
+          worker,
+        )
+      const cancel = part
+        .calls('cancelJob', 0, handedOutMs)
+        .find(
+          call =>
+            call.answer.isCancelled &&
+            call.request.offset === stored.offset &&
+            call.endedMs < handedOutMs &&
+            !isSought(call.beganMs),
+        )
+      if (cancel !== undefined && livesOf(history, part.topic.name, { endedMs: beganMs }).length === 1)
+        yield violation(
+          'groups',
+          `${recordText(stored)} was handed out after its cancel`,
+          senderOf(stored),
+          cancel.id,
+          worker,
+        )
+    }
+}
+
+/** After a confirmed erasure, the key's earlier jobs are neither handed out nor listed as parked or waiting. */
+export function* erasedJobsAreCancelled(history: History): Iterable<Violation> {
+  for (const part of groupPartitions(history)) {
+    const { topic, log, group } = part
+    const erasureBefore = (record: StoredRecord, timeMs: number): number | undefined =>
+      erasuresOf(history, topic.name, record.key).find(
+        call =>
+          isOk(call) &&
+          call.endedMs < timeMs &&
+          record.appliedMs < call.beganMs &&
+          erasedMs(log, record) <= call.endedMs,
+      )?.id
+    for (const { stored, handedOutMs, worker } of part.certainJobs) {
+      const erasure = erasureBefore(stored, handedOutMs)
+      if (erasure !== undefined)
+        yield violation(
+          'erasedKey',
+          `${recordText(stored)} was handed out after its erasure`,
+          senderOf(stored),
+          erasure,
+          worker,
+        )
+    }
+    for (const list of attemptsOf(history, 'openRecords')) {
+      if (
+        list.request.topic !== topic.name ||
+        list.request.group !== group ||
+        livesOf(history, topic.name, list).length > 1
+      )
+        continue
+      for (const { offset } of list.answer.failed?.filter(({ partition }) => partition === log.partition) ?? []) {
+        const record = log.records[offset]!
+        const erasure = erasureBefore(record, list.beganMs)
+        if (erasure !== undefined)
+          yield violation(
+            'erasedKey',
+            `${recordText(record)} is still a job after its erasure`,
+            senderOf(record),
+            erasure,
+            list.id,
+          )
+      }
+    }
+  }
+}
+
+/** The handlers of one lock do not overlap, and their fences do not fall, unless the cluster has taken a record back. */
+export function* locksAreExclusive(history: History): Iterable<Violation> {
+  for (const part of groupPartitions(history))
+    for (const [lock, jobs] of Map.groupBy(part.certainJobs, ({ stored }) => part.lockOf(stored)))
+      for (const [at, job] of lock === undefined ? [] : jobs.entries()) {
+        const other = jobs.slice(0, at).find(({ endedMs, fence }) => endedMs > job.beganMs || fence > job.fence)
+        if (other === undefined || mayHaveLost(part, other.fence <= job.fence ? other : job, job.beganMs)) continue
+        const how = other.endedMs > job.beganMs ? 'beside' : 'with a lower fence than'
+        const text = `${recordText(job.stored)} began ${how} ${recordText(other.stored)}, of ${lock}`
+        yield violation('groups', text, senderOf(other.stored), senderOf(job.stored), other.worker, job.worker)
+      }
+}
+
+function mayHaveLost(part: GroupPartition, { handedOutMs, graceMs }: Job, untilMs: number): boolean {
+  const calls = [...part.calls('seek', handedOutMs, untilMs), ...part.calls('takeBack', handedOutMs, untilMs)]
+  return calls.length > 0 || untilMs - handedOutMs >= graceMs
+}
+
+/** In an ordered group, a job begins when the earlier records of its lock are done, parked or gone. */
+export function* jobsKeepTheirOrder(history: History): Iterable<Violation> {
+  for (const part of groupPartitions(history)) {
+    if (part.settings.order === 'none' || part.settings.deathsMax < DEATHS_NEVER) continue
+    for (const { stored, beganMs, worker } of part.certainJobs) {
+      const lock = part.lockOf(stored)
+      const earlier =
+        lock === undefined
+          ? []
+          : part.log.records.slice(0, stored.offset).filter(record => part.lockOf(record) === lock)
+      const open = earlier.find(record => !hasEnded(part, record, beganMs) && !maySkip(part, record, 0, beganMs))
+      if (open !== undefined)
+        yield violation(
+          'groups',
+          `${recordText(stored)} began before ${recordText(open)}`,
+          senderOf(open),
+          senderOf(stored),
+          worker,
+        )
+    }
+  }
+}
+
+function hasEnded({ jobs, settings }: GroupPartition, record: StoredRecord, timeMs: number): boolean {
+  const endings = jobs.flatMap(({ stored, endedMs, ending }) =>
+    stored === record && endedMs <= timeMs ? [ending] : [],
+  )
+  const failures = endings.filter(ending => FAILED.includes(ending)).length
+  return failures >= settings.attemptsMax || endings.some(ending => ending === 'park' || DONE.includes(ending))
+}
+
+/** Whether a removal, or a call between the two times, may have ended the record without a handler. */
+function maySkip(part: GroupPartition, record: StoredRecord, fromMs: number, toMs: number): boolean {
+  const removedMs = removableMs({ topic: part.topic, log: part.log, record })
+  return (
+    (removedMs <= toMs && Number.isFinite(removedMs)) ||
+    part.calls('seek', fromMs, toMs).some(({ request }) => request.offset > record.offset) ||
+    part.calls('cancelJob', fromMs, toMs).some(({ request }) => request.offset === record.offset)
+  )
+}
+
+/** This rule holds only at the end, when all parked records were retried. */
+export function* noJobIsSkipped(history: History): Iterable<Violation> {
+  const never = Number.POSITIVE_INFINITY
+  for (const part of groupPartitions(history).filter(({ topic }) => topic.deleted === undefined)) {
+    const isOnlyLife = livesOf(history, part.topic.name, { endedMs: never }).length === 1
+    const skipped = part.log.records.find(record => {
+      const seek = part
+        .calls('seek', 0, never)
+        .findLast(call => isOnlyLife && isOk(call) && call.request.offset <= record.offset)
+      const sinceMs = seek?.beganMs ?? 0
+      const isDone = part.jobs.some(
+        job => job.stored === record && DONE.includes(job.ending) && !job.isLost && job.endedMs >= sinceMs,
+      )
+      return !isDone && !maySkip(part, record, sinceMs, never)
+    })
+    if (skipped !== undefined)
+      yield violation(
+        'groups',
+        `the group ${part.group} has not done ${recordText(skipped)} of ${part.topic.name}`,
+        senderOf(skipped),
+      )
+  }
+}

@@ -1,0 +1,129 @@
+/** Rules for `latest`, conditions and erasures. */
+import type { Attempt, History, TopicLog } from '../base/history.ts'
+import { type Violation, violation } from './guarantees.ts'
+import {
+  allRecords,
+  attemptsOf,
+  difference,
+  fewestFaults,
+  isOk,
+  livesOf,
+  mayActBetween,
+  placeText,
+  recordText,
+  senderOf,
+  sentRecords,
+} from './queries.ts'
+import { erasedMs, laterOfKey, removableMs } from './removal.ts'
+
+export type Erasure = Attempt<'erase' | 'eraseAll'>
+
+export function erasuresOf(history: History, topic: string, key: string | null): Erasure[] {
+  return attemptsOf(history, 'erase', 'eraseAll').filter(
+    ({ request }) =>
+      request.topic === topic && (request.op === 'erase' ? key === request.key : key?.startsWith(request.prefix)),
+  )
+}
+
+/** The answer was the key's newest record in its partition at a moment of the call. */
+export function* latestIsNewest(history: History): Iterable<Violation> {
+  for (const call of attemptsOf(history, 'latest').filter(isOk)) {
+    const [fault] = fewestFaults(livesOf(history, call.request.topic, call), topic => latestFaults(call, topic))
+    if (fault !== undefined) yield violation('keys', `latest ${fault}`, call.id)
+  }
+}
+
+function latestFaults({ request, answer, beganMs, endedMs }: Attempt<'latest'>, topic: TopicLog): string[] {
+  const [seen] = answer.records ?? []
+  const ofKey = allRecords({ topics: [topic] }).filter(({ record }) => record.key === request.key)
+  if (seen === undefined) {
+    const present = ofKey.filter(each => each.record.appliedMs < beganMs && removableMs(each) > endedMs)
+    return present.map(({ record }) => `misses ${recordText(record)}`)
+  }
+  const found = ofKey.find(({ record }) => placeText(record) === placeText(seen))
+  if (found === undefined) return [`returns ${placeText(seen)}, which is no record of the key`]
+  const { log, record } = found
+  const changed = difference(seen, record)
+  if (changed !== undefined) return [`returns ${recordText(record)} with ${changed}`]
+  const newer = laterOfKey(log, record).filter(({ appliedMs }) => appliedMs < beganMs)
+  return newer.map(each => `returns ${recordText(record)}, and not ${recordText(each)}`)
+}
+
+export function* storedRecordsMeetTheirConditions(history: History): Iterable<Violation> {
+  for (const { attempt, drawn, copies } of sentRecords(history)) {
+    const { request, id } = attempt
+    if (request.op !== 'append' || drawn.name !== request.records[0]!.name) continue
+    const { keyOffset, partitionOffset } = request
+    for (const { topic, log, record } of copies) {
+      if (partitionOffset !== undefined && record.offset !== partitionOffset)
+        yield violation('keys', `${recordText(record)} expected the offset ${partitionOffset}`, id)
+      if (keyOffset === undefined) continue
+      const between = laterOfKey(log, { key: record.key, offset: keyOffset }).filter(
+        ({ offset }) => offset < record.offset,
+      )
+      const obstacle = between.find(other => removableMs({ topic, log, record: other }) > record.appliedMs)
+      if (obstacle === undefined) continue
+      const text = `${recordText(record)} expected nothing after offset ${keyOffset}, and follows ${recordText(obstacle)}`
+      yield violation('keys', text, id, senderOf(obstacle))
+    }
+  }
+}
+
+/** A condition on a key fails for a newer record, a record in another partition, or an offset beyond the end. */
+export function* refusalsHaveAReason(history: History): Iterable<Violation> {
+  for (const call of attemptsOf(history, 'append')) {
+    const { topic, keyOffset, records, partition } = call.request
+    if (keyOffset === undefined || call.error?.code !== 'EXPECTATION_FAILED') continue
+    const hasReason = livesOf(history, topic, call).some(({ partitions }) => {
+      const ofKey = partitions.flatMap(log =>
+        log.records.filter(({ key, appliedMs }) => key === records[0]!.key && appliedMs <= call.endedMs),
+      )
+      const isBeyondEnd =
+        (partitions[partition!]?.records[keyOffset]?.appliedMs ?? Number.POSITIVE_INFINITY) >= call.beganMs
+      return (
+        (keyOffset >= 0 && isBeyondEnd) ||
+        ofKey.some(record => record.offset > keyOffset || record.partition !== partition)
+      )
+    })
+    if (!hasReason)
+      yield violation('keys', `the key has no record after offset ${keyOffset}, and the append was refused`, call.id)
+  }
+}
+
+/** A confirmed erasure covers each record that was committed before it began. No other tombstone erases. */
+export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
+  for (const located of allRecords(history)) {
+    const { topic, record } = located
+    const erasures = erasuresOf(history, topic.name, record.key)
+    if (record.name === undefined) {
+      if (!erasures.some(erasure => mayActBetween(erasure, 0, record.appliedMs)))
+        yield violation('gaps', `nobody has erased the key of ${recordText(record)} of ${topic.name}`)
+      continue
+    }
+    const missed = erasures.find(
+      erasure =>
+        isOk(erasure) &&
+        record.appliedMs < erasure.beganMs &&
+        removableMs(located) > erasure.endedMs &&
+        livesOf(history, topic.name, erasure).length === 1,
+    )
+    if (missed !== undefined)
+      yield violation('erasedKey', `${recordText(record)} has outlived its erasure`, senderOf(record), missed.id)
+  }
+}
+
+export function* purgesRemoveTheBytes(history: History): Iterable<Violation> {
+  // The first partition of an `appendAll` keeps a copy of all its records.
+  const copied = new Set(attemptsOf(history, 'appendAll').map(({ id }) => id as number | undefined))
+  for (const { id, request, answer, beganMs } of attemptsOf(history, 'purge').filter(isOk))
+    for (const { topic, log, record } of allRecords(history)) {
+      if (topic.name !== request.topic || topic.deleted !== undefined || copied.has(senderOf(record))) continue
+      if (answer.names?.has(record.name ?? '') && erasedMs(log, record) < beganMs)
+        yield violation(
+          'erasure',
+          `a file has the value of ${recordText(record)} after its purge`,
+          senderOf(record),
+          id,
+        )
+    }
+}
