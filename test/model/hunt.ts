@@ -22,6 +22,8 @@ interface PlanRun extends WorldRun {
   readonly failure: string | undefined
   /** The ids of the calls that the first violation is about. */
   readonly about: readonly number[]
+  /** The ids of the faults that did not take place, and of the repeats that were not needed. */
+  readonly idle: readonly number[]
   readonly story: () => readonly string[]
   readonly counts: ReadonlyMap<string, number>
 }
@@ -63,7 +65,8 @@ export class Hunt {
       return run.failure === first.failure
     }
     const all = [...plan.calls, ...plan.faults].sort((a, b) => a.atMs - b.atMs).map(({ id }) => id)
-    const kept = await shrink(all, first.about, fails, () => performance.now() < endMs)
+    const active = all.filter(id => !first.idle.includes(id))
+    const kept = await shrink((await fails(active)) ? active : all, first.about, fails, () => performance.now() < endMs)
     const replay = `pnpm world drawn --seed ${seed} --keep ${kept.join(',') || "''"} --log`
     return {
       ...first,
@@ -89,7 +92,7 @@ export class Hunt {
 }
 
 async function runOnce(plan: Plan, options: RunOptions): Promise<PlanRun> {
-  const branches = new Branches(plan.forced)
+  const branches = new Branches(plan)
   let recorder: Recorder
   let verdict: Verdict | undefined
   const run = await runWorld(
@@ -101,12 +104,16 @@ async function runOnce(plan: Plan, options: RunOptions): Promise<PlanRun> {
     },
     { ...options, branches },
   )
+  const active = new Set(
+    [...recorder!.attempts, ...(verdict?.struck.map(({ fault }) => fault) ?? plan.faults)].map(({ id }) => id),
+  )
   const about = verdict?.violations[0]?.calls ?? []
   return {
     ...run,
     // Numbers, places and the lists of calls change when a run shrinks.
     failure: run.violations[0]?.replace(/\n[\s\S]*|\[.*\]|\(call .*\)|[\d./]+/g, '').slice(0, 160),
     about,
+    idle: [...plan.calls, ...plan.faults].map(({ id }) => id).filter(id => !active.has(id)),
     story: () => storyOf(plan, recorder, verdict?.struck ?? [], about),
     counts: branches.counts,
   }

@@ -32,9 +32,9 @@ export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[
     })),
   ]
   const { hosts: _, ...cluster } = plan.cluster
-  const { topics, groups, idWindowMs, forced, programs } = plan
+  const { topics, groups, idWindowMs, forced, programs, callers } = plan
   return [
-    ...[cluster, { topics, groups, idWindowMs, forced, programs }].map(part =>
+    ...[cluster, { topics, groups, idWindowMs, programs }, { callers }, { forced }].map(part =>
       JSON.stringify(part).replaceAll('"', ''),
     ),
     ...events.sort((a, b) => a.beganMs - b.beganMs).map(({ beganMs, text }) => `${seconds(beganMs)} ${text}`),

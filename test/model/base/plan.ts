@@ -95,7 +95,7 @@ export interface Plan {
   readonly groups: Readonly<Record<string, GroupSettings>>
   readonly idWindowMs: number
   readonly callers: readonly CallerPlan[]
-  /** The names of `sometimes` that answer yes. */
+  /** The branches at which `sometimes` answers yes, or `pause` often waits. */
   readonly forced: readonly string[]
   /** Programs of the table that run beside the calls, with checks of their own. */
   readonly programs: readonly string[]

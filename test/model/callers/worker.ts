@@ -117,7 +117,7 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
       }
       await settlements[handling.ending!]()?.then(
         () => noteSettled(shift, handling, false),
-        error => (error.code === 'RECORD_TAKEN_BACK' ? noteSettled(shift, handling, true) : Promise.reject(error)),
+        error => (error.outcome === 'not_stored' ? noteSettled(shift, handling, true) : Promise.reject(error)),
       )
     },
     { concurrency, onFailure: () => undefined },

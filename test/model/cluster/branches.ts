@@ -1,8 +1,12 @@
 /** Counts the named branches of the product that a run reaches, and forces or disturbs those that its plan names. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RareBranches } from '@millrace/record'
+import { RandomStream } from '../../../packages/testkit/src/world/index.ts'
 import { currentProcess, type WorldProcess } from '../../../packages/testkit/src/world/world-process.ts'
-import type { FaultOf } from '../base/plan.ts'
+import type { FaultOf, Plan } from '../base/plan.ts'
+import { logUniform } from '../plan/draws.ts'
+
+const PAUSE_MS = { min: 10, max: 600 }
 
 interface Trap {
   readonly fault: FaultOf<'branch'>
@@ -16,9 +20,12 @@ export class Branches implements RareBranches {
   readonly counts = new Map<string, number>()
   readonly #forced: readonly string[]
   readonly #traps = new Set<Trap>()
+  readonly #random: RandomStream
+  #isCalm = false
 
-  constructor(forced: readonly string[]) {
+  constructor({ forced, seed }: Plan) {
     this.#forced = forced
+    this.#random = new RandomStream(seed, 'pauses')
   }
 
   /** @param spring kills the process or breaks its links, if the fault asks for that */
@@ -28,6 +35,7 @@ export class Branches implements RareBranches {
 
   disarm(): void {
     this.#traps.clear()
+    this.#isCalm = true
   }
 
   reached(name: string): void {
@@ -37,7 +45,9 @@ export class Branches implements RareBranches {
 
   pause(name: string): Promise<void> | undefined {
     const fault = this.#pass(name)
-    return fault?.action === 'delay' || fault?.action === 'kill' ? sleep(fault.forMs) : undefined
+    if (fault?.action === 'delay' || fault?.action === 'kill') return sleep(fault.forMs)
+    const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
+    return isSlow ? sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max)) : undefined
   }
 
   sometimes(name: string): boolean {

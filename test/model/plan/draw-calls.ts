@@ -16,6 +16,7 @@ export interface Workload {
 type Setting = Pick<Plan, 'cluster' | 'topics' | 'groups' | 'callers'>
 
 const OPS = Object.keys(CALL_KINDS) as DrawnOp[]
+const STEADY_CALLS = 40
 const LIMIT_MS = { min: 50, max: 60_000 }
 
 /** Appends are always enabled, and workers in half of the seeds, since most other calls matter only beside them. */
@@ -45,9 +46,13 @@ export function drawCallers(random: RandomStream, ops: readonly DrawnOp[], nodes
 export function drawCalls(random: RandomStream, setting: Setting, workload: Workload): Call[] {
   const list = new CallList(random, setting, workload)
   const { ops, durationMs } = workload
-  const count = logUniform(random, 20, durationMs > 10_000 ? 50 : 120)
+  const count = logUniform(random, 20, durationMs > 10_000 ? 50 : 100)
   if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', 0, topic)
-  if (ops.includes('backup')) list.add('backup', random.int(durationMs / 2))
+  // Calls are steady for a while in some seeds, and beside the first backups.
+  const [steadyMs, gapMs] = [random.int(durationMs / 2), random.between(30, 80)]
+  if (ops.includes('backup')) for (const atMs of [steadyMs, steadyMs + 1_200]) list.add('backup', atMs)
+  if (ops.includes('backup') || random.chance(0.2))
+    for (let at = 0; at < STEADY_CALLS; at++) list.add('append', steadyMs + 300 + at * gapMs)
   const weighted = ops.flatMap(op => several(CALL_KINDS[op].weight, () => op))
   // Half of the calls follow the one before at once, so that they meet in a batch or a queue.
   for (let at = 0, atMs = 0; at < count; at++) {

@@ -55,7 +55,7 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
     seed,
     ...setting,
     idWindowMs: random.pick([1_000, 300_000, 300_000]),
-    forced: branches.flatMap(({ name, kind }) => (kind === 'sometimes' && random.chance(0.6) ? name : [])),
+    forced: branches.flatMap(({ name, kind }) => (kind !== 'reached' && random.chance(0.6) ? name : [])),
     programs: mayRunPrograms && random.chance(0.08) ? [random.pick(PROGRAMS)] : [],
     calls,
     faults,

@@ -45,9 +45,7 @@ export function frozen(history: History): History {
  */
 export function cutBack(history: History, backup: Backup): History {
   const cutMs = lastBegun(history, backup).beganMs
-  const attempts = history.attempts.map(attempt =>
-    attempt.endedMs < cutMs || attempt.outcome === 'not_stored' ? attempt : unanswered(attempt),
-  )
+  const attempts = history.attempts.map(attempt => (attempt.endedMs < cutMs ? attempt : unanswered(attempt)))
   const handlings = history.handlings.flatMap((handling): Handling | [] => {
     if (handling.beganMs > backup.endedMs) return []
     if (handling.endedMs >= cutMs) return { ...handling, isUncertain: true, isLost: false }
@@ -57,7 +55,8 @@ export function cutBack(history: History, backup: Backup): History {
 }
 
 function unanswered({ error: _, ...attempt }: Attempt): Attempt {
-  return { ...attempt, endedMs: Number.POSITIVE_INFINITY, outcome: 'unknown', answer: {} }
+  const outcome = attempt.outcome === 'not_stored' ? attempt.outcome : 'unknown'
+  return { ...attempt, endedMs: Number.POSITIVE_INFINITY, outcome, answer: {} }
 }
 
 function topicsIn(topics: readonly TopicLog[], cut: ReadonlyMap<number, number>): TopicLog[] {
