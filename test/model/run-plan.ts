@@ -54,7 +54,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
   try {
     await prepare(scene, audit)
     const meeting = plan.programs.length > 0 ? await Meeting.start(cluster, plan.programs as ProgramName[]) : undefined
-    const calls = startCalls(scene, firstBackup.resolve)
+    const calls = startCalls(scene, branches, firstBackup.resolve)
     await Promise.all([faults.start(plan.faults), sleep(plan.calls.at(-1)?.atMs)])
     await faults.end()
     await awaitCalls(recorder, calls)
@@ -121,12 +121,17 @@ async function prepare(scene: FaultScene, audit: Audit): Promise<void> {
 }
 
 /** @returns the end of all calls */
-async function startCalls(scene: FaultScene, backedUp: (backup: Attempt<'backup'> | undefined) => void): Promise<void> {
+async function startCalls(
+  scene: FaultScene,
+  branches: Branches,
+  backedUp: (backup: Attempt<'backup'> | undefined) => void,
+): Promise<void> {
   const { plan } = scene
   const callers = plan.callers.map((caller, at) => new Caller(scene, at, caller))
-  const ends = new Map<number, Promise<Attempt>>()
-  const start = async (call: Call): Promise<Attempt> => {
+  const ends = new Map<number, Promise<Attempt | undefined>>()
+  const start = async (call: Call): Promise<Attempt | undefined> => {
     await sleep(call.atMs)
+    if (call.during !== undefined && !(await branches.waited(call.during))) return undefined
     const before = await ends.get(call.after ?? 0)
     if (call.isRepeat && before?.outcome === 'ok') return before
     if (call.isRepeat) await sleep(REPEAT_MS)

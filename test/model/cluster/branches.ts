@@ -3,10 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { RareBranches } from '@millrace/record'
 import { RandomStream } from '../../../packages/testkit/src/world/index.ts'
 import { currentProcess, type WorldProcess } from '../../../packages/testkit/src/world/world-process.ts'
+import type { Call } from '../base/calls.ts'
 import type { FaultOf, Plan } from '../base/plan.ts'
 import { logUniform } from '../plan/draws.ts'
 
-const PAUSE_MS = { min: 10, max: 600 }
+const PAUSE_MS = { min: 30, max: 600 }
 
 interface Trap {
   readonly fault: FaultOf<'branch'>
@@ -21,6 +22,10 @@ export class Branches implements RareBranches {
   readonly #forced: readonly string[]
   readonly #traps = new Set<Trap>()
   readonly #random: RandomStream
+  /** How often a process has waited at each pause. */
+  readonly #waits = new Map<string, number>()
+  readonly #awaited = new Map<string, PromiseWithResolvers<true>>()
+  readonly #calm = Promise.withResolvers<false>()
   #isCalm = false
 
   constructor({ forced, seed }: Plan) {
@@ -36,6 +41,7 @@ export class Branches implements RareBranches {
   disarm(): void {
     this.#traps.clear()
     this.#isCalm = true
+    this.#calm.resolve(false)
   }
 
   reached(name: string): void {
@@ -47,7 +53,16 @@ export class Branches implements RareBranches {
     const fault = this.#pass(name)
     if (fault?.action === 'delay' || fault?.action === 'kill') return sleep(fault.forMs)
     const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
-    return isSlow ? sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max)) : undefined
+    if (!isSlow) return undefined
+    const time = this.#waits.get(name) ?? 0
+    this.#waits.set(name, time + 1)
+    this.#waitOf(name, time).resolve(true)
+    return sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max))
+  }
+
+  /** Resolves with true when a process waits at the pause for this time, and with false if the faults end first. */
+  waited({ pause, time }: NonNullable<Call['during']>): Promise<boolean> {
+    return Promise.race([this.#waitOf(pause, time).promise, this.#calm.promise])
   }
 
   sometimes(name: string): boolean {
@@ -64,6 +79,12 @@ export class Branches implements RareBranches {
       return trap.fault
     }
     return undefined
+  }
+
+  #waitOf(pause: string, time: number): PromiseWithResolvers<true> {
+    const key = `${pause} ${time}`
+    if (!this.#awaited.has(key)) this.#awaited.set(key, Promise.withResolvers())
+    return this.#awaited.get(key)!
   }
 
   #count(name: string): void {

@@ -6,7 +6,7 @@ import { type NodeProcess, waitFor } from '../../end-to-end/testkit.ts'
 import { damageLastWrites } from '../../meetings/base/folders.ts'
 import { VALID_DAYS } from '../../meetings/base/stage.ts'
 import type { Attempt } from '../base/history.ts'
-import { type FaultKind, type FaultOf, nodeHost } from '../base/plan.ts'
+import { type FaultKind, type FaultOf, nodeHost, WORKERS_HOST } from '../base/plan.ts'
 import { backupFolder, millrace } from '../callers/commands.ts'
 import type { Scene } from '../callers/driver.ts'
 import { nodeOf, type Observer } from './observer.ts'
@@ -114,7 +114,9 @@ export const FAULT_ACTIONS: Actions = {
     const endUs = world.nowUs + forMs * 1_000
     links.passage = (from, to, sentUs) => {
       const isBetweenNodes = nodeOf(from) !== undefined && nodeOf(to) !== undefined
-      const isLost = sentUs < endUs && side !== (isBetweenNodes ? 'callers' : 'peers') && random.chance(rate)
+      const workers = from.name === WORKERS_HOST || to.name === WORKERS_HOST
+      const isOnSide = { peers: isBetweenNodes, callers: !isBetweenNodes, workers, all: true }[side]
+      const isLost = sentUs < endUs && isOnSide && random.chance(rate)
       return isLost ? { arrivalUs: sentUs + silenceMs * 1_000, breaks: true } : passage(from, to, sentUs)
     }
     await sleep(forMs + silenceMs)

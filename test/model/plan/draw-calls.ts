@@ -13,10 +13,13 @@ export interface Workload {
   readonly durationMs: number
 }
 
+type Start = Pick<Call, 'atMs' | 'after' | 'during'>
+
 type Setting = Pick<Plan, 'cluster' | 'topics' | 'groups' | 'callers'>
 
 const OPS = Object.keys(CALL_KINDS) as DrawnOp[]
-const STEADY_CALLS = 40
+const RACES = 2
+const RACING_CALLS = 5
 const LIMIT_MS = { min: 50, max: 60_000 }
 
 /** Appends are always enabled, and workers in half of the seeds, since most other calls matter only beside them. */
@@ -43,21 +46,31 @@ export function drawCallers(random: RandomStream, ops: readonly DrawnOp[], nodes
   }))
 }
 
-export function drawCalls(random: RandomStream, setting: Setting, workload: Workload): Call[] {
+/** @param pauses the names of the pauses at which processes often wait */
+export function drawCalls(
+  random: RandomStream,
+  setting: Setting,
+  workload: Workload,
+  pauses: readonly string[],
+): Call[] {
   const list = new CallList(random, setting, workload)
   const { ops, durationMs } = workload
   const count = logUniform(random, 20, durationMs > 10_000 ? 50 : 100)
-  if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', 0, topic)
-  // Calls are steady for a while in some seeds, and beside the first backups.
-  const [steadyMs, gapMs] = [random.int(durationMs / 2), random.between(30, 80)]
-  if (ops.includes('backup')) for (const atMs of [steadyMs, steadyMs + 1_200]) list.add('backup', atMs)
-  if (ops.includes('backup') || random.chance(0.2))
-    for (let at = 0; at < STEADY_CALLS; at++) list.add('append', steadyMs + 300 + at * gapMs)
   const weighted = ops.flatMap(op => several(CALL_KINDS[op].weight, () => op))
+  if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', { atMs: 0 }, topic)
+  if (ops.includes('backup')) several(2, () => list.add('backup', { atMs: random.int(durationMs / 2) }))
+  // Calls that follow each other race with the operation that waits.
+  for (const during of pauses.flatMap(pause => several(RACES, time => ({ pause, time })))) {
+    let start: Start = { atMs: 0, during }
+    for (let at = 0; at < RACING_CALLS; at++) {
+      const op = random.chance(0.5) ? 'append' : random.pick(weighted.filter(op => op !== 'work' && op !== 'backup'))
+      start = { ...start, after: list.add(op, start) }
+    }
+  }
   // Half of the calls follow the one before at once, so that they meet in a batch or a queue.
   for (let at = 0, atMs = 0; at < count; at++) {
     atMs = random.chance(0.5) ? atMs + random.int(10) : random.int(durationMs)
-    list.add(random.pick(weighted), atMs)
+    list.add(random.pick(weighted), { atMs })
   }
   return list.calls.toSorted((a, b) => a.atMs - b.atMs)
 }
@@ -76,8 +89,8 @@ class CallList {
     this.#ids = several(random.pick([5, 5, 100]), at => `id-${at}`)
   }
 
-  /** Adds a call, and those that follow it: its repeats, and the calls that show its effect. */
-  add(op: DrawnOp, atMs: number, topic?: string): void {
+  /** Adds a call, and those that follow it: its repeats, and the calls that show its effect. @returns its id */
+  add(op: DrawnOp, start: Start, topic?: string): number {
     const random = this.#random
     const { topics, groups, callers } = this.#setting
     const { keys, isRepeatable, draw: drawOperation, observers } = CALL_KINDS[op]
@@ -91,26 +104,28 @@ class CallList {
         topic ?? random.pick(Object.keys(topics).filter(name => topics[name]!.keys === (keys ?? topics[name]!.keys))),
       topics,
       group: random.pick(Object.keys(groups).slice(0, topic === undefined ? undefined : 1)),
-      leftMs: Math.max(0, this.#workload.durationMs - atMs),
+      leftMs: Math.max(0, this.#workload.durationMs - start.atMs),
     }
     const operation = { op, ...drawOperation(draw) } as Operation<Back>
     const abortMs = op !== 'work' && random.chance(0.05) ? { abortMs: logUniform(random, 1, 2_000) } : {}
-    let after = this.#push({ caller, atMs, operation, ...abortMs })
+    const id = this.#push({ ...start, caller, operation, ...abortMs })
+    let after = id
     const repeat = (repeated: Operation<Back>, count: number): void => {
       for (let at = 0; at < count; at++)
-        after = this.#push({ caller, atMs, operation: repeated, after, isRepeat: true })
+        after = this.#push({ ...start, caller, operation: repeated, after, isRepeat: true })
     }
     if (isRepeatable) repeat(operation, op === 'append' ? random.int(2) : random.between(1, 3))
     if (op === 'deleteTopic') {
-      after = this.#push({ caller, atMs, operation: { op: 'createTopic', topic: draw.topic }, after })
+      after = this.#push({ ...start, caller, operation: { op: 'createTopic', topic: draw.topic }, after })
       repeat({ op: 'createTopic', topic: draw.topic }, 2)
     }
     for (const observer of observers?.(operation as never, draw) ?? []) {
       const other = this.#callerFor(observer.op as DrawnOp, 'key' in observer)
       const isUseless = observer.op === 'openRecords' && !this.#workload.ops.includes('work')
       if (other !== undefined && !isUseless && random.chance(0.7))
-        this.#push({ caller: other, atMs, operation: observer, after })
+        this.#push({ ...start, caller: other, operation: observer, after })
     }
+    return id
   }
 
   #callerFor(op: DrawnOp, needsKeys = false): number | undefined {

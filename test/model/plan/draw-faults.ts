@@ -93,18 +93,28 @@ function drawGrave(draw: FaultDraw): FaultOf | undefined {
   }
   const broken: FaultOf = { kind: 'brokenLink', nodes: [a!, b!] }
   return random.pick<FaultOf>([
-    ...(cluster.isGrown ? [older, older, older] : [older, broken]),
+    ...(cluster.isGrown ? [older, older, older] : [older, broken, broken]),
     broken,
     { kind: 'damagedLastWrite', node: victim, forMs },
     { kind: 'lostFolder', node: victim, forMs },
   ])
 }
 
+/** Workers have few connections, which the other faults seldom break at the right moment. */
+function drawLossyWorkers({ random, durationMs }: FaultDraw): FaultOf {
+  return {
+    kind: 'lossy',
+    side: 'workers',
+    rate: random.pick([0.05, 0.15]),
+    silenceMs: logUniform(random, 30, 1_000),
+    forMs: durationMs,
+  }
+}
+
 function drawAtBranch({ random }: FaultDraw, { name, kind }: BranchName): FaultOf {
   const actions = ['delay', 'kill', 'peers', 'peers', 'callers', 'callers', 'all'] as const
-  const action =
-    kind === 'pause' && random.chance(0.5) ? random.pick(['delay', 'delay', 'kill'] as const) : random.pick(actions)
-  return { kind: 'branch', name, skips: logUniform(random, 1, 6) - 1, action, forMs: logUniform(random, 20, 1_500) }
+  const action = kind === 'pause' && random.chance(0.4) ? 'kill' : random.pick(actions)
+  return { kind: 'branch', name, skips: logUniform(random, 1, 4) - 1, action, forMs: logUniform(random, 20, 1_500) }
 }
 
 export function drawFaults(
@@ -123,22 +133,29 @@ export function drawFaults(
     durationMs,
   })
   // Half of the faults begin together with a call. The rarer its kind is, the more likely a call is chosen.
-  const byOp = [...Map.groupBy(setting.calls, ({ operation }) => operation.op).values()]
+  const byOp = [
+    ...Map.groupBy(
+      setting.calls.filter(({ during }) => during === undefined),
+      ({ operation }) => operation.op,
+    ).values(),
+  ]
   const drawTime = (): number =>
     random.chance(0.5) ? random.pick(random.pick(byOp)).atMs + logUniform(random, 1, 30) - 1 : random.int(durationMs)
   const kinds = someOf(random, Object.entries(REPEATED)).flatMap(([kind, [weight, draw]]) =>
     several(weight, () => (): FaultOf => ({ kind, ...draw(newDraw()) }) as FaultOf),
   )
-  const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
+  const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(kind === 'pause' ? 0.5 : ENABLED))
+  const hasWorkers = setting.calls.some(({ operation }) => operation.op === 'work')
   const grave = drawGrave(newDraw())
   return [
     ...several(logUniform(random, 1, 6), () => ({ ...random.pick(kinds)(), atMs: drawTime() })),
     ...points.flatMap(point =>
-      several(logUniform(random, 1, point.kind === 'pause' ? 3 : 6), at => ({
+      several(logUniform(random, 1, point.kind === 'pause' ? 2 : 6), () => ({
         ...drawAtBranch(newDraw(), point),
-        atMs: at === 0 && point.kind === 'pause' ? 0 : drawTime(),
+        atMs: drawTime(),
       })),
     ),
+    ...(hasWorkers && random.chance(0.5) ? [{ ...drawLossyWorkers(newDraw()), atMs: 0 }] : []),
     ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
   ]
     .sort((a, b) => a.atMs - b.atMs)

@@ -47,7 +47,9 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
     groups: Object.fromEntries(['g', 'h'].slice(0, random.pick([1, 1, 2])).map(name => [name, drawGroup(random)])),
     callers: drawCallers(stream('callers'), workload.ops, cluster.nodes),
   }
-  const calls = drawCalls(stream('calls'), setting, workload)
+  const forced = branches.filter(({ kind }) => kind !== 'reached' && random.chance(0.6))
+  const pauses = forced.flatMap(({ name, kind }) => (kind === 'pause' ? name : []))
+  const calls = drawCalls(stream('calls'), setting, workload, pauses)
   const faults = drawFaults(stream('faults'), { ...setting, calls }, workload.durationMs, branches)
   const mayRunPrograms =
     cluster.nodes === 3 && cluster.secure && workload.durationMs < LONG_MS && faults.every(sparesPrograms)
@@ -55,7 +57,7 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
     seed,
     ...setting,
     idWindowMs: random.pick([1_000, 300_000, 300_000]),
-    forced: branches.flatMap(({ name, kind }) => (kind !== 'reached' && random.chance(0.6) ? name : [])),
+    forced: forced.map(({ name }) => name),
     programs: mayRunPrograms && random.chance(0.08) ? [random.pick(PROGRAMS)] : [],
     calls,
     faults,

@@ -6,6 +6,7 @@ import {
   allRecords,
   attemptsOf,
   difference,
+  type Located,
   livesOf,
   placeText,
   recordText,
@@ -74,10 +75,13 @@ export function* producersKeepTheirOrder(history: History): Iterable<Violation> 
     const before = closings.filter(({ caller, beganMs }) => caller === attempt.caller && beganMs <= attempt.beganMs)
     return `client ${attempt.caller}/${before.length}`
   }
+  // The SDK routes records again when their topic was replaced, and then keeps only the order of each key.
+  const laneOf = ({ topic, log, record }: Located): string =>
+    `${log.raftGroup} ${livesOf(history, topic.name, { endedMs: record.appliedMs }).length > 1 ? (record.key ?? record.name) : ''}`
   const appended = sentRecords(history).filter(({ attempt }) => attempt.request.op !== 'schedule')
   for (const ofProducer of Map.groupBy(appended, producerOf).values()) {
     const copies = ofProducer.flatMap(({ copies }) => copies.slice(0, 1))
-    for (const inLog of Map.groupBy(copies, ({ log }) => log).values())
+    for (const inLog of Map.groupBy(copies, laneOf).values())
       for (const [at, { record }] of inLog.slice(1).entries()) {
         const before = inLog[at]!.record
         if (record.offset > before.offset) continue
