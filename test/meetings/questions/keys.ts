@@ -9,11 +9,15 @@ import { named, topicOf } from '../base/records.ts'
 import { until } from '../base/stage.ts'
 import { codeOf, newTopic } from './tools.ts'
 
-export function refusesPartitions(topic: string): Question {
-  return async stage => ({
-    after: async () =>
-      assert.equal(await codeOf(stage.client.topics.alter(topic, { partitions: 3 })), 'INVALID_ARGUMENT'),
-  })
+export const topicsWithKeysRefusePartitions: Question = async stage => {
+  await newTopic(stage, 'keyed', { keys: true })
+  await newTopic(stage, 'keyed-latest', { keys: true, keep: 'latest' })
+  return {
+    async after() {
+      for (const name of ['keyed', 'keyed-latest'])
+        assert.equal(await codeOf(stage.client.topics.alter(name, { partitions: 3 })), 'INVALID_ARGUMENT', name)
+    },
+  }
 }
 
 export const conditionSeesOtherPartitions: Question = async stage => {
@@ -79,17 +83,22 @@ function untilRefused(call: () => Promise<unknown>): Promise<unknown> {
 }
 
 /** The first node runs this version, and the others an earlier one. */
-export const erasingWaitsForTheUpgrade: Question = async stage => ({
-  async during() {
-    await untilRefused(() => stage.http(1, '/v1/topics/people/erase?key=k', { method: 'POST' }))
-    await using client = connect(stage.cluster.urls[2]!, stage.cluster.access)
-    await untilRefused(() => topicOf(client, 'people').erase('k'))
-  },
-})
+export const erasingWaitsForTheUpgrade: Question = async stage => {
+  await newTopic(stage, 'erased-later', { keys: true })
+  return {
+    async during() {
+      await untilRefused(() => stage.http(1, '/v1/topics/erased-later/erase?key=k', { method: 'POST' }))
+      await using client = connect(stage.cluster.urls[2]!, stage.cluster.access)
+      await untilRefused(() => topicOf(client, 'erased-later').erase('k'))
+    },
+  }
+}
 
-export const compactionWaitsForTheUpgrade: Question = async stage => ({
-  during: async () => void (await untilRefused(() => stage.client.topics.alter('compacted', { keep: 'latest' }))),
-})
+export const compactionWaitsForTheUpgrade: Question = async stage => {
+  await newTopic(stage, 'compacted-later', { keys: true })
+  const compact = () => stage.client.topics.alter('compacted-later', { keep: 'latest' })
+  return { during: async () => void (await untilRefused(compact)) }
+}
 
 export const erasingNeedsItsPermission: Question = async stage => ({
   async during() {

@@ -44,15 +44,18 @@ export const storedAppendsAreAnswered: Question = async stage => {
   }
 }
 
-/** Every offset of the program's topic has its record, from 0 on. */
+/** The programs `tokens` and `kafka` append during the event. Every offset of their topics has its record, from 0 on. */
 export const offsetsAreDense: Question = async stage => ({
   async after() {
-    const records = await readRecords(stage.client, 'appends')
-    for (const ofPartition of Map.groupBy(records, ({ partition }) => partition).values())
-      assert.deepEqual(
-        ofPartition.map(({ offset }) => offset),
-        [...ofPartition.keys()],
-      )
+    for (const topic of ['guarded', 'kafka']) {
+      const records = await readRecords(stage.client, topic)
+      assert.notEqual(records.length, 0, `${topic} has no records`)
+      for (const ofPartition of Map.groupBy(records, ({ partition }) => partition).values())
+        assert.deepEqual(
+          ofPartition.map(({ offset }) => offset),
+          [...ofPartition.keys()],
+        )
+    }
   },
 })
 
@@ -154,9 +157,9 @@ export const oldIdsStillCount: Question = async stage => {
   }
 }
 
-/** The record waits in the topic of the program, whose older records are removed meanwhile. */
+/** The record waits in the topic of the program `tokens`, because events remove records only from the programs' topics. */
 export const waitingRecordsStay: Question = async stage => {
-  const topic = topicOf(stage.client, 'schedules')
+  const topic = topicOf(stage.client, 'guarded')
   await topic.schedule({ id: 'tomorrow', value: named('tomorrow'), delayMs: 86_400_000 })
   return { after: async () => assert.equal(await topic.schedules.cancel({ id: 'tomorrow' }), true) }
 }
