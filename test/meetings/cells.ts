@@ -3,44 +3,23 @@
 import type { ClusterOptions, TestCluster } from '../end-to-end/testkit.ts'
 import type { Allowance } from './base/findings.ts'
 import type { ClusterEvent, Question } from './base/parts.ts'
-import { appends } from './programs/appends.ts'
-import { compaction } from './programs/compaction.ts'
-import { erasing } from './programs/erasing.ts'
 import { flows } from './programs/flows.ts'
-import { groups } from './programs/groups.ts'
-import { ids } from './programs/ids.ts'
 import { kafka } from './programs/kafka.ts'
-import { keys } from './programs/keys.ts'
 import { results } from './programs/results.ts'
-import { schedules } from './programs/schedules.ts'
 import { streams } from './programs/streams.ts'
 import { tokens } from './programs/tokens.ts'
 import { billing } from './workloads/billing/program.ts'
-import { counters } from './workloads/counters/program.ts'
 import { jobs } from './workloads/jobs/program.ts'
 import { sessions } from './workloads/sessions/program.ts'
 
-const FEATURES = {
-  appends,
-  ids,
-  groups,
-  kafka,
-  schedules,
-  results,
-  flows,
-  keys,
-  streams,
-  tokens,
-  compaction,
-  erasing,
-}
+const FEATURES = { kafka, results, flows, streams, tokens }
 
 export type FeatureName = keyof typeof FEATURES
 
 export const FEATURE_NAMES = Object.keys(FEATURES) as FeatureName[]
 
 /** Heavier programs with many concurrent callers. Their checks excuse nothing, so only rows that lose nothing name them. */
-const WORKLOADS = { jobs, billing, counters, sessions }
+const WORKLOADS = { jobs, billing, sessions }
 
 export type WorkloadName = keyof typeof WORKLOADS
 
@@ -54,7 +33,6 @@ export type ProgramName = FeatureName | WorkloadName
 export interface Cell {
   /** What the event may do to the program. Default: nothing. */
   readonly allows?: readonly Allowance[]
-  readonly asks?: Question
   /** Why the event cannot happen to this feature. */
   readonly cannotOccur?: string
 }
@@ -63,6 +41,8 @@ export interface Row {
   readonly event: ClusterEvent
   /** Without cells, the programs of the features do not run. */
   readonly cells?: Readonly<Record<FeatureName, Cell>>
+  /** The questions that are asked around the event, unless it is drawn. */
+  readonly asks?: readonly Question[]
   readonly workloads?: readonly WorkloadName[]
   /** The features whose programs run, if the event is too costly for all. */
   readonly only?: readonly FeatureName[]
@@ -89,11 +69,6 @@ export function runs(...allows: readonly Allowance[]): Cell {
   return { allows }
 }
 
-export function asks(question: Question, ...allows: readonly Allowance[]): Cell {
-  return { allows, asks: question }
-}
-
-/** @param question shows that it is so */
-export function cannotOccur(why: string, question?: Question): Cell {
-  return { cannotOccur: why, ...(question !== undefined && { asks: question }) }
+export function cannotOccur(why: string): Cell {
+  return { cannotOccur: why }
 }

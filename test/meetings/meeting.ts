@@ -1,4 +1,4 @@
-/** Runs all programs on one cluster, lets events happen, and judges each feature by its cells. */
+/** Runs all programs on one cluster, lets events happen, and judges each program by its cells and each question by its answer. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
@@ -9,7 +9,7 @@ import type { Programs } from './base/parts.ts'
 import { type Check, Program } from './base/program.ts'
 import { WAIT_MS } from './base/records.ts'
 import { log, Stage, until, VALID_DAYS } from './base/stage.ts'
-import { type Cell, cellOf, PROGRAMS, type ProgramName, type Row } from './cells.ts'
+import { cellOf, PROGRAMS, type ProgramName, type Row } from './cells.ts'
 
 export const CLUSTER = {
   secure: true,
@@ -30,15 +30,13 @@ interface Running {
   readonly program: Program<ProgramName>
   readonly check: Check
   readonly excuses: Excuse[]
-  /** Wrong answers to questions. */
-  readonly violations: string[]
 }
 
-/** What is wrong with each feature. */
-export type Verdicts = ReadonlyMap<ProgramName, readonly string[]>
+/** What is wrong with each program and each question, by name. */
+export type Verdicts = ReadonlyMap<string, readonly string[]>
 
 export function violationsIn(verdicts: Verdicts): string[] {
-  return [...verdicts].flatMap(([feature, violations]) => violations.map(violation => `${feature}: ${violation}`))
+  return [...verdicts].flatMap(([name, violations]) => violations.map(violation => `${name}: ${violation}`))
 }
 
 /** Runs one row of the table, with its questions, on a new cluster. */
@@ -52,6 +50,7 @@ export async function meet(row: Row, features: readonly ProgramName[]): Promise<
 export class Meeting implements AsyncDisposable {
   readonly stage: Stage
   readonly #running: Running[] = []
+  readonly #asked: Asked[] = []
 
   private constructor(stage: Stage) {
     this.stage = stage
@@ -62,7 +61,7 @@ export class Meeting implements AsyncDisposable {
     const meeting = onFailure.use(new Meeting(new Stage(cluster, load)))
     const start = async (feature: ProgramName): Promise<void> => {
       const program = new Program(feature, meeting.stage)
-      meeting.#running.push({ program, check: await PROGRAMS[feature](program), excuses: [], violations: [] })
+      meeting.#running.push({ program, check: await PROGRAMS[feature](program), excuses: [] })
     }
     await Promise.all(features.map(start))
     await meeting.#progress(ROUNDS)
@@ -72,7 +71,8 @@ export class Meeting implements AsyncDisposable {
 
   /** @param isCalm whether to ask the row's questions, and to wait afterwards until the programs have recovered */
   async undergo(row: Row, isCalm: boolean): Promise<void> {
-    const asked = isCalm ? this.#running.flatMap(running => askedOf(cellOf(row, running.program.name), running)) : []
+    const asked = isCalm ? (row.asks ?? []).map(question => new Asked(question)) : []
+    this.#asked.push(...asked)
     await Promise.all(asked.map(question => question.prepare(this.stage)))
     const programs: Programs = {
       groups: this.#running.flatMap(({ program }) => program.groups),
@@ -107,13 +107,14 @@ export class Meeting implements AsyncDisposable {
       if (setAside(node) && !this.stage.harmed.has(node))
         throw new Error(`node ${node.node} has rebuilt an intact replica`)
     const judged = this.#running.map(async running => [running.program.name, await violationsOf(running)] as const)
-    return new Map(await Promise.all(judged))
+    const answered = this.#asked.map(({ name, violations }) => [name, violations] as const)
+    return new Map<string, readonly string[]>([...(await Promise.all(judged)), ...answered])
   }
 
   async #amidWrites(): Promise<void> {
     const programs = this.#running.map(({ program }) => program)
     // The workloads do not note their calls in a ledger.
-    const writers = programs.filter(({ ledger }) => ledger.acknowledged().length > 0)
+    const writers = programs.filter(({ ledger }) => ledger.hasAcknowledgedWrites)
     const isBusy = async (): Promise<boolean> => {
       for (const program of programs) program.hurry()
       await sleep(Math.random() * ROUND_MS)
@@ -133,23 +134,19 @@ export class Meeting implements AsyncDisposable {
 }
 
 /** Checks again while something is only missing, since it may still be on its way. */
-async function violationsOf({ program, check, excuses, violations }: Running): Promise<string[]> {
+async function violationsOf({ program, check, excuses }: Running): Promise<string[]> {
   for (const endMs = Date.now() + WAIT_MS; ; await sleep(RECHECK_MS)) {
     let checked: readonly Finding[]
     try {
       checked = await check()
     } catch (error) {
-      return [...violations, `the check has failed: ${inspect(error)}`]
+      return [`the check has failed: ${inspect(error)}`]
     }
     const findings = [...program.findings, ...checked].filter(finding => !isExcused(finding, excuses))
     const isPending = findings.length > 0 && findings.every(({ kind }) => kind === 'missing')
     if (!isPending || Date.now() > endMs)
-      return [...violations, ...findings.map(({ kind, text, span }) => `${kind} (${timesOf(span)}): ${text}`)]
+      return findings.map(({ kind, text, span }) => `${kind} (${timesOf(span)}): ${text}`)
   }
-}
-
-function askedOf({ asks }: Cell, { violations }: Running): Asked[] {
-  return asks === undefined ? [] : [new Asked(asks, violations)]
 }
 
 /** In UTC, like the logs of the nodes. */

@@ -1,4 +1,4 @@
-/** The table on real processes: one cluster for each row, and one test for each cell. `TEST_ALL=1` runs all rows. */
+/** The table on real processes: one cluster for each row, and one test for each cell and question. `TEST_ALL=1` runs all rows. */
 import { beforeAll, describe, expect, test } from 'vitest'
 import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { type Cell, cellOf } from './cells.ts'
@@ -8,9 +8,8 @@ import { programsIn, TABLE } from './table.ts'
 /** Several waits may use up their limits before a meeting can say what is wrong. */
 const MEETING_MS = 420_000
 
-function titleOf({ cannotOccur, asks }: Cell): string {
-  if (cannotOccur !== undefined) return `cannot occur: ${cannotOccur}`
-  return asks === undefined ? 'runs' : `runs, and ${asks.name}`
+function titleOf({ cannotOccur }: Cell): string {
+  return cannotOccur === undefined ? 'runs' : `cannot occur: ${cannotOccur}`
 }
 
 const ROWS = Object.entries(TABLE).filter(([, { runsIn }]) =>
@@ -24,9 +23,13 @@ for (const [name, row] of ROWS)
       verdicts = await meet(row, programsIn(row))
     }, MEETING_MS)
 
-    test('the event ends', () => expect(verdicts.size).toBe(programsIn(row).length))
+    const questions = (row.asks ?? []).map(question => question.name)
+    const expectNoViolation = (name: string) => expect(verdicts.get(name), verdicts.get(name)?.[0]).toEqual([])
+
+    test('the event ends', () => expect(verdicts.size).toBe(programsIn(row).length + questions.length))
 
     for (const program of programsIn(row))
-      test(`${program}: ${titleOf(cellOf(row, program))}`, () =>
-        expect(verdicts.get(program), verdicts.get(program)?.[0]).toEqual([]))
+      test(`${program}: ${titleOf(cellOf(row, program))}`, () => expectNoViolation(program))
+
+    for (const question of questions) test(`asks: ${question}`, () => expectNoViolation(question))
   })

@@ -1,5 +1,6 @@
 /**
- * Every feature meets every event. A row that lacks a feature does not compile.
+ * Every program meets every event. A row that lacks a feature's program does not compile. The features without a program are
+ * checked by the drawn seeds of test/model, and here only by questions.
  *
  * `runs()` allows nothing: the program loses nothing, does nothing twice, and gets no error. What an event may do to a program
  * is named in its cell, and counts only for calls that the event has reached (see base/findings.ts).
@@ -7,18 +8,7 @@
 import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { startCluster } from '../end-to-end/testkit.ts'
 import type { Allowance } from './base/findings.ts'
-import {
-  asks,
-  cannotOccur,
-  cellOf,
-  FEATURE_NAMES,
-  type FeatureName,
-  type ProgramName,
-  programsOf,
-  type Row,
-  runs,
-  WORKLOAD_NAMES,
-} from './cells.ts'
+import { cannotOccur, FEATURE_NAMES, type ProgramName, programsOf, type Row, runs, WORKLOAD_NAMES } from './cells.ts'
 import { difficultJobs } from './events/difficult-jobs.ts'
 import { recover, restore } from './events/disasters.ts'
 import { damagedRange, diskAtReserve } from './events/disks.ts'
@@ -41,7 +31,7 @@ import * as workers from './questions/workers.ts'
 type Cells = NonNullable<Row['cells']>
 
 const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
-const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK', 'overlapping']
+const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK']
 
 const NO_GROUP = 'its program has no consumer group'
 const HAS_KEYS = 'a topic with keys gets no more partitions'
@@ -49,50 +39,29 @@ const NEEDS_KEYS = 'a topic that has got more partitions cannot have keys'
 
 /** When old records are removed. A job that is removed counts as ended, so its flow may end before it is handled. */
 const REMOVAL: Cells = {
-  appends: runs('lost', 'OFFSET_OUT_OF_RANGE'),
-  ids: runs('lost'),
-  groups: runs('lost', 'RECORD_TAKEN_BACK'),
   kafka: runs('lost', 'OFFSET_OUT_OF_RANGE'),
-  schedules: asks(records.waitingRecordsStay, 'missing'),
   results: runs('lost', 'missing', 'RECORD_TAKEN_BACK'),
   flows: runs('lost', 'missing', 'reordered', 'RECORD_TAKEN_BACK'),
-  keys: runs('lost'),
   streams: runs('lost', 'missing', 'STREAM_GONE', 'UNKNOWN_STREAM'),
   tokens: runs('lost'),
-  compaction: runs('lost'),
-  erasing: runs('lost'),
 }
 
 /** When the cluster goes back to an earlier moment. */
 const ROLLBACK: Cells = {
-  appends: asks(records.logsContinue, 'lost', 'OFFSET_OUT_OF_RANGE', 'PRODUCER_UNKNOWN'),
-  ids: runs('lost', 'repeated', 'PRODUCER_UNKNOWN'),
-  groups: runs('lost', 'repeated', 'overlapping', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
   kafka: runs('lost', 'repeated', 'OFFSET_OUT_OF_RANGE'),
-  schedules: runs('lost', 'missing', 'PRODUCER_UNKNOWN'),
   results: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
   flows: runs('lost', 'missing', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
-  keys: runs('lost', 'PRODUCER_UNKNOWN'),
   streams: runs('lost', 'missing', 'UNKNOWN_STREAM'),
   tokens: runs('lost', 'PRODUCER_UNKNOWN'),
-  compaction: runs('lost', 'PRODUCER_UNKNOWN'),
-  erasing: runs('lost', 'PRODUCER_UNKNOWN'),
 }
 
 /** When nodes end and come back. */
 const OUTAGE: Cells = {
-  appends: runs(),
-  ids: runs(),
-  groups: runs(),
   kafka: runs(),
-  schedules: runs(),
   results: runs(),
   flows: runs(),
-  keys: runs(),
   streams: runs(),
   tokens: runs(),
-  compaction: runs(),
-  erasing: runs(),
 }
 
 /** The workloads lose nothing either. */
@@ -107,135 +76,94 @@ const FIVE_NODES: Omit<Row, 'event'> = {
 }
 
 export const TABLE: Readonly<Record<string, Row>> = {
-  'retention or a trim removes records': { event: recordsRemoved, cells: REMOVAL },
+  'retention or a trim removes records': { event: recordsRemoved, cells: REMOVAL, asks: [records.waitingRecordsStay] },
   'the topic gets more partitions': {
     event: morePartitions,
-    cells: {
-      appends: runs(),
-      ids: runs(),
-      groups: runs(),
-      kafka: runs(),
-      schedules: runs(),
-      results: runs(),
-      flows: runs(),
-      keys: cannotOccur(HAS_KEYS, keys.topicsWithKeysRefusePartitions),
-      streams: cannotOccur(HAS_KEYS),
-      tokens: runs(),
-      compaction: cannotOccur(HAS_KEYS),
-      erasing: cannotOccur(HAS_KEYS),
-    },
+    cells: { ...OUTAGE, streams: cannotOccur(HAS_KEYS) },
+    asks: [keys.topicsWithKeysRefusePartitions],
   },
   'the topic is deleted and made again': {
     event: madeAgain,
     cells: {
-      appends: runs(...DELETED),
-      ids: asks(records.oldIdsAreForgotten, ...DELETED, 'repeated'),
-      groups: runs(...WORKER_DELETED),
       kafka: runs('lost', 'OFFSET_OUT_OF_RANGE'),
-      schedules: runs(...DELETED, 'missing'),
       results: runs(...WORKER_DELETED, 'missing'),
       flows: runs(...WORKER_DELETED, 'missing'),
-      keys: runs(...DELETED),
-      streams: asks(keys.oldWriterIsRefused, ...DELETED, 'missing', 'UNKNOWN_STREAM'),
+      streams: runs(...DELETED, 'missing', 'UNKNOWN_STREAM'),
       tokens: runs(...DELETED),
-      compaction: runs(...DELETED),
-      erasing: runs(...DELETED),
     },
+    asks: [records.oldIdsAreForgotten, keys.oldWriterIsRefused],
   },
   'a group is moved back': {
     event: movedBack,
     cells: {
-      appends: cannotOccur(NO_GROUP),
-      ids: cannotOccur(NO_GROUP),
-      // A seek takes records from their handlers without waiting for them.
-      groups: runs('repeated', 'overlapping', 'RECORD_TAKEN_BACK'),
       kafka: runs('repeated', 'missing'),
-      schedules: cannotOccur(NO_GROUP),
       // A repeated result is the only one where an earlier event has removed the first.
       results: runs('repeated', 'reordered', 'RECORD_TAKEN_BACK'),
-      flows: asks(jobs.jobCountsOnce, 'repeated', 'RECORD_TAKEN_BACK'),
-      keys: cannotOccur(NO_GROUP),
+      flows: runs('repeated', 'RECORD_TAKEN_BACK'),
       streams: cannotOccur(NO_GROUP),
       tokens: cannotOccur(NO_GROUP),
-      compaction: cannotOccur(NO_GROUP),
-      erasing: cannotOccur(NO_GROUP),
     },
+    asks: [jobs.jobCountsOnce],
   },
   'another key is erased': { event: keyErased, notDrawn: NEEDS_KEYS, cells: OUTAGE },
   'the topic is compacted': {
     event: compacted,
     notDrawn: NEEDS_KEYS,
-    // Streams are never compacted, and the last three programs give each record a key of its own.
-    cells: {
-      ...REMOVAL,
-      appends: runs('lost'),
-      kafka: runs('lost'),
-      streams: runs(),
-      tokens: runs(),
-      compaction: runs(),
-      erasing: runs(),
-    },
+    // Streams are never compacted, and the programs `flows` and `tokens` give each record a key of its own.
+    cells: { ...OUTAGE, kafka: runs('lost'), results: REMOVAL.results },
+    asks: [records.waitingRecordsStay],
   },
   'the leader changes again and again': { ...HARMLESS, event: leaderChanges },
   'a node stops in order': {
     ...HARMLESS,
     event: orderlyStop,
-    cells: { ...OUTAGE, appends: asks(records.storedAppendsAreAnswered), ids: asks(records.leadershipsSpread) },
+    asks: [records.storedAppendsAreAnswered, records.leadershipsSpread],
   },
   'all nodes are killed': {
     ...HARMLESS,
     event: allKilled,
     runsIn: 'both, for each commit',
-    cells: {
-      ...OUTAGE,
-      appends: asks(records.offsetsAreDense),
-      ids: asks(records.oldIdsStillCount),
-      schedules: asks(records.waitingRecordsStay),
-      flows: asks(jobs.flowOutlastsADeletedGroup),
-    },
+    asks: [
+      records.offsetsAreDense,
+      records.oldIdsStillCount,
+      records.waitingRecordsStay,
+      jobs.flowOutlastsADeletedGroup,
+    ],
   },
   'a node is behind': {
     event: nodeBehind,
-    workloads: ['jobs', 'counters', 'sessions'],
-    cells: { ...OUTAGE, appends: asks(records.readHasNewPartitions) },
+    workloads: ['jobs', 'sessions'],
+    cells: OUTAGE,
+    asks: [records.readHasNewPartitions],
   },
-  'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
+  'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL, asks: [records.waitingRecordsStay] },
   'a node stays down': { ...HARMLESS, event: nodeStaysDown },
   'a node is removed, and added again': { ...HARMLESS, event: nodeRemoved },
-  'a backup is made under load and restored': { event: restore, cells: ROLLBACK },
+  'a backup is made under load and restored': { event: restore, cells: ROLLBACK, asks: [records.logsContinue] },
   'the cluster is recovered from one node': {
     event: recover,
     // The survivor may be further in one partition than in another.
     cells: { ...ROLLBACK, results: runs(...ROLLBACK.results.allows!, 'missing') },
+    asks: [records.logsContinue],
   },
   'a range is damaged on all replicas': {
     event: damagedRange,
     notDrawn: 'no backup can be made afterwards',
     cells: {
-      appends: runs('lost'),
-      ids: runs('lost'),
-      groups: runs('lost'),
       kafka: runs('lost'),
-      schedules: runs('missing'),
       results: runs('lost', 'missing'),
       flows: runs('lost', 'missing'),
-      keys: asks(keys.newerKeysAreFound, 'lost'),
       streams: runs('lost'),
       tokens: runs('lost'),
-      compaction: runs('lost'),
-      erasing: runs('lost'),
     },
+    asks: [keys.newerKeysAreFound],
   },
   'a folder is put back from an older copy': { ...HARMLESS, event: olderFolder },
   'a last write is damaged': { ...HARMLESS, event: damagedLastWrite },
   'the disk is at its reserve': {
     event: diskAtReserve,
-    cells: {
-      ...OUTAGE,
-      appends: asks(records.appendsAreRefusedAndTrimsWork),
-      groups: asks(jobs.workersEmptyTheQueue),
-      erasing: asks(keys.erasingGoesOn),
-    },
+    cells: OUTAGE,
+    asks: [records.appendsAreRefusedAndTrimsWork, jobs.workersEmptyTheQueue, keys.erasingGoesOn],
   },
   'a small heap is full': {
     event: smallHeap,
@@ -246,52 +174,47 @@ export const TABLE: Readonly<Record<string, Row>> = {
   'one key, group or target stands still': {
     event: standsStill,
     notDrawn: 'its groups stay',
-    cells: { ...OUTAGE, groups: asks(jobs.otherKeysGoOn), results: asks(jobs.resultsWaitForTheirTarget) },
+    cells: OUTAGE,
+    asks: [jobs.otherKeysGoOn, jobs.resultsWaitForTheirTarget],
   },
   'a call comes in by another way': {
     event: otherWayIn,
     notDrawn: 'it consists of its questions',
-    cells: {
-      appends: asks(records.largeRecordsAreRefused),
-      ids: asks(records.oldIdsStillCount),
-      groups: asks(jobs.takeKeepsTheOrderOfAKey),
-      kafka: asks(jobs.workersGoOnAtKafkasPosition),
-      schedules: asks(records.schedulesFollowThePartitioner),
-      results: asks(jobs.twoResultsOfOneReceipt),
-      flows: runs(),
-      keys: asks(keys.conditionSeesOtherPartitions),
-      streams: asks(keys.closedStreamRefusesHttp),
-      tokens: asks(records.everyWayNeedsThePermission),
-      compaction: runs(),
-      erasing: asks(keys.erasingNeedsItsPermission),
-    },
+    cells: OUTAGE,
+    asks: [
+      records.largeRecordsAreRefused,
+      records.oldIdsStillCount,
+      records.schedulesFollowThePartitioner,
+      records.everyWayNeedsThePermission,
+      jobs.takeKeepsTheOrderOfAKey,
+      jobs.workersGoOnAtKafkasPosition,
+      jobs.twoResultsOfOneReceipt,
+      keys.conditionSeesOtherPartitions,
+      keys.closedStreamRefusesHttp,
+      keys.erasingNeedsItsPermission,
+    ],
   },
   'another feature reads what this one writes': {
     event: anotherReads,
     notDrawn: 'its groups stay',
-    cells: {
-      ...OUTAGE,
-      results: asks(jobs.nextJobWaitsForResults),
-      flows: asks(jobs.lastRecordWaitsForResults),
-    },
+    cells: OUTAGE,
+    asks: [jobs.nextJobWaitsForResults, jobs.lastRecordWaitsForResults],
   },
   'groups are paused, and parked jobs are retried': {
     event: pauseAndRetry,
-    cells: {
-      ...OUTAGE,
-      groups: runs('reordered'),
-      results: runs('reordered'),
-      erasing: asks(workers.pausedGroupGetsTheTombstone),
-    },
+    cells: { ...OUTAGE, results: runs('reordered') },
+    asks: [workers.pausedGroupGetsTheTombstone],
   },
   'workers stop while their handlers write': {
     event: workersStop,
-    cells: { ...OUTAGE, groups: asks(workers.closeWaitsForHandlers) },
+    cells: OUTAGE,
+    asks: [workers.closeWaitsForHandlers],
   },
   'a key is erased while its handler runs': {
     event: erasedWhileHandled,
     notDrawn: 'it consists of its questions',
-    cells: { ...OUTAGE, groups: asks(workers.erasedRowStaysErased), flows: asks(workers.erasureCancelsAWaitingFlow) },
+    cells: OUTAGE,
+    asks: [workers.erasedRowStaysErased, workers.erasureCancelsAWaitingFlow],
   },
   'workers and leaders are killed': { event: workersKilled, workloads: WORKLOAD_NAMES },
   'a job blocks or kills its worker': { event: difficultJobs, notDrawn: 'it has workers of its own' },
@@ -302,7 +225,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
     workloads: ['jobs'],
   },
   'an operator works beside a silent node': { ...FIVE_NODES, event: besideSilentNode },
-  'an operator works beside a full disk': { ...FIVE_NODES, event: besideFullDisk, only: ['appends', 'results'] },
+  'an operator works beside a full disk': { ...FIVE_NODES, event: besideFullDisk, only: ['results', 'tokens'] },
   'links are cut in one direction': { ...HARMLESS, event: oneWayCuts, runsIn: 'simulation' },
   'one link stays broken': { event: brokenLink, cells: OUTAGE, runsIn: 'simulation', notDrawn: 'it takes a minute' },
   'answers are lost after a commit': { ...HARMLESS, event: lostAnswers, runsIn: 'simulation' },
@@ -316,7 +239,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
     ...HARMLESS,
     event: powerCut,
     runsIn: 'simulation',
-    cells: { ...OUTAGE, appends: asks(records.offsetsAreDense) },
+    asks: [records.offsetsAreDense],
   },
   'an upgrade is half done': {
     event: upgrade,
@@ -324,22 +247,13 @@ export const TABLE: Readonly<Record<string, Row>> = {
     notDrawn: 'it needs nodes of an earlier version',
     startCluster: startEarlierCluster,
     lacks: EARLIER_IS_MISSING,
-    cells: {
-      ...OUTAGE,
-      compaction: asks(keys.compactionWaitsForTheUpgrade),
-      erasing: asks(keys.erasingWaitsForTheUpgrade),
-    },
+    cells: OUTAGE,
+    asks: [keys.compactionWaitsForTheUpgrade, keys.erasingWaitsForTheUpgrade],
   },
 }
 
-/**
- * The programs that run in a row. Compaction, erasing and the workloads slow down a whole row, so most rows have them only at
- * night, and in drawn runs.
- */
+/** The programs that run in a row. The workloads slow down a whole row, so most rows have them only at night, and in drawn runs. */
 export function programsIn(row: Row): ProgramName[] {
   if (isExhaustive() || row.cells === undefined || row.only !== undefined) return programsOf(row)
-  const isFolded = row.event === allKilled || row.event === fromSnapshot || row.event === powerCut
-  const isLight = (name: FeatureName): boolean => name !== 'compaction' && name !== 'erasing'
-  const features = FEATURE_NAMES.filter(name => isFolded || isLight(name) || cellOf(row, name).asks !== undefined)
-  return row.event === orderlyStop || row.event === allKilled ? [...features, 'jobs'] : features
+  return row.event === orderlyStop || row.event === allKilled ? [...FEATURE_NAMES, 'jobs'] : FEATURE_NAMES
 }

@@ -5,15 +5,21 @@ import type { Stage } from './stage.ts'
 
 export class Asked {
   readonly #question: Question
-  readonly #violations: string[]
   #steps: Awaited<ReturnType<Question>> = {}
   #wasHeldOpen = false
   #error: unknown
 
-  /** @param violations gets what is wrong with the answer */
-  constructor(question: Question, violations: string[]) {
+  constructor(question: Question) {
     this.#question = question
-    this.#violations = violations
+  }
+
+  get name(): string {
+    return this.#question.name
+  }
+
+  /** What is wrong with the answer. */
+  get violations(): string[] {
+    return this.#error === undefined ? [] : [inspect(this.#error)]
   }
 
   prepare(stage: Stage): Promise<void> {
@@ -30,7 +36,6 @@ export class Asked {
   async after(): Promise<void> {
     if (this.#steps.during !== undefined && !this.#wasHeldOpen) this.#error = new Error('the event never calls ask()')
     await this.#step(this.#steps.after)
-    if (this.#error !== undefined) this.#violations.push(`${this.#question.name}: ${inspect(this.#error)}`)
   }
 
   async #step(step: (() => Promise<void>) | undefined): Promise<void> {

@@ -1,4 +1,4 @@
-/** What a reader or worker has got, and the comparison of that with the records of its topic. */
+/** What a worker has got, and the comparison of that with the records of its topic. */
 import { type GroupDelivery, MillraceError, type OutgoingRecord } from '@millrace/client'
 import { type Finding, finding, type Span } from './findings.ts'
 import type { Ledger } from './ledger.ts'
@@ -6,7 +6,6 @@ import type { Value } from './records.ts'
 
 interface Delivered {
   readonly name: string
-  readonly key: string | null
   readonly fromMs: number
   /** When its acknowledgement was answered. */
   toMs: number
@@ -14,23 +13,17 @@ interface Delivered {
   counts: boolean
 }
 
-interface Received {
-  readonly key: string | null
-  readonly value: Value
-}
-
 export class Deliveries {
-  readonly all: Delivered[] = []
-
-  note({ key, value }: Received): Delivered {
-    const delivered = { name: value.name, key, fromMs: Date.now(), toMs: Date.now(), counts: true }
-    this.all.push(delivered)
-    return delivered
-  }
+  readonly #all: Delivered[] = []
 
   /** Notes a job, and acknowledges it. */
-  async ack(job: Received, delivery: GroupDelivery<Value, string>, append?: readonly OutgoingRecord[]): Promise<void> {
-    const delivered = this.note(job)
+  async ack(
+    job: { readonly value: Value },
+    delivery: GroupDelivery<Value, string>,
+    append?: readonly OutgoingRecord[],
+  ): Promise<void> {
+    const delivered = { name: job.value.name, fromMs: Date.now(), toMs: Date.now(), counts: true }
+    this.#all.push(delivered)
     try {
       await delivery.ack(append && { append })
     } catch (error) {
@@ -44,12 +37,12 @@ export class Deliveries {
 
   /** The time of the first delivery. */
   spanOf(name: string): Span | undefined {
-    return this.all.find(delivered => delivered.name === name)
+    return this.#all.find(delivered => delivered.name === name)
   }
 
   /** Each record was delivered once, and none whose write was refused. */
   compare(records: readonly { readonly name: string }[], ledger: Ledger): Finding[] {
-    const byName = Map.groupBy(this.all, ({ name }) => name)
+    const byName = Map.groupBy(this.#all, ({ name }) => name)
     const missing = records.filter(({ name }) => !byName.has(name))
     const findings = missing.map(({ name }) => finding('missing', `${name} was not delivered`, ledger.spanOf(name)))
     for (const [name, times] of byName) {

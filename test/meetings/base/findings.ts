@@ -11,10 +11,8 @@ export interface Span {
  * - `lost`: an acknowledged write is gone.
  * - `missing`: what follows from a write has not happened, such as its delivery. The checks wait for that.
  * - `repeated`, `reordered`: something has happened twice, or in the wrong order.
- * - `overlapping`: more handlers of a key run than its group allows.
- * - `unfenced`: the fence of a key has fallen.
  */
-const ANOMALIES = ['lost', 'missing', 'repeated', 'reordered', 'overlapping', 'unfenced'] as const
+const ANOMALIES = ['lost', 'missing', 'repeated', 'reordered'] as const
 
 /** An anomaly, or the code of an error that a program got. */
 export type Allowance = (typeof ANOMALIES)[number] | ErrorCode

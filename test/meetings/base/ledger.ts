@@ -20,22 +20,16 @@ export class Ledger {
     return this.#writes.get(name)
   }
 
-  /** In the order of the calls. */
-  acknowledged(): string[] {
-    return [...this.#writes].filter(([, { outcome }]) => outcome === 'acknowledged').map(([name]) => name)
+  get hasAcknowledgedWrites(): boolean {
+    return [...this.#writes.values()].some(({ outcome }) => outcome === 'acknowledged')
   }
 
   /**
    * An acknowledged write is stored once and at its place, a refused one is not stored, and any other at most once.
    *
    * @param deletedMs when the topic was last deleted: nothing that was acknowledged before may be there
-   * @param absent what it is called if an acknowledged write is not there
    */
-  compare(
-    records: readonly (Place & { readonly name: string })[],
-    deletedMs: number,
-    absent: 'lost' | 'missing' = 'lost',
-  ): Finding[] {
+  compare(records: readonly (Place & { readonly name: string })[], deletedMs: number): Finding[] {
     const byName = Map.groupBy(records, ({ name }) => name)
     const strangers = [...byName.keys()].filter(name => !this.#writes.has(name))
     const findings = strangers.map(name => finding('wrong', `${name} is stored, and nobody has written it`))
@@ -45,7 +39,7 @@ export class Ledger {
       const report = (kind: Finding['kind']): void =>
         void findings.push(finding(kind, `${name} was ${told}, and is at [${places.join(', ')}]`, write))
       if (places.length === 0) {
-        if (write.outcome === 'acknowledged') report(absent)
+        if (write.outcome === 'acknowledged') report('lost')
       } else if (write.outcome === 'refused') report('wrong')
       else if (write.outcome === 'acknowledged' && write.toMs < deletedMs) report('wrong')
       else if (places.length > 1) report('repeated')

@@ -3,7 +3,7 @@
  * and keeps its client. Only a worker or reader that has ended with an error is replaced, as a service would do.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Client, type ConsumeOptions, type GroupHandler, MillraceError, type Topic } from '@millrace/client'
+import { type Client, type GroupHandler, MillraceError, type Topic } from '@millrace/client'
 import { type Finding, finding, since } from './findings.ts'
 import { Ledger } from './ledger.ts'
 import { type Place, readRecords, type StoredRecord, topicOf, type Value } from './records.ts'
@@ -83,14 +83,13 @@ export class Program<Name extends string = string> {
     void again()
   }
 
-  work(topic: Topic<Value>, options: ConsumeOptions, handler: GroupHandler<Value, string>): void {
+  work(topic: Topic<Value>, group: string, handler: GroupHandler<Value, string>): void {
     const { stage } = this
-    if (!this.groups.some(([name, group]) => name === topic.name && group === options.group))
-      this.groups.push([topic.name, options.group])
+    this.groups.push([topic.name, group])
     const onFailure = (error: unknown): void => this.noteError(error, Date.now())
     const handle: typeof handler = async (record, delivery) => {
       if (record.isTombstone) return
-      const job = `${options.group} ${record.value.name}`
+      const job = `${group} ${record.value.name}`
       log(`${this.name}: ${job} begins with the fence ${delivery.fence}`)
       stage.parked.delete(job)
       if (Math.random() >= stage.parkingChance) return void (await handler(record, delivery))
@@ -99,7 +98,7 @@ export class Program<Name extends string = string> {
     }
     this.keepRunning(() => {
       const worker = topic
-        .consume({ backoffMinMs: 100, backoffMaxMs: 500, ...options })
+        .consume({ group, backoffMinMs: 100, backoffMaxMs: 500 })
         .run(handle, { concurrency: 8, onFailure })
       this.#workers.add(worker)
       return worker.finished.finally(() => this.#workers.delete(worker))
@@ -137,9 +136,9 @@ export class Program<Name extends string = string> {
   }
 
   /** Reads a topic, and compares it with the ledger. */
-  async compare(topic: string, absent?: 'missing'): Promise<{ records: StoredRecord[]; findings: Finding[] }> {
+  async compare(topic: string): Promise<{ records: StoredRecord[]; findings: Finding[] }> {
     const records = await readRecords(this.stage.client, topic)
-    return { records, findings: this.ledger.compare(records, this.stage.deletedMs, absent) }
+    return { records, findings: this.ledger.compare(records, this.stage.deletedMs) }
   }
 
   noteError(error: unknown, fromMs: number): void {

@@ -4,7 +4,7 @@ import { type Client, json, type Topic } from '@millrace/client'
 export interface Value {
   /** No two writes of a program have the same name. */
   readonly name: string
-  /** For the program's own use. */
+  /** Makes a value larger. */
   readonly note: string
   readonly padding: string
 }
@@ -16,16 +16,11 @@ export interface Place {
 
 export interface StoredRecord extends Place {
   readonly name: string
-  readonly note: string
   readonly key: string | null
   readonly timestamp: number
-  readonly scheduledFor: number | undefined
 }
 
 const VALUE_BYTES = 20_000
-
-/** The note of values that compaction or an erasure is going to remove. */
-export const TRANSIENT = 'transient'
 
 /** The limit of every wait. It only has to end a test that would otherwise hang. */
 export const WAIT_MS = 60_000
@@ -38,23 +33,19 @@ export function topicOf(client: Client, name: string): Topic<Value> {
   return client.topic(name, { value: json<Value>() })
 }
 
-export function hasValue({ isTombstone }: { readonly isTombstone: boolean }): boolean {
-  return !isTombstone
-}
-
 export function placeText({ partition, offset }: Place): string {
   return `${partition}/${offset}`
 }
 
-/** Those of a partition are in its order. Tombstones and transient values are left out. @throws Error if a value is not as it was written */
+/** Those of a partition are in its order. Tombstones are left out. @throws Error if a value is not as it was written */
 export async function readRecords(client: Client, topic: string): Promise<StoredRecord[]> {
   const stored: StoredRecord[] = []
   const options = { from: 'earliest', signal: AbortSignal.timeout(WAIT_MS) }
   for await (const { records } of topicOf(client, topic).read(options))
-    for (const { partition, offset, key, timestamp, scheduledFor, value } of [...records].filter(hasValue)) {
-      const { name, note, padding } = value
+    for (const { partition, offset, key, timestamp, value } of [...records].filter(record => !record.isTombstone)) {
+      const { name, padding } = value
       if (padding !== named(name).padding) throw new Error(`the value of ${name} has changed`)
-      if (note !== TRANSIENT) stored.push({ name, note, key, partition, offset, timestamp, scheduledFor })
+      stored.push({ name, key, partition, offset, timestamp })
     }
   return stored
 }

@@ -6,7 +6,9 @@ import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { readRecords, WAIT_MS } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
-import { KEY_COUNT } from '../programs/keys.ts'
+
+/** So many rounds take `streams` to its next chat, and give `flows` two more last records. */
+const ROUNDS_BEHIND_DAMAGE = 7
 
 /** Changes the file of a node's settings, for its next start. */
 export function changeSettings<T>({ layout }: NodeProcess, change: (settings: T) => void): void {
@@ -47,8 +49,8 @@ export const damagedRange: ClusterEvent = async (stage, programs) => {
   await stage.cluster.processes.stop(WAIT_MS)
   const toMs = Date.now()
   await stage.cluster.processes.start()
-  // Each key needs a newer record, since a look-up rightly fails if the key's newest record is damaged.
-  await Promise.all([programs.progress(), programs.progress(KEY_COUNT, name => name === 'keys')])
+  // The programs must move on first, since a call rightly fails if it needs a damaged record.
+  await programs.progress(ROUNDS_BEHIND_DAMAGE)
   await stage.cluster.processes.stop(WAIT_MS)
   for (const { layout } of stage.cluster.nodes) damage(layout.dataDir, names)
   await stage.cluster.processes.start()

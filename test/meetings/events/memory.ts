@@ -12,7 +12,7 @@ const LAST_RECORD_BYTES = 200_000
 const FLOWS_AT_ONCE = 10
 
 /** The programs that need no further memory. The SDK repeats the calls of the others until there is some. */
-const UNAFFECTED = ['appends', 'groups', 'kafka', 'keys', 'streams', 'tokens']
+const UNAFFECTED = ['kafka', 'streams', 'tokens']
 
 /** On a small heap, waiting flows fill the memory account. The nodes are killed, and have to start again with all of them. */
 export const smallHeap: ClusterEvent = async (stage, programs) => {

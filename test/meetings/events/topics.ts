@@ -88,7 +88,7 @@ export const keyErased: ClusterEvent = async (stage, programs) => {
 
 /** All topics are compacted for a while. The erasure ends their open segments, so that folds take all of their records. */
 export const compacted: ClusterEvent = async (stage, programs) => {
-  const names = (await describeTopics(stage)).flatMap(({ name, config }) => (config.keep === 'latest' ? [] : name))
+  const names = [...stage.topics.keys()]
   await Promise.all(names.map(name => stage.client.topics.alter(name, { keys: true, keep: 'latest' })))
   await keyErased(stage, programs)
   await Promise.all(names.map(name => stage.client.topics.alter(name, { keep: 'all' })))

@@ -26,10 +26,6 @@ export function runsEarlierVersion(cluster: TestCluster, node: number): boolean 
   return cluster instanceof EarlierCluster && node > cluster.lastUpgraded
 }
 
-export function isUpgraded(cluster: TestCluster): boolean {
-  return !runsEarlierVersion(cluster, cluster.nodes.length)
-}
-
 export async function startEarlierCluster(options: ClusterOptions): Promise<TestCluster> {
   await using resources = new AsyncDisposableStack()
   const folder = resources.use(temporaryFolder('cluster'))

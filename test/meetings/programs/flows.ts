@@ -25,7 +25,7 @@ export const flows: Feature = async program => {
     scheduled.push(id)
   })
 
-  program.work(rows, { group: 'import' }, (row, delivery) => handled.ack(row, delivery))
+  program.work(rows, 'import', (row, delivery) => handled.ack(row, delivery))
 
   function checkFlow(id: string, lastRecords: readonly StoredRecord[]): Finding[] {
     const names = ROWS.map(row => `${id}/${row}`)

@@ -21,7 +21,7 @@ export const results: Feature = async program => {
   })
 
   // All invoices go to one partition, whose offsets then show their order.
-  program.work(orders, { group: 'billing' }, (order, delivery) =>
+  program.work(orders, 'billing', (order, delivery) =>
     handled.ack(order, delivery, [invoices.record({ key: order.key, value: order.value, partition: 0 })]),
   )
 
