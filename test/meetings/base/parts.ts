@@ -10,7 +10,7 @@ export interface Programs {
   progress(rounds?: number, isAwaited?: (program: string) => boolean): Promise<void>
   /** Ends their pauses, and resolves while a write is under way. A fault would otherwise mostly meet an idle cluster. */
   amidWrites(): Promise<void>
-  /** Stops their workers as the manual shows. New ones take their place. */
+  /** Stops their workers as the manual shows, while a handler runs. New ones take their place. */
   stopWorkers(): Promise<void>
   /** Kills a worker's process of each workload. A new one takes its place. */
   killWorkers(): Promise<void>

@@ -46,6 +46,7 @@ export class Program<Name extends string = string> {
   #hurry = Promise.withResolvers<void>()
   readonly #workers = new Set<{ stop(): Promise<void> }>()
   readonly #loops: Loop[] = []
+  #handlersRunning = 0
   #isWriting = true
 
   constructor(name: Name, stage: Stage) {
@@ -92,9 +93,16 @@ export class Program<Name extends string = string> {
       const job = `${group} ${record.value.name}`
       log(`${this.name}: ${job} begins with the fence ${delivery.fence}`)
       stage.parked.delete(job)
-      if (Math.random() >= stage.parkingChance) return void (await handler(record, delivery))
-      stage.parked.add(job)
-      await delivery.park('by chance')
+      if (Math.random() < stage.parkingChance) {
+        stage.parked.add(job)
+        return await delivery.park('by chance')
+      }
+      this.#handlersRunning++
+      try {
+        await handler(record, delivery)
+      } finally {
+        this.#handlersRunning--
+      }
     }
     this.keepRunning(() => {
       const worker = topic
@@ -105,7 +113,9 @@ export class Program<Name extends string = string> {
     })
   }
 
+  /** Handlers are short, so the stop waits for one to run. It would otherwise mostly meet idle workers. */
   async stopWorkers(): Promise<void> {
+    if (this.#workers.size > 0) await until('a running handler', () => this.#handlersRunning > 0, 1)
     await Promise.all([...this.#workers].map(worker => worker.stop()))
   }
 

@@ -4,10 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { json, nullable, type TopicDescription } from '@millrace/client'
 import type { Span } from '../base/findings.ts'
 import type { ClusterEvent } from '../base/parts.ts'
+import { readNames } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
 
 const RETENTION_MS = 3_000
 const POLL_MS = 1_000
+/** After so many rounds, the programs `kafka` and `results` have written a key twice. */
+const ROUNDS_TO_REPEAT_A_KEY = 7
 
 /** Every record that exists is trimmed away by hand, and then retention removes newer ones. */
 export const recordsRemoved: ClusterEvent = async (stage, programs) => {
@@ -88,9 +91,11 @@ export const keyErased: ClusterEvent = async (stage, programs) => {
 
 /** All topics are compacted for a while. The erasure ends their open segments, so that folds take all of their records. */
 export const compacted: ClusterEvent = async (stage, programs) => {
+  await programs.progress(ROUNDS_TO_REPEAT_A_KEY)
   const names = [...stage.topics.keys()]
   await Promise.all(names.map(name => stage.client.topics.alter(name, { keys: true, keep: 'latest' })))
   await keyErased(stage, programs)
+  await until('a fold to remove an order', async () => !(await readNames(stage.client, 'orders')).includes('order-0'))
   await Promise.all(names.map(name => stage.client.topics.alter(name, { keep: 'all' })))
   return { fromMs: 0, toMs: Date.now() }
 }
