@@ -1,10 +1,12 @@
 /**
- * Defects that drawn seeds must find. Six were planted to judge the simulation, and the others undo fixes of faults that
+ * Defects that drawn seeds must find. Some were planted to judge the simulation, and the others undo fixes of faults that
  * users met. No plan was written for any of them.
  */
 import type { Edit } from '../../defects/defect.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
+import { KEY_LIMITS } from './key-limits.ts'
+import { KEYS } from './keys.ts'
 import { MEETINGS } from './meetings.ts'
 import type { Mutant } from './mutant.ts'
 import { RECOVERY } from './recovery.ts'
@@ -15,7 +17,8 @@ function drawn(name: string, description: string, ...edits: readonly Edit[]): Mu
 
 /** A mutant that another simulation, a row or a test finds too. */
 function alsoDrawn(name: string): Mutant {
-  const { description, edits } = [...COMPACTION, ...CONSUMERS, ...MEETINGS, ...RECOVERY].find(one => one.name === name)!
+  const others = [...COMPACTION, ...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...MEETINGS, ...RECOVERY]
+  const { description, edits } = others.find(one => one.name === name)!
   return drawn(`${name}-in-drawn-seeds`, description, ...edits)
 }
 
@@ -65,5 +68,7 @@ export const DRAWN: readonly Mutant[] = [
     'repeated-erasure-leaves-jobs',
     'cut-off-node-keeps-leading',
     'campaigns-before-unknown-peers-can-call',
+    'new-leader-counts-no-held-records',
+    'accepted-keys-are-not-indexed',
   ].map(alsoDrawn),
 ]

@@ -1,13 +1,11 @@
 /** Defects that a row of the table must find. They show that its events and checks can fail. */
 import { CONSUMERS } from './consumers.ts'
-import { KEY_LIMITS } from './key-limits.ts'
-import { KEYS } from './keys.ts'
 import type { Mutant } from './mutant.ts'
 import { RESULTS } from './results.ts'
 
 /** A mutant of the partition simulator, for a row. */
 function inRow(name: string, row: string): Mutant {
-  const { description, edits } = [...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...RESULTS].find(one => one.name === name)!
+  const { description, edits } = [...CONSUMERS, ...RESULTS].find(one => one.name === name)!
   return { name: `${name}-in-the-table`, description, edits, row }
 }
 
@@ -103,7 +101,5 @@ export const MEETINGS: readonly Mutant[] = [
     edits: [{ file: 'broker/node/cut-off-watch.ts', from: 'absent.length === 0', to: 'absent.length >= 0' }],
   },
   inRow('member-returns-a-cancelled-record-at-once', 'a key is erased while its handler runs'),
-  inRow('new-leader-counts-no-held-records', 'the leader changes again and again'),
   inRow('transfer-without-compare', 'answers are lost after a commit'),
-  inRow('accepted-keys-are-not-indexed', 'workers and leaders are killed'),
 ]
