@@ -7,7 +7,7 @@ import type { Back, Operation, Way } from './base/calls.ts'
 import type { Attempt, History } from './base/history.ts'
 import { answerText, requestText } from './base/texts.ts'
 import { Caller } from './callers/caller.ts'
-import { LAST_KEY } from './callers/commands.ts'
+import { LAST_KEY, unreadiness } from './callers/commands.ts'
 import type { Scene } from './callers/driver.ts'
 import { withNames } from './plan/draw-calls.ts'
 import { KEYS } from './plan/draw-records.ts'
@@ -101,7 +101,7 @@ export class Audit {
       this.#each('sdk', [
         ...this.#topics.map(({ name }) => ({ op: 'read' as const, topic: name })),
         ...this.#topics.flatMap(({ name }) =>
-          plan.topics[name]!.keys ? KEYS.map(key => ({ op: 'latest' as const, topic: name, key })) : [],
+          plan.topics[name]!.keys ? KEYS.slice(0, 3).map(key => ({ op: 'latest' as const, topic: name, key })) : [],
         ),
         ...this.#groups.map(group => ({ op: 'openRecords' as const, ...group })),
       ]),
@@ -154,7 +154,7 @@ export class Audit {
       const lagging = partitions.find(
         ({ leader, lag }) => leader === 0 || [...lag.values()].some(entries => entries > 0),
       )
-      const unready = await Promise.all(cluster.nodes.map(({ layout }) => unreadiness(this.#scene, layout.adminUrl)))
+      const unready = await Promise.all(cluster.nodes.map(({ layout }) => unreadiness(cluster, layout.adminUrl)))
       const node = unready.findIndex(reason => reason !== undefined)
       if (node >= 0) return violation('available', `node ${node + 1} does not serve: ${unready[node]}`)
       return lagging && violation('available', `the replicas of ${lagging.topic}/${lagging.partition} do not catch up`)
@@ -210,8 +210,4 @@ export class Audit {
 
 function isErased(history: History, topic: string): boolean {
   return attemptsOf(history, 'erase', 'eraseAll').some(({ request }) => request.topic === topic)
-}
-
-function unreadiness({ cluster }: Scene, adminUrl: string): Promise<string | undefined> {
-  return cluster.fetch(`${adminUrl}/readyz`).then(response => (response.ok ? undefined : response.text()), String)
 }

@@ -30,6 +30,8 @@ interface PlanRun extends WorldRun {
 
 /** So many seeds reach every named branch. */
 const LONG_SEEDS = 300
+/** Later violations mostly follow from the first. */
+const VIOLATIONS_MAX = 3
 
 export class Hunt {
   readonly #options: HuntOptions
@@ -100,7 +102,7 @@ async function runOnce(plan: Plan, options: RunOptions): Promise<PlanRun> {
     async world => {
       recorder = new Recorder(world, plan)
       verdict = await runPlan(plan, recorder, branches)
-      return [...verdict.violations.map(violationText), ...verdict.findings]
+      return [...verdict.violations.slice(0, VIOLATIONS_MAX).map(violationText), ...verdict.findings]
     },
     { ...options, branches },
   )

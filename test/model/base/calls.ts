@@ -115,6 +115,8 @@ export interface Call {
   /** Whether the call is left out if the one before it has succeeded. */
   readonly isRepeat?: boolean
   readonly abortMs?: number
+  /** Whether the call names the key or offset of a job that is running, if there is one, instead of its own. */
+  readonly isAimed?: boolean
   readonly operation: Operation<Back>
 }
 

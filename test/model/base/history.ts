@@ -31,6 +31,14 @@ export interface StoredRecord extends Required<SeenRecord>, Applied {
   readonly name: string | undefined
   /** Whether the record is a tombstone that erases the earlier records of its key. */
   readonly isErasure: boolean
+  /** The node that applied it as the leader, if one did. A call that another node has answered was forwarded. */
+  leader?: number
+}
+
+export interface HandOut extends Applied {
+  /** By the clock of the leader, which took the member for connected at that time. */
+  readonly proposedMs: number
+  readonly offsets: readonly number[]
 }
 
 export interface PartitionLog {
@@ -41,7 +49,7 @@ export interface PartitionLog {
   /** The trims of the log. */
   readonly starts: (Applied & { readonly offset: number })[]
   /** The hand-outs of all consumer groups, by their fences. */
-  readonly handOuts: Map<number, Applied>
+  readonly handOuts: Map<number, HandOut>
 }
 
 export interface GroupSettings {
@@ -112,8 +120,8 @@ export interface Handling {
   readonly group: string
   readonly record: SeenRecord
   readonly fence: number
-  /** The shortest time after the hand-out at which the cluster may take the worker for dead. */
-  readonly graceMs: number
+  /** The lease of a record that was taken over HTTP. Undefined for a member with a stream. */
+  readonly leaseMs: number | undefined
   readonly beganMs: number
   endedMs: number
   /** Undefined if the worker was killed first. */

@@ -59,7 +59,7 @@ export interface Faults {
     readonly forMs: number
   }
   /** Each packet between the nodes and this side is lost with some chance. Its connection is reset after a silence. */
-  lossy: { readonly side: Side | 'workers'; readonly rate: number; readonly silenceMs: number; readonly forMs: number }
+  lossy: { readonly side: Side; readonly rate: number; readonly silenceMs: number; readonly forMs: number }
   /** The link between two nodes stays broken until the cluster has shown that it works without it. */
   brokenLink: { readonly nodes: readonly [number, number] }
   slowDisk: OnNode
@@ -75,7 +75,8 @@ export interface Faults {
   restore: object
   /** Disturbs the process that reaches a named branch, after letting it pass `skips` times. */
   branch: {
-    readonly name: string
+    /** Undefined stands for any pause that the run has seldom reached so far. */
+    readonly name: string | undefined
     readonly skips: number
     readonly action: 'delay' | 'kill' | Side
     readonly forMs: number

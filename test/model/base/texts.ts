@@ -44,13 +44,13 @@ export function answerText({ id, outcome, error, answer, node, endedMs }: Attemp
   const stored = topics.flatMap(({ partitions }) =>
     partitions.flatMap(log => log.records.filter(({ name }) => name?.startsWith(`${id}.`))),
   )
-  const others = [...new Set(stored.map(record => record.node))].filter(other => other !== node)
+  const others = [...new Set(stored.flatMap(({ leader }) => leader ?? []))].filter(other => other !== node)
   return [
     error === undefined ? outcome : `${outcome} ${error.code} (${error.message})`,
     places && ` ${listed(places)}`,
     fieldsText({ ...fields, cut: cut && Object.fromEntries(cut) }),
     node && `, from node ${node}`,
-    others.length > 0 && `, committed by node ${others.join(' and ')}`,
+    others.length > 0 && `, stored by node ${others.join(' and ')}`,
   ]
     .filter(Boolean)
     .join('')

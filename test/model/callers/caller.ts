@@ -12,7 +12,7 @@ import { backup, purge } from './commands.ts'
 import { type Driver, type NewDriver, NoAnswer, type RunningCall, type Scene } from './driver.ts'
 import { httpDriver } from './http-driver.ts'
 import { kafkaDriver } from './kafka-driver.ts'
-import { requestOf } from './offsets.ts'
+import { aimed, requestOf } from './offsets.ts'
 import { sdkDriver } from './sdk-driver.ts'
 import { work } from './worker.ts'
 
@@ -50,12 +50,13 @@ export class Caller {
   }
 
   async #attempt(
-    { id, node, operation, abortMs }: Omit<Call, 'caller' | 'atMs'>,
+    { id, node, operation, abortMs, isAimed }: Omit<Call, 'caller' | 'atMs'>,
     ended?: AbortSignal,
   ): Promise<Attempt> {
     const { recorder, cluster } = this.#scene
     const { way, limitMs } = this.#plan
-    const request = requestOf(operation, recorder)
+    const drawn = requestOf(operation, recorder)
+    const request = isAimed ? aimed(drawn, recorder) : drawn
     const attempt: Attempt = {
       id,
       caller: this.#number,

@@ -20,6 +20,11 @@ export async function millrace({ env }: TestCluster, ...args: readonly string[])
   return stdout
 }
 
+/** Says why a node does not serve. Undefined if it does. */
+export function unreadiness(cluster: TestCluster, adminUrl: string): Promise<string | undefined> {
+  return cluster.fetch(`${adminUrl}/readyz`).then(response => (response.ok ? undefined : response.text()), String)
+}
+
 export function backupFolder({ nodes }: TestCluster, call: number): string {
   return join(dirname(nodes[0]!.layout.folder), `backup-${call}`)
 }

@@ -1,4 +1,4 @@
-/** Turns the relative offsets of a plan into real ones, by the logs as they are when a call begins. */
+/** Turns the relative offsets and targets of a plan into real ones, by the state in which a call begins. */
 import { keyHash, partitionOf } from '@millrace/record'
 import type { Back, Operation, Request } from '../base/calls.ts'
 import type { Recorder } from '../cluster/recorder.ts'
@@ -25,4 +25,15 @@ export function requestOf(operation: Operation<Back>, recorder: Recorder): Reque
   const partition = plain.partition ?? homeOf(key, Math.max(1, partitions.length))
   const ofKey = partitions[partition]?.records.filter(record => record.key === key)
   return { ...plain, partition, keyOffset: ofKey?.at(-1 - keyOffset.back)?.offset ?? -1 }
+}
+
+/** Points a request at the running job that began last. */
+export function aimed(request: Request, { history }: Recorder): Request {
+  if (request.op !== 'erase' && request.op !== 'cancelJob') return request
+  const job = history.handlings.findLast(({ topic, endedMs }) => topic === request.topic && !Number.isFinite(endedMs))
+  if (job === undefined) return request
+  const { key, partition, offset } = job.record
+  return request.op === 'erase'
+    ? { ...request, key: key ?? request.key }
+    : { ...request, group: job.group, partition, offset }
 }

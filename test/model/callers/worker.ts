@@ -9,10 +9,9 @@ import { NoAnswer, type RunningCall, type Scene } from './driver.ts'
 import { httpSender, type RecordLine, seenByHttp } from './http-driver.ts'
 import { connectAs, seenBySdk, topicOf } from './sdk-driver.ts'
 
-/** Others get the records of a worker this long after its connection has closed. */
-const CLOSED_MS = 5_000
 const LEASE_MS = 3_000
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 }
+const SLOW = 0.25
 const RELEASE_MS = 100
 const POLL_MS = 1_000
 const RETRY_MS = 200
@@ -66,7 +65,7 @@ async function handle(
   { scene, request, id, handlings }: Shift,
   record: SeenRecord,
   fence: number,
-  graceMs: number,
+  leaseMs?: number,
 ): Promise<Handling> {
   const { recorder, plan } = scene
   const { topic, group, endings, handlerMsMax } = request
@@ -82,7 +81,7 @@ async function handle(
     group,
     record,
     fence,
-    graceMs,
+    leaseMs,
     beganMs: recorder.nowMs,
     endedMs: never,
     confirmedMs: never,
@@ -90,7 +89,8 @@ async function handle(
   handlings.push(handling)
   recorder.history.handlings.push(handling)
   recorder.world.log(`worker ${id} begins ${job} of ${topic} with the fence ${fence}`)
-  await sleep(random.int(handlerMsMax))
+  // Most handlers are quick, so that slow ones run without a backlog behind them.
+  await sleep(random.int(random.chance(SLOW) ? handlerMsMax : handlerMsMax / 30))
   handling.endedMs = recorder.nowMs
   handling.ending = random.pick(endings)
   recorder.world.log(`worker ${id} ends ${job} with ${handling.ending}`)
@@ -104,7 +104,7 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
   const consumption = topicOf(client, topic).consume({ group, ...scene.plan.groups[group], ...BACKOFF })
   const worker = consumption.run(
     async (record, delivery) => {
-      const handling = await handle(shift, seenBySdk(record), delivery.fence, CLOSED_MS)
+      const handling = await handle(shift, seenBySdk(record), delivery.fence)
       const settlements: Record<Ending, () => PromiseLike<unknown> | undefined> = {
         return: () => undefined,
         throw: () => {

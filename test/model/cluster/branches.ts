@@ -7,6 +7,7 @@ import type { Call } from '../base/calls.ts'
 import type { FaultOf, Plan } from '../base/plan.ts'
 import { logUniform } from '../plan/draws.ts'
 
+const SELDOM = 10
 const PAUSE_MS = { min: 30, max: 600 }
 
 interface Trap {
@@ -50,7 +51,7 @@ export class Branches implements RareBranches {
   }
 
   pause(name: string): Promise<void> | undefined {
-    const fault = this.#pass(name)
+    const fault = this.#pass(name, (this.counts.get(name) ?? 0) < SELDOM)
     if (fault?.action === 'delay' || fault?.action === 'kill') return sleep(fault.forMs)
     const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
     if (!isSlow) return undefined
@@ -70,11 +71,12 @@ export class Branches implements RareBranches {
     return this.#forced.includes(name)
   }
 
-  #pass(name: string): FaultOf<'branch'> | undefined {
+  #pass(name: string, isRarePause = false): FaultOf<'branch'> | undefined {
     this.#count(name)
     const process = currentProcess()
+    const isFor = (fault: FaultOf<'branch'>): boolean => (fault.name === undefined ? isRarePause : fault.name === name)
     for (const trap of this.#traps) {
-      if (trap.fault.name !== name || trap.skips-- > 0 || process === undefined || !trap.spring(process)) continue
+      if (!isFor(trap.fault) || trap.skips-- > 0 || process === undefined || !trap.spring(process)) continue
       this.#traps.delete(trap)
       return trap.fault
     }

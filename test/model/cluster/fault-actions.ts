@@ -6,8 +6,8 @@ import { type NodeProcess, waitFor } from '../../end-to-end/testkit.ts'
 import { damageLastWrites } from '../../meetings/base/folders.ts'
 import { VALID_DAYS } from '../../meetings/base/stage.ts'
 import type { Attempt } from '../base/history.ts'
-import { type FaultKind, type FaultOf, nodeHost, WORKERS_HOST } from '../base/plan.ts'
-import { backupFolder, millrace } from '../callers/commands.ts'
+import { type FaultKind, type FaultOf, nodeHost } from '../base/plan.ts'
+import { backupFolder, millrace, unreadiness } from '../callers/commands.ts'
 import type { Scene } from '../callers/driver.ts'
 import { nodeOf, type Observer } from './observer.ts'
 
@@ -70,13 +70,13 @@ async function restart(
   )
 }
 
-/** Repeats a command, as an operator does while the cluster has trouble. */
-function insist({ cluster }: Scene, ...args: readonly string[]): Promise<unknown> {
-  return waitFor(() => millrace(cluster, ...args).then(() => true), {
-    what: args.join(' '),
-    timeoutMs: OPERATOR_MS,
-    everyMs: 1_000,
-  })
+/** Repeats a step, as an operator does while the cluster has trouble. */
+function insist(what: string, attempt: () => Promise<unknown>): Promise<unknown> {
+  return waitFor(() => attempt().then(() => true), { what, timeoutMs: OPERATOR_MS, everyMs: 1_000 })
+}
+
+function insistOn({ cluster }: Scene, ...args: readonly string[]): Promise<unknown> {
+  return insist(args.join(' '), () => millrace(cluster, ...args))
 }
 
 export const FAULT_ACTIONS: Actions = {
@@ -114,8 +114,7 @@ export const FAULT_ACTIONS: Actions = {
     const endUs = world.nowUs + forMs * 1_000
     links.passage = (from, to, sentUs) => {
       const isBetweenNodes = nodeOf(from) !== undefined && nodeOf(to) !== undefined
-      const workers = from.name === WORKERS_HOST || to.name === WORKERS_HOST
-      const isOnSide = { peers: isBetweenNodes, callers: !isBetweenNodes, workers, all: true }[side]
+      const isOnSide = { peers: isBetweenNodes, callers: !isBetweenNodes, all: true }[side]
       const isLost = sentUs < endUs && isOnSide && random.chance(rate)
       return isLost ? { arrivalUs: sentUs + silenceMs * 1_000, breaks: true } : passage(from, to, sentUs)
     }
@@ -138,9 +137,9 @@ export const FAULT_ACTIONS: Actions = {
   skew: (fault, scene) => change(scene, fault, { skewMs: fault.skewMs }),
   async drain({ node, forMs }, scene) {
     if (scene.cluster.nodes.length === 1) return
-    await insist(scene, 'cluster', 'drain-node', `${node}`, '--no-wait')
+    await insistOn(scene, 'cluster', 'drain-node', `${node}`, '--no-wait')
     await sleep(forMs)
-    await insist(scene, 'cluster', 'drain-node', `${node}`, '--undo')
+    await insistOn(scene, 'cluster', 'drain-node', `${node}`, '--undo')
   },
   async olderFolder({ node, forMs, isBeforeGrowth }, scene) {
     const { links } = scene.recorder.world
@@ -157,9 +156,12 @@ export const FAULT_ACTIONS: Actions = {
       await each.crash()
       rmSync(each.layout.dataDir, { recursive: true })
       const member = scene.cluster.nodes.find(other => other !== each)!
-      await insist(scene, 'init', '--join', member.url, '--config', each.layout.configFile)
+      await insistOn(scene, 'init', '--join', member.url, '--config', each.layout.configFile)
     })
-    await insist(scene, 'cluster', 'replace-node', `${node}`)
+    // An attempt without an answer may have let the node join, and the command is refused from then on.
+    const { adminUrl } = scene.cluster.nodes[node - 1]!.layout
+    const replace = (): Promise<unknown> => millrace(scene.cluster, 'cluster', 'replace-node', `${node}`, '--no-wait')
+    await insist('replace-node', async () => (await unreadiness(scene.cluster, adminUrl)) && replace())
   },
   async restore(_, scene) {
     const { cluster, recorder, observer } = scene

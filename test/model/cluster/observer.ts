@@ -4,6 +4,7 @@
  */
 import { type Frame, FrameKind, FrameRecords, framePayload, type RecordHeader } from '@millrace/record'
 import type { Host } from '../../../packages/testkit/src/world/index.ts'
+import { START_MS } from '../../../packages/testkit/src/world/simulated-world.ts'
 import { currentProcess, type WorldProcess } from '../../../packages/testkit/src/world/world-process.ts'
 import { CatalogueMachine } from '../../../packages/topics/src/catalogue/catalogue-machine.ts'
 import type { CheckpointedMachine } from '../../../packages/topics/src/checkpoints/checkpointed-machine.ts'
@@ -66,7 +67,7 @@ export class Observer implements Disposable {
       }),
       afterApply(PartitionMachine.prototype, (machine, frame, result) => {
         const applied = this.#applied(machine, frame)
-        if (applied !== undefined) this.#notePartition(frame, result, applied)
+        if (applied !== undefined) this.#notePartition(machine, frame, result, applied)
       }),
     ]
   }
@@ -136,20 +137,27 @@ export class Observer implements Disposable {
     }
   }
 
-  #notePartition(frame: Frame, result: unknown, applied: Applied): void {
-    const { kind, group } = frame.header
+  #notePartition({ accepting }: PartitionMachine, frame: Frame, result: unknown, applied: Applied): void {
+    const { kind, group, baseOffset, recordCount } = frame.header
     const log = this.#recorder.history.topics
       .flatMap(({ partitions }) => partitions)
       .find(({ raftGroup }) => raftGroup === group)
     if (log === undefined) return
     if (kind === FrameKind.records) this.#noteRecords(log, frame, applied)
+    if (accepting)
+      for (const record of log.records.slice(baseOffset, baseOffset + recordCount)) record.leader = applied.node
     if (kind === FrameKind.logStart) {
       const offset = decodeLogStart(framePayload(frame))!
       if (offset > (log.starts.at(-1)?.offset ?? 0)) log.starts.push({ ...applied, offset })
     }
     if (kind === FrameKind.cursor)
-      for (const { fence } of (result as readonly AppliedChange[]).flatMap(({ effect }) => effect.started))
-        if (!log.handOuts.has(fence)) log.handOuts.set(fence, applied)
+      for (const { fence, records } of (result as readonly AppliedChange[]).flatMap(({ effect }) => effect.started))
+        if (!log.handOuts.has(fence))
+          log.handOuts.set(fence, {
+            ...applied,
+            proposedMs: frame.header.timestamp - START_MS,
+            offsets: records.offsets(),
+          })
   }
 
   #noteRecords(log: PartitionLog, frame: Frame, applied: Applied): void {

@@ -1,7 +1,7 @@
 /** How each kind of call is drawn. */
 import type { Back, Ending, Op, Operation, Operations, Way } from '../base/calls.ts'
 import type { TopicPlan } from '../base/plan.ts'
-import { drawCount, drawKey, drawRecord, has, KEYS, PREFIXES, type RecordDraw } from './draw-records.ts'
+import { drawCount, drawKey, drawRecord, has, PREFIXES, type RecordDraw } from './draw-records.ts'
 import { logUniform, several, someOf } from './draws.ts'
 
 export interface CallDraw extends RecordDraw {
@@ -50,7 +50,7 @@ function drawAppend(draw: CallDraw): Operations<Back>['append'] {
   const onKey = isConditional && topics[topic]!.keys
   const onPartition = isConditional && !onKey && way === 'sdk'
   const hasIds = way !== 'kafka' && !onPartition && has(draw, 'ids', 0.6)
-  const key = onKey ? random.pick(KEYS) : drawKey(draw)
+  const key = onKey ? random.pick(draw.keys) : drawKey(draw)
   const count = onPartition || (hasIds && (way === 'http' || onKey)) ? 1 : drawCount(draw)
   const records = several(count, () => ({
     ...drawRecord(draw, way === 'sdk' && !onKey ? drawKey(draw) : key),
@@ -72,7 +72,7 @@ function drawRead(draw: CallDraw): Operations<Back>['read'] {
   return {
     topic,
     from: random.chance(0.6) ? { partition: place(draw).partition, offset: back(draw) } : undefined,
-    key: way !== 'kafka' && topics[topic]!.keys && random.chance(0.4) ? random.pick(KEYS) : undefined,
+    key: way !== 'kafka' && topics[topic]!.keys && random.chance(0.4) ? random.pick(draw.keys) : undefined,
     liveMs: way === 'sdk' && random.chance(0.2) ? logUniform(random, 100, 5_000) : undefined,
   }
 }
@@ -94,22 +94,27 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
     }),
   },
   read: { ways: ALL, weight: 30, draw: drawRead },
-  latest: { ways: NATIVE, weight: 30, keys: true, draw: ({ random, topic }) => ({ topic, key: random.pick(KEYS) }) },
+  latest: {
+    ways: NATIVE,
+    weight: 30,
+    keys: true,
+    draw: ({ random, topic, keys }) => ({ topic, key: random.pick(keys) }),
+  },
   erase: {
     ways: NATIVE,
-    weight: 12,
+    weight: 18,
     keys: true,
     isRepeatable: true,
-    draw: ({ random, topic }) => ({ topic, key: random.pick(KEYS), now: random.chance(0.5) }),
+    draw: ({ random, topic, keys }) => ({ topic, key: random.pick(keys), now: random.chance(0.5) }),
     observers: ({ key }, draw) => afterErasure(draw, [key]),
   },
   eraseAll: {
     ways: NATIVE,
-    weight: 12,
+    weight: 18,
     keys: true,
     isRepeatable: true,
     draw: ({ random, topic }) => ({ topic, prefix: random.pick(PREFIXES), now: random.chance(0.5) }),
-    observers: ({ prefix }, draw) => afterErasure(draw, KEYS.filter(key => key.startsWith(prefix)).slice(-1)),
+    observers: ({ prefix }, draw) => afterErasure(draw, draw.keys.filter(key => key.startsWith(prefix)).slice(-1)),
   },
   schedule: {
     ways: NATIVE,
@@ -137,7 +142,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
       group,
       forMs: random.chance(0.6) ? leftMs + 1_000 : logUniform(random, 100, leftMs + 1_000),
       concurrency: random.pick([1, 4, 16]),
-      handlerMsMax: random.pick([1, 100, 1_000, 3_000]),
+      handlerMsMax: random.pick([1, 300, 3_000, 3_000]),
       endings: [random.pick(DONE), ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'release'])],
       exit: random.pick(['stop', 'stop', 'close', 'kill'] as const),
     }),

@@ -3,7 +3,7 @@ import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
 import type { Back, Call, Operation, Way } from '../base/calls.ts'
 import type { CallerPlan, Plan } from '../base/plan.ts'
 import { CALL_KINDS, type CallDraw, type DrawnOp } from './call-kinds.ts'
-import { named, type Trait } from './draw-records.ts'
+import { KEYS, named, type Trait } from './draw-records.ts'
 import { ENABLED, logUniform, several, someOf } from './draws.ts'
 
 /** What a seed has enabled. */
@@ -55,7 +55,7 @@ export function drawCalls(
 ): Call[] {
   const list = new CallList(random, setting, workload)
   const { ops, durationMs } = workload
-  const count = logUniform(random, 20, durationMs > 10_000 ? 50 : 100)
+  const count = logUniform(random, 15, durationMs > 10_000 ? 40 : 80)
   const weighted = ops.flatMap(op => several(CALL_KINDS[op].weight, () => op))
   if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', { atMs: 0 }, topic)
   if (ops.includes('backup')) several(2, () => list.add('backup', { atMs: random.int(durationMs / 2) }))
@@ -81,12 +81,14 @@ class CallList {
   readonly #setting: Setting
   readonly #workload: Workload
   readonly #ids: readonly string[]
+  readonly #keys: readonly string[]
 
   constructor(random: RandomStream, setting: Setting, workload: Workload) {
     this.#random = random
     this.#setting = setting
     this.#workload = workload
     this.#ids = several(random.pick([5, 5, 100]), at => `id-${at}`)
+    this.#keys = random.chance(0.6) ? KEYS.slice(0, 3) : KEYS
   }
 
   /** Adds a call, and those that follow it: its repeats, and the calls that show its effect. @returns its id */
@@ -100,6 +102,7 @@ class CallList {
       way: callers[caller]!.way,
       traits: this.#workload.traits,
       ids: this.#ids,
+      keys: this.#keys,
       topic:
         topic ?? random.pick(Object.keys(topics).filter(name => topics[name]!.keys === (keys ?? topics[name]!.keys))),
       topics,
@@ -107,8 +110,9 @@ class CallList {
       leftMs: Math.max(0, this.#workload.durationMs - start.atMs),
     }
     const operation = { op, ...drawOperation(draw) } as Operation<Back>
-    const abortMs = op !== 'work' && random.chance(0.05) ? { abortMs: logUniform(random, 1, 2_000) } : {}
-    const id = this.#push({ ...start, caller, operation, ...abortMs })
+    const isAborted = op !== 'work' && random.chance(isRepeatable && op !== 'append' ? 0.25 : 0.05)
+    const abortMs = isAborted && { abortMs: logUniform(random, 1, 2_000) }
+    const id = this.#push({ ...start, caller, operation, ...abortMs, isAimed: random.chance(0.7) })
     let after = id
     const repeat = (repeated: Operation<Back>, count: number): void => {
       for (let at = 0; at < count; at++)

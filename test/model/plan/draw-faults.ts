@@ -100,20 +100,20 @@ function drawGrave(draw: FaultDraw): FaultOf | undefined {
   ])
 }
 
-/** Workers have few connections, which the other faults seldom break at the right moment. */
-function drawLossyWorkers({ random, durationMs }: FaultDraw): FaultOf {
-  return {
-    kind: 'lossy',
-    side: 'workers',
-    rate: random.pick([0.05, 0.15]),
-    silenceMs: logUniform(random, 30, 1_000),
-    forMs: durationMs,
-  }
+/** The workers lose what the nodes send them, for a time that they survive. The other faults seldom do that. */
+function drawWorkersOutage({ random, nodes }: FaultDraw): FaultOf {
+  const links = nodes.map(node => [nodeHost(node), WORKERS_HOST] as const)
+  return { kind: 'link', how: 'lose', links, forMs: logUniform(random, 50, 800) }
+}
+
+/** Kills a node between two steps of a call, whichever call that is. */
+function drawInterruption({ random }: FaultDraw): FaultOf {
+  return { kind: 'branch', name: undefined, skips: random.int(3), action: 'kill', forMs: logUniform(random, 20, 500) }
 }
 
 function drawAtBranch({ random }: FaultDraw, { name, kind }: BranchName): FaultOf {
   const actions = ['delay', 'kill', 'peers', 'peers', 'callers', 'callers', 'all'] as const
-  const action = kind === 'pause' && random.chance(0.4) ? 'kill' : random.pick(actions)
+  const action = kind === 'pause' && random.chance(0.3) ? 'kill' : random.pick(actions)
   return { kind: 'branch', name, skips: logUniform(random, 1, 4) - 1, action, forMs: logUniform(random, 20, 1_500) }
 }
 
@@ -135,16 +135,17 @@ export function drawFaults(
   // Half of the faults begin together with a call. The rarer its kind is, the more likely a call is chosen.
   const byOp = [
     ...Map.groupBy(
-      setting.calls.filter(({ during }) => during === undefined),
+      setting.calls.filter(({ during, after, atMs }) => during === undefined && after === undefined && atMs > 0),
       ({ operation }) => operation.op,
     ).values(),
   ]
+  const callTime = (): number => random.pick(random.pick(byOp)).atMs
   const drawTime = (): number =>
-    random.chance(0.5) ? random.pick(random.pick(byOp)).atMs + logUniform(random, 1, 30) - 1 : random.int(durationMs)
+    random.chance(0.5) ? callTime() + logUniform(random, 1, 30) - 1 : random.int(durationMs)
   const kinds = someOf(random, Object.entries(REPEATED)).flatMap(([kind, [weight, draw]]) =>
     several(weight, () => (): FaultOf => ({ kind, ...draw(newDraw()) }) as FaultOf),
   )
-  const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(kind === 'pause' ? 0.5 : ENABLED))
+  const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
   const hasWorkers = setting.calls.some(({ operation }) => operation.op === 'work')
   const grave = drawGrave(newDraw())
   return [
@@ -155,7 +156,11 @@ export function drawFaults(
         atMs: drawTime(),
       })),
     ),
-    ...(hasWorkers && random.chance(0.5) ? [{ ...drawLossyWorkers(newDraw()), atMs: 0 }] : []),
+    ...several(random.chance(0.5) ? 4 : 0, () => ({ ...drawInterruption(newDraw()), atMs: callTime() })),
+    ...several(hasWorkers && random.chance(0.7) ? 10 : 0, () => ({
+      ...drawWorkersOutage(newDraw()),
+      atMs: callTime(),
+    })),
     ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
   ]
     .sort((a, b) => a.atMs - b.atMs)

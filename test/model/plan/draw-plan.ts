@@ -29,8 +29,10 @@ const SETTINGS: readonly (readonly Readonly<Record<string, unknown>>[])[] = [
 const ELECTIONS = [
   { 'raft.heartbeatMs': 150, 'raft.electionTimeoutMinMs': 600 },
   { 'raft.heartbeatMs': 150, 'raft.electionTimeoutMinMs': 1_500 },
-  ...several(4, () => ({ 'raft.heartbeatMs': 300, 'raft.electionTimeoutMinMs': 2_400 })),
+  ...several(8, () => ({ 'raft.heartbeatMs': 300, 'raft.electionTimeoutMinMs': 2_400 })),
 ]
+
+const SLOW_ELECTIONS = { 'raft.heartbeatMs': 750, 'raft.electionTimeoutMinMs': 6_000 }
 
 export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
   const stream = (name: string): RandomStream => new RandomStream(seed, `plan of ${name}`)
@@ -40,7 +42,7 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
     traits: new Set(TRAITS.filter(() => random.chance(ENABLED))),
     durationMs: random.chance(0.1) ? LONG_MS : random.between(5_000, 10_000),
   }
-  const cluster = drawCluster(stream('the cluster'))
+  const cluster = drawCluster(stream('the cluster'), workload)
   const setting = {
     cluster,
     topics: drawTopics(stream('topics'), cluster, workload),
@@ -58,7 +60,7 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
     ...setting,
     idWindowMs: random.pick([1_000, 300_000, 300_000]),
     forced: forced.map(({ name }) => name),
-    programs: mayRunPrograms && random.chance(0.08) ? [random.pick(PROGRAMS)] : [],
+    programs: mayRunPrograms && random.chance(0.06) ? [random.pick(PROGRAMS)] : [],
     calls,
     faults,
   }
@@ -69,7 +71,7 @@ function sparesPrograms({ kind }: Fault): boolean {
   return kind !== 'restore' && kind !== 'fullDisk' && kind !== 'skew'
 }
 
-function drawCluster(random: RandomStream): ClusterPlan {
+function drawCluster(random: RandomStream, { durationMs }: Workload): ClusterPlan {
   const nodes = random.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5] as const)
   const drawn = SETTINGS.flatMap(choices => (random.chance(ENABLED) ? random.pick(choices) : []))
   return {
@@ -78,7 +80,7 @@ function drawCluster(random: RandomStream): ClusterPlan {
     secure: random.chance(0.5),
     settings: Object.assign(
       { 'storage.segmentBytesMax': '1MiB', 'retention.intervalMs': '1s' },
-      random.pick(ELECTIONS),
+      durationMs === LONG_MS ? SLOW_ELECTIONS : random.pick(ELECTIONS),
       ...drawn,
     ),
     latencyUs: random.pick([100, 100, 1_000, 5_000]),

@@ -3,8 +3,8 @@ import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
 import { type DrawnRecord, type Header, NAME_HEADER, type Way } from '../base/calls.ts'
 import { logUniform, several } from './draws.ts'
 
-/** Two of them share a prefix. */
-export const KEYS = ['c-1/a', 'c-1/b', 'c-2/a'] as const
+/** Most seeds use the first three. With more, some keys stay quiet for long. */
+export const KEYS: readonly string[] = several(40, at => `c-${1 + (at % 2)}/${at}`)
 export const PREFIXES = ['c-1/', 'c-2/', 'c-'] as const
 const FLOWS = ['flow-1', 'flow-2']
 
@@ -18,14 +18,15 @@ export interface RecordDraw {
   readonly way: Way
   readonly traits: ReadonlySet<Trait>
   readonly ids: readonly string[]
+  readonly keys: readonly string[]
 }
 
 export function has({ random, traits }: RecordDraw, trait: Trait, chance: number): boolean {
   return traits.has(trait) && random.chance(chance)
 }
 
-export function drawKey({ random }: RecordDraw): string | null {
-  return random.chance(0.15) ? null : random.pick(KEYS)
+export function drawKey({ random, keys }: RecordDraw): string | null {
+  return random.chance(0.15) ? null : random.pick(keys)
 }
 
 export function drawCount({ random }: RecordDraw): number {

@@ -9,6 +9,8 @@ import { erasedMs, removableMs } from './removal.ts'
 
 const DONE: readonly (Ending | undefined)[] = ['return', 'ack']
 const FAILED: readonly (Ending | undefined)[] = ['throw', 'nack']
+/** Others get the records of a worker this long after its connection has closed. */
+const CLOSED_MS = 5_000
 /** No run loses so many workers. */
 const DEATHS_NEVER = 100
 
@@ -89,14 +91,15 @@ export function* erasedJobsAreCancelled(history: History): Iterable<Violation> {
         )
     }
     for (const list of attemptsOf(history, 'openRecords')) {
-      if (
-        list.request.topic !== topic.name ||
-        list.request.group !== group ||
-        livesOf(history, topic.name, list).length > 1
-      )
-        continue
+      const lives = livesOf(history, list.request.topic, list)
+      if (list.request.group !== group || lives.length > 1 || lives[0] !== topic) continue
       for (const { offset } of list.answer.failed?.filter(({ partition }) => partition === log.partition) ?? []) {
         const record = log.records[offset]!
+        // A group that reaches an erased record hands it out, and cancels it unsent. A new leader repeats that.
+        const handOut = [...log.handOuts.values()].findLast(
+          ({ offsets, appliedMs }) => offsets.includes(offset) && appliedMs < list.endedMs,
+        )
+        if (handOut !== undefined && handOut.appliedMs > erasedMs(log, record)) continue
         const erasure = erasureBefore(record, list.beganMs)
         if (erasure !== undefined)
           yield violation(
@@ -117,16 +120,29 @@ export function* locksAreExclusive(history: History): Iterable<Violation> {
     for (const [lock, jobs] of Map.groupBy(part.certainJobs, ({ stored }) => part.lockOf(stored)))
       for (const [at, job] of lock === undefined ? [] : jobs.entries()) {
         const other = jobs.slice(0, at).find(({ endedMs, fence }) => endedMs > job.beganMs || fence > job.fence)
-        if (other === undefined || mayHaveLost(part, other.fence <= job.fence ? other : job, job.beganMs)) continue
+        if (
+          other === undefined ||
+          mayHaveLost(part, other.fence <= job.fence ? other : job, job.beganMs, history.skewMs)
+        )
+          continue
         const how = other.endedMs > job.beganMs ? 'beside' : 'with a lower fence than'
         const text = `${recordText(job.stored)} began ${how} ${recordText(other.stored)}, of ${lock}`
         yield violation('groups', text, senderOf(other.stored), senderOf(job.stored), other.worker, job.worker)
       }
 }
 
-function mayHaveLost(part: GroupPartition, { handedOutMs, graceMs }: Job, untilMs: number): boolean {
-  const calls = [...part.calls('seek', handedOutMs, untilMs), ...part.calls('takeBack', handedOutMs, untilMs)]
-  return calls.length > 0 || untilMs - handedOutMs >= graceMs
+/** Whether an operator may have taken the job back, or the cluster may have taken its worker for dead. */
+function mayHaveLost(part: GroupPartition, job: Job, untilMs: number, skewMs: number): boolean {
+  const proposedMs = ({ fence }: Job): number => part.log.handOuts.get(fence)!.proposedMs
+  const fromMs = proposedMs(job)
+  if ([...part.calls('seek', fromMs - skewMs, untilMs), ...part.calls('takeBack', fromMs - skewMs, untilMs)].length > 0)
+    return true
+  // Each later hand-out shows that a member was still connected.
+  const own = job.leaseMs === undefined ? part.jobs.filter(({ worker }) => worker === job.worker) : []
+  const contacts = [fromMs, ...own.map(proposedMs).filter(ms => ms > fromMs && ms < untilMs), untilMs].sort(
+    (a, b) => a - b,
+  )
+  return contacts.slice(1).some((ms, at) => ms - contacts[at]! + skewMs >= (job.leaseMs ?? CLOSED_MS))
 }
 
 /** In an ordered group, a job begins when the earlier records of its lock are done, parked or gone. */

@@ -90,8 +90,13 @@ export function* refusalsHaveAReason(history: History): Iterable<Violation> {
   }
 }
 
-/** A confirmed erasure covers each record that was committed before it began. No other tombstone erases. */
+/** A confirmed erasure covers each record that was acknowledged before it began. No other tombstone erases. */
 export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
+  const acknowledged = new Map(
+    attemptsOf(history, 'append', 'appendAll')
+      .filter(isOk)
+      .map(({ id, endedMs }) => [id, endedMs]),
+  )
   for (const located of allRecords(history)) {
     const { topic, record } = located
     const erasures = erasuresOf(history, topic.name, record.key)
@@ -103,7 +108,7 @@ export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
     const missed = erasures.find(
       erasure =>
         isOk(erasure) &&
-        record.appliedMs < erasure.beganMs &&
+        (acknowledged.get(senderOf(record)!) ?? Number.POSITIVE_INFINITY) < erasure.beganMs &&
         removableMs(located) > erasure.endedMs &&
         livesOf(history, topic.name, erasure).length === 1,
     )
@@ -113,11 +118,15 @@ export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
 }
 
 export function* purgesRemoveTheBytes(history: History): Iterable<Violation> {
-  // The first partition of an `appendAll` keeps a copy of all its records.
-  const copied = new Set(attemptsOf(history, 'appendAll').map(({ id }) => id as number | undefined))
+  // The first partition of an `appendAll` keeps a copy of all its records, and a deleted topic its files for a while.
+  const copied = sentRecords(history).filter(
+    ({ attempt, copies }) =>
+      attempt.request.op === 'appendAll' || copies.some(({ topic }) => topic.deleted !== undefined),
+  )
+  const names = new Set<string | undefined>(copied.map(({ drawn }) => drawn.name))
   for (const { id, request, answer, beganMs } of attemptsOf(history, 'purge').filter(isOk))
     for (const { topic, log, record } of allRecords(history)) {
-      if (topic.name !== request.topic || topic.deleted !== undefined || copied.has(senderOf(record))) continue
+      if (topic.name !== request.topic || topic.deleted !== undefined || names.has(record.name)) continue
       if (answer.names?.has(record.name ?? '') && erasedMs(log, record) < beganMs)
         yield violation(
           'erasure',

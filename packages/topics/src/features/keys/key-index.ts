@@ -6,7 +6,7 @@
  * - Each record with a key below `next` has an entry: in memory from `memoryFirst` on, in a table before that.
  * - Tables hold committed records only.
  */
-import { type Frame, framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
+import { type Frame, framePayload, invariants, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
 import { type HashSeed, keyHashOf } from './key-hash.ts'
 import { KeyMemtable } from './key-memtable.ts'
 import type { KeyTable } from './key-table.ts'
@@ -100,7 +100,8 @@ export class KeyIndex {
     if (visit !== undefined) this.#memtable.each(header.baseOffset, this.#committed, visit)
     this.#memtable.logBytes += frame.bytes.length
     const { count, logBytes } = this.#memtable
-    if (count >= this.#options.memtableEntriesMax() || logBytes >= MEMTABLE_LOG_BYTES_MAX) this.#startWriting()
+    const entriesMax = invariants?.sometimes('tables of keys are tiny') ? 8 : this.#options.memtableEntriesMax()
+    if (count >= entriesMax || logBytes >= MEMTABLE_LOG_BYTES_MAX) this.#startWriting()
   }
 
   /** Forgets the records that are not committed. */
