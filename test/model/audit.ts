@@ -83,6 +83,14 @@ export class Audit {
     )
   }
 
+  /** The manual says to repeat an erasure that has failed. */
+  async finishErasures(): Promise<void> {
+    const failed = attemptsOf(this.#scene.recorder.history, 'erase', 'eraseAll').filter(
+      ({ outcome }) => outcome === 'unknown',
+    )
+    await this.#each('sdk', targets(failed.map(({ request }) => ({ ...request, now: false }))))
+  }
+
   /** Needs only a majority. */
   async lookAtAll(): Promise<void> {
     const { plan, recorder } = this.#scene

@@ -60,6 +60,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
     await awaitCalls(recorder, calls)
     const broken = faults.struck.find(({ fault }) => fault.kind === 'brokenLink')
     if (broken !== undefined) await sleep(broken.beganMs + NOTICED_MS - recorder.nowMs)
+    await audit.finishErasures()
     await audit.lookAtAll()
     await audit.drain()
     scene.repair.abort()

@@ -8,6 +8,8 @@ import { type Mutant, SEEDS } from '../simulation/mutants/mutant.ts'
 export const COMMIT_SEEDS = 6
 /** `pnpm test simulation-long` covers the seeds from 1 to this number, which include the extra seeds of every commit. */
 export const LONG_RUN_SEEDS = 300
+/** So many drawn seeds of the simulated world take about five minutes of one core. */
+export const DRAWN_SEEDS = 90
 const COMMIT_MUTANTS = 3
 /** A seed of Raft groups or of elections takes seconds, and a seed of the other simulations a tenth of a second. */
 const LONG_SEEDS_MAX = 30

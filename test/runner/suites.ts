@@ -6,6 +6,8 @@ import {
   COMMIT_SEEDS,
   commitHash,
   commitTestSeed,
+  DRAWN_SEEDS,
+  firstDrawnSeed,
   firstExtraSeed,
   LONG_RUN_SEEDS,
   mutantsOf,
@@ -31,6 +33,7 @@ const costs: Suite['command'] = [process.execPath, '--single-threaded', ...scrip
 
 const commit = commitHash()
 const extraSeeds = `--seeds ${COMMIT_SEEDS} --from ${firstExtraSeed(commit)}`
+const drawnSeeds = ['--seed', String(firstDrawnSeed(commit)), '--seeds', String(DRAWN_SEEDS)]
 const commitMutants = mutantsOf(commit)
 
 /** Runs all tests of a project with all their cases, and with the commit's seed. */
@@ -52,10 +55,17 @@ export const SUITES: readonly Suite[] = [
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
   { name: 'end-to-end', run: 'slow', command: vitest('end-to-end', ...END_TO_END) },
   { name: 'check', run: 'slow', command: script('test/check.ts'), background: true },
+  {
+    name: 'drawn',
+    run: 'slow',
+    command: world('drawn', ...drawnSeeds),
+    background: true,
+    repeat: `pnpm world drawn ${drawnSeeds.join(' ')}`,
+  },
   { name: 'table', run: 'slow', command: world('table:'), background: true },
   { name: 'lasting', run: 'slow', command: world('lasting:'), background: true },
   { name: 'recovery', run: 'slow', command: world('recovery:', 'operation:', 'repeated:'), background: true },
-  { name: 'replay', run: 'slow', command: world('drawn', 'table: a group is moved back', '--twice'), background: true },
+  { name: 'replay', run: 'slow', command: world('drawn', 'events', '--twice'), background: true },
   { name: 'costs', run: 'slow', command: costs, background: true },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {

@@ -11,7 +11,7 @@ import { connectAs, seenBySdk, topicOf } from './sdk-driver.ts'
 
 const LEASE_MS = 3_000
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 }
-const SLOW = 0.25
+const SLOW = 0.15
 const RELEASE_MS = 100
 const POLL_MS = 1_000
 const RETRY_MS = 200
@@ -88,7 +88,7 @@ async function handle(
   }
   handlings.push(handling)
   recorder.history.handlings.push(handling)
-  recorder.world.log(`worker ${id} begins ${job} of ${topic} with the fence ${fence}`)
+  recorder.world.log(`worker ${id} begins ${job} of ${topic}, with the key ${record.key} and the fence ${fence}`)
   // Most handlers are quick, so that slow ones run without a backlog behind them.
   await sleep(random.int(random.chance(SLOW) ? handlerMsMax : handlerMsMax / 30))
   handling.endedMs = recorder.nowMs

@@ -7,14 +7,14 @@ import type { Call } from '../base/calls.ts'
 import type { FaultOf, Plan } from '../base/plan.ts'
 import { logUniform } from '../plan/draws.ts'
 
-const SELDOM = 10
+const SELDOM = 12
 const PAUSE_MS = { min: 30, max: 600 }
 
 interface Trap {
   readonly fault: FaultOf<'branch'>
   skips: number
   /** @returns false if the process cannot be disturbed now */
-  spring(process: WorldProcess): boolean
+  spring(process: WorldProcess, name: string): boolean
 }
 
 export class Branches implements RareBranches {
@@ -22,6 +22,8 @@ export class Branches implements RareBranches {
   readonly counts = new Map<string, number>()
   readonly #forced: readonly string[]
   readonly #traps = new Set<Trap>()
+  /** The next trap without a name spares this pause, so that a repeated call gets further. */
+  #lastInterrupted: string | undefined
   readonly #random: RandomStream
   /** How often a process has waited at each pause. */
   readonly #waits = new Map<string, number>()
@@ -51,7 +53,8 @@ export class Branches implements RareBranches {
   }
 
   pause(name: string): Promise<void> | undefined {
-    const fault = this.#pass(name, (this.counts.get(name) ?? 0) < SELDOM)
+    const isRare = (this.counts.get(name) ?? 0) < SELDOM && name !== this.#lastInterrupted
+    const fault = this.#pass(name, isRare)
     if (fault?.action === 'delay' || fault?.action === 'kill') return sleep(fault.forMs)
     const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
     if (!isSlow) return undefined
@@ -76,8 +79,9 @@ export class Branches implements RareBranches {
     const process = currentProcess()
     const isFor = (fault: FaultOf<'branch'>): boolean => (fault.name === undefined ? isRarePause : fault.name === name)
     for (const trap of this.#traps) {
-      if (!isFor(trap.fault) || trap.skips-- > 0 || process === undefined || !trap.spring(process)) continue
+      if (!isFor(trap.fault) || trap.skips-- > 0 || process === undefined || !trap.spring(process, name)) continue
       this.#traps.delete(trap)
+      if (trap.fault.name === undefined) this.#lastInterrupted = name
       return trap.fault
     }
     return undefined

@@ -47,7 +47,7 @@ export class FaultRunner {
   }
 
   #begin(fault: Fault): void {
-    if (fault.kind === 'branch') this.#branches.arm(fault, process => this.#spring(fault, process))
+    if (fault.kind === 'branch') this.#branches.arm(fault, (process, name) => this.#spring({ ...fault, name }, process))
     else if (needsCalm(fault)) this.#alone = this.#runAlone(fault)
     else if (this.#mayRun(fault)) {
       this.#note({ fault })

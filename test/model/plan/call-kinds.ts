@@ -10,6 +10,8 @@ export interface CallDraw extends RecordDraw {
   readonly group: string
   /** The time until the last call begins. */
   readonly leftMs: number
+  /** Whether the call starts the first worker of its topic, which stays to the end. */
+  readonly isFirst: boolean
 }
 
 interface CallKind<O extends Op> {
@@ -102,7 +104,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   },
   erase: {
     ways: NATIVE,
-    weight: 18,
+    weight: 10,
     keys: true,
     isRepeatable: true,
     draw: ({ random, topic, keys }) => ({ topic, key: random.pick(keys), now: random.chance(0.5) }),
@@ -110,7 +112,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   },
   eraseAll: {
     ways: NATIVE,
-    weight: 18,
+    weight: 10,
     keys: true,
     isRepeatable: true,
     draw: ({ random, topic }) => ({ topic, prefix: random.pick(PREFIXES), now: random.chance(0.5) }),
@@ -137,13 +139,16 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   work: {
     ways: NATIVE,
     weight: 3,
-    draw: ({ random, topic, group, leftMs }) => ({
+    draw: ({ random, topic, group, leftMs, isFirst }) => ({
       topic,
       group,
-      forMs: random.chance(0.6) ? leftMs + 1_000 : logUniform(random, 100, leftMs + 1_000),
-      concurrency: random.pick([1, 4, 16]),
+      forMs: isFirst ? leftMs + 1_000 : logUniform(random, 100, leftMs + 1_000),
+      concurrency: random.pick([1, 4, 16, 16]),
       handlerMsMax: random.pick([1, 300, 3_000, 3_000]),
-      endings: [random.pick(DONE), ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'release'])],
+      endings: [
+        random.pick(DONE),
+        ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'park', 'release']),
+      ],
       exit: random.pick(['stop', 'stop', 'close', 'kill'] as const),
     }),
   },

@@ -22,9 +22,9 @@ const RACES = 2
 const RACING_CALLS = 5
 const LIMIT_MS = { min: 50, max: 60_000 }
 
-/** Appends are always enabled, and workers in half of the seeds, since most other calls matter only beside them. */
+/** Appends are always enabled, and workers in most seeds, since most other calls matter only beside them. */
 export function drawOps(random: RandomStream): DrawnOp[] {
-  const drawn = OPS.filter(op => op === 'append' || random.chance(op === 'work' ? 0.5 : ENABLED))
+  const drawn = OPS.filter(op => op === 'append' || random.chance(op === 'work' ? 0.6 : ENABLED))
   return drawn.filter(op => drawn.includes((CALL_KINDS[op].beside ?? op) as DrawnOp))
 }
 
@@ -35,7 +35,7 @@ export function drawCallers(random: RandomStream, ops: readonly DrawnOp[], nodes
     if (!CALL_KINDS[op].ways.some(way => ways.includes(way))) ways.push(random.pick(CALL_KINDS[op].ways))
   return [...ways, ...several(random.int(3), () => random.pick(ways))].map(way => ({
     way,
-    limitMs: logUniform(random, LIMIT_MS.min, LIMIT_MS.max),
+    limitMs: logUniform(random, random.pick([LIMIT_MS.min, 1_000]), LIMIT_MS.max),
     isCompressed: random.chance(ENABLED),
     options: {
       ...(random.chance(0.2) && { routing: 'any' }),
@@ -56,7 +56,9 @@ export function drawCalls(
   const list = new CallList(random, setting, workload)
   const { ops, durationMs } = workload
   const count = logUniform(random, 15, durationMs > 10_000 ? 40 : 80)
-  const weighted = ops.flatMap(op => several(CALL_KINDS[op].weight, () => op))
+  const weighted = ops.flatMap(op =>
+    several(CALL_KINDS[op].weight * (op === 'append' ? 2 : random.between(1, 3)), () => op),
+  )
   if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', { atMs: 0 }, topic)
   if (ops.includes('backup')) several(2, () => list.add('backup', { atMs: random.int(durationMs / 2) }))
   // Calls that follow each other race with the operation that waits.
@@ -108,6 +110,7 @@ class CallList {
       topics,
       group: random.pick(Object.keys(groups).slice(0, topic === undefined ? undefined : 1)),
       leftMs: Math.max(0, this.#workload.durationMs - start.atMs),
+      isFirst: topic !== undefined,
     }
     const operation = { op, ...drawOperation(draw) } as Operation<Back>
     const isAborted = op !== 'work' && random.chance(isRepeatable && op !== 'append' ? 0.25 : 0.05)
@@ -126,7 +129,7 @@ class CallList {
     for (const observer of observers?.(operation as never, draw) ?? []) {
       const other = this.#callerFor(observer.op as DrawnOp, 'key' in observer)
       const isUseless = observer.op === 'openRecords' && !this.#workload.ops.includes('work')
-      if (other !== undefined && !isUseless && random.chance(0.7))
+      if (other !== undefined && !isUseless && (observer.op !== 'read' || random.chance(0.5)))
         this.#push({ ...start, caller: other, operation: observer, after })
     }
     return id

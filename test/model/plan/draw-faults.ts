@@ -27,6 +27,7 @@ interface FaultDraw extends Setting {
 const FIRST_ID = 1_001
 /** Nodes tolerate clocks that differ by 5 s. */
 const SKEW_MS_MAX = 2_000
+const FLAPS_MAX = 20
 
 function onNode({ node, forMs }: FaultDraw): Faults['slowDisk'] {
   return { node, forMs }
@@ -100,15 +101,23 @@ function drawGrave(draw: FaultDraw): FaultOf | undefined {
   ])
 }
 
-/** The workers lose what the nodes send them, for a time that they survive. The other faults seldom do that. */
-function drawWorkersOutage({ random, nodes }: FaultDraw): FaultOf {
+/** For half of the time the workers lose what the nodes send them, in outages that they survive. */
+function drawFlapping({ random, nodes, durationMs }: FaultDraw): (FaultOf & { atMs: number })[] {
   const links = nodes.map(node => [nodeHost(node), WORKERS_HOST] as const)
-  return { kind: 'link', how: 'lose', links, forMs: logUniform(random, 50, 800) }
+  const periodMs = random.between(500, 1_200)
+  const count = Math.min(FLAPS_MAX, Math.floor(durationMs / periodMs))
+  return several(count, at => ({
+    kind: 'link',
+    how: 'lose',
+    links,
+    forMs: Math.floor(periodMs / 2),
+    atMs: (at + 0.5) * periodMs,
+  }))
 }
 
 /** Kills a node between two steps of a call, whichever call that is. */
 function drawInterruption({ random }: FaultDraw): FaultOf {
-  return { kind: 'branch', name: undefined, skips: random.int(3), action: 'kill', forMs: logUniform(random, 20, 500) }
+  return { kind: 'branch', name: undefined, skips: 0, action: 'kill', forMs: logUniform(random, 20, 500) }
 }
 
 function drawAtBranch({ random }: FaultDraw, { name, kind }: BranchName): FaultOf {
@@ -147,6 +156,7 @@ export function drawFaults(
   )
   const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
   const hasWorkers = setting.calls.some(({ operation }) => operation.op === 'work')
+  const interruptedMs = Math.floor(durationMs * (0.25 + random.fraction() / 2))
   const grave = drawGrave(newDraw())
   return [
     ...several(logUniform(random, 1, 6), () => ({ ...random.pick(kinds)(), atMs: drawTime() })),
@@ -156,11 +166,8 @@ export function drawFaults(
         atMs: drawTime(),
       })),
     ),
-    ...several(random.chance(0.5) ? 4 : 0, () => ({ ...drawInterruption(newDraw()), atMs: callTime() })),
-    ...several(hasWorkers && random.chance(0.7) ? 10 : 0, () => ({
-      ...drawWorkersOutage(newDraw()),
-      atMs: callTime(),
-    })),
+    ...several(random.chance(0.6) ? 6 : 0, () => ({ ...drawInterruption(newDraw()), atMs: interruptedMs })),
+    ...(hasWorkers && random.chance(0.7) ? drawFlapping(newDraw()) : []),
     ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
   ]
     .sort((a, b) => a.atMs - b.atMs)
