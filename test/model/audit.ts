@@ -193,7 +193,7 @@ export class Audit {
     await Promise.all(operations.map(operation => this.#insist(way, operation)))
   }
 
-  /** Repeats a call until it succeeds. A deletion whose caller has left may still remove its topic. */
+  /** Repeats a call until it succeeds. A deletion whose caller has left may still remove its topic, and a trim its offset. */
   #insist(way: Way, operation: Operation<Back>, node?: number): Promise<void> {
     const { recorder, cluster } = this.#scene
     let attempts = 0

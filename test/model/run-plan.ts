@@ -29,7 +29,7 @@ const REPEAT_MS = 700
 
 export interface Verdict {
   readonly violations: readonly Violation[]
-  /** What the table's programs have found. */
+  /** The failures that no rule of the model covers. */
   readonly findings: readonly string[]
   readonly struck: readonly Struck[]
 }
@@ -44,6 +44,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
     recorder,
     observer,
     firstBackup: firstBackup.promise,
+    openCalls: new Set(),
     workersKilled: new AbortController(),
     repair: new AbortController(),
   }
@@ -66,11 +67,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
     scene.repair.abort()
     await audit.lookAtEachNode()
     observer.compareStates()
-    for (const { fault } of faults.struck)
-      if ('node' in fault && HARMFUL.includes(fault.kind)) meeting?.stage.harmed.add(cluster.nodes[fault.node - 1]!)
-    findings.push(
-      ...(meeting === undefined ? rebuiltInVain(cluster, faults.struck) : violationsIn(await meeting.judge())),
-    )
+    findings.push(...(await findingsBesideTheModel(cluster, faults.struck, meeting)))
   } catch (error) {
     if (!(error instanceof Overdue)) throw error
     overdue.push(error.violation)
@@ -78,13 +75,19 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
   return { violations: [...recorder.histories.flatMap(violationsOf), ...overdue], findings, struck: faults.struck }
 }
 
-const HARMFUL = ['olderFolder', 'damagedLastWrite']
-
-function rebuiltInVain({ nodes }: TestCluster, struck: readonly Struck[]): string[] {
-  const harmed = struck.flatMap(({ fault }) => ('node' in fault && HARMFUL.includes(fault.kind) ? fault.node : []))
-  return nodes.flatMap(each =>
-    setAside(each) && !harmed.includes(each.node) ? `node ${each.node} has rebuilt an intact replica` : [],
+/** Only a node whose files were harmed may have rebuilt a replica. The table's programs have further checks. */
+async function findingsBesideTheModel(
+  { nodes }: TestCluster,
+  struck: readonly Struck[],
+  meeting: Meeting | undefined,
+): Promise<string[]> {
+  const harmed = struck.flatMap(({ fault }) =>
+    fault.kind === 'olderFolder' || fault.kind === 'damagedLastWrite' ? nodes[fault.node - 1]! : [],
   )
+  const rebuilt = nodes.find(node => setAside(node) && !harmed.includes(node))
+  if (rebuilt !== undefined) return [`node ${rebuilt.node} has rebuilt an intact replica`]
+  for (const node of harmed) meeting?.stage.harmed.add(node)
+  return meeting === undefined ? [] : violationsIn(await meeting.judge())
 }
 
 function startDrawnCluster(world: SimulatedWorld, plan: ClusterPlan): Promise<TestCluster> {

@@ -29,6 +29,7 @@ export function firstExtraSeed(commit: string): number {
   return COMMIT_SEEDS + 1 + draw(commit, 'simulation', LONG_RUN_SEEDS - 2 * COMMIT_SEEDS + 1)
 }
 
+/** Each commit hunts with new seeds. */
 export function firstDrawnSeed(commit: string): number {
   return 1 + draw(commit, 'world', 999_999_999)
 }

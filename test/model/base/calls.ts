@@ -110,7 +110,7 @@ export interface Call {
   readonly atMs: number
   /** The id of a call that has to end first. */
   readonly after?: number
-  /** The call begins when a process waits at a named pause for this time, and is left out if none does. */
+  /** The call begins when a process waits at a named pause, after `time` earlier waits. It is left out if none does. */
   readonly during?: { readonly pause: string; readonly time: number }
   /** Whether the call is left out if the one before it has succeeded. */
   readonly isRepeat?: boolean

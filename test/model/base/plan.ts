@@ -75,10 +75,10 @@ export interface Faults {
   restore: object
   /** Disturbs the process that reaches a named branch, after letting it pass `skips` times. */
   branch: {
-    /** Undefined stands for any pause that the run has seldom reached so far. */
-    readonly name: string | undefined
+    readonly name: string
     readonly skips: number
-    readonly action: 'delay' | 'kill' | Side
+    /** `interrupt` kills the node, and all callers give up the calls that they are making. */
+    readonly action: 'delay' | 'kill' | 'interrupt' | Side
     readonly forMs: number
   }
 }

@@ -53,7 +53,7 @@ export class Caller {
     { id, node, operation, abortMs, isAimed }: Omit<Call, 'caller' | 'atMs'>,
     ended?: AbortSignal,
   ): Promise<Attempt> {
-    const { recorder, cluster } = this.#scene
+    const { recorder, cluster, openCalls } = this.#scene
     const { way, limitMs } = this.#plan
     const drawn = requestOf(operation, recorder)
     const request = isAimed ? aimed(drawn, recorder) : drawn
@@ -77,12 +77,15 @@ export class Caller {
     ]
     const timers = limits.flatMap(ms => (ms === undefined ? [] : setTimeout(() => abort.abort(), ms)))
     ended?.addEventListener('abort', () => abort.abort())
+    const giveUp = (): void => this.#process.after(0, 'abort', () => abort.abort())
+    if (request.op !== 'work') openCalls.add(giveUp)
     try {
       await this.#drive(request, { id, node: runningNode(cluster, node), signal: abort.signal, answer: attempt.answer })
       attempt.outcome = 'ok'
     } catch (error) {
       this.#noteFailure(attempt, error)
     }
+    openCalls.delete(giveUp)
     for (const timer of timers) clearTimeout(timer)
     attempt.endedMs = recorder.nowMs
     attempt.node = abort.signal.aborted ? undefined : answeringNode(this.#process, cluster)

@@ -10,6 +10,8 @@ export interface Scene {
   readonly plan: Plan
   readonly cluster: TestCluster
   readonly recorder: Recorder
+  /** Each function aborts a running call. */
+  readonly openCalls: Set<() => void>
   /** Fires when the workers that run have to be killed. A restore replaces it. */
   workersKilled: AbortController
 }

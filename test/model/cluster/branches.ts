@@ -7,14 +7,13 @@ import type { Call } from '../base/calls.ts'
 import type { FaultOf, Plan } from '../base/plan.ts'
 import { logUniform } from '../plan/draws.ts'
 
-const SELDOM = 12
 const PAUSE_MS = { min: 30, max: 600 }
 
 interface Trap {
   readonly fault: FaultOf<'branch'>
   skips: number
   /** @returns false if the process cannot be disturbed now */
-  spring(process: WorldProcess, name: string): boolean
+  spring(process: WorldProcess): boolean
 }
 
 export class Branches implements RareBranches {
@@ -22,8 +21,6 @@ export class Branches implements RareBranches {
   readonly counts = new Map<string, number>()
   readonly #forced: readonly string[]
   readonly #traps = new Set<Trap>()
-  /** The next trap without a name spares this pause, so that a repeated call gets further. */
-  #lastInterrupted: string | undefined
   readonly #random: RandomStream
   /** How often a process has waited at each pause. */
   readonly #waits = new Map<string, number>()
@@ -53,9 +50,8 @@ export class Branches implements RareBranches {
   }
 
   pause(name: string): Promise<void> | undefined {
-    const isRare = (this.counts.get(name) ?? 0) < SELDOM && name !== this.#lastInterrupted
-    const fault = this.#pass(name, isRare)
-    if (fault?.action === 'delay' || fault?.action === 'kill') return sleep(fault.forMs)
+    const fault = this.#pass(name)
+    if (fault !== undefined && ['delay', 'kill', 'interrupt'].includes(fault.action)) return sleep(fault.forMs)
     const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
     if (!isSlow) return undefined
     const time = this.#waits.get(name) ?? 0
@@ -64,7 +60,7 @@ export class Branches implements RareBranches {
     return sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max))
   }
 
-  /** Resolves with true when a process waits at the pause for this time, and with false if the faults end first. */
+  /** Resolves with true when a process waits at the pause, after `time` earlier waits, and with false if the faults end first. */
   waited({ pause, time }: NonNullable<Call['during']>): Promise<boolean> {
     return Promise.race([this.#waitOf(pause, time).promise, this.#calm.promise])
   }
@@ -74,14 +70,12 @@ export class Branches implements RareBranches {
     return this.#forced.includes(name)
   }
 
-  #pass(name: string, isRarePause = false): FaultOf<'branch'> | undefined {
+  #pass(name: string): FaultOf<'branch'> | undefined {
     this.#count(name)
     const process = currentProcess()
-    const isFor = (fault: FaultOf<'branch'>): boolean => (fault.name === undefined ? isRarePause : fault.name === name)
     for (const trap of this.#traps) {
-      if (!isFor(trap.fault) || trap.skips-- > 0 || process === undefined || !trap.spring(process, name)) continue
+      if (trap.fault.name !== name || trap.skips-- > 0 || process === undefined || !trap.spring(process)) continue
       this.#traps.delete(trap)
-      if (trap.fault.name === undefined) this.#lastInterrupted = name
       return trap.fault
     }
     return undefined

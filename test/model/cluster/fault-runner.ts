@@ -47,7 +47,7 @@ export class FaultRunner {
   }
 
   #begin(fault: Fault): void {
-    if (fault.kind === 'branch') this.#branches.arm(fault, (process, name) => this.#spring({ ...fault, name }, process))
+    if (fault.kind === 'branch') this.#branches.arm(fault, process => this.#spring(fault, process))
     else if (needsCalm(fault)) this.#alone = this.#runAlone(fault)
     else if (this.#mayRun(fault)) {
       this.#note({ fault })
@@ -77,7 +77,8 @@ export class FaultRunner {
   }
 
   #spring(fault: Fault & FaultOf<'branch'>, process: WorldProcess): boolean {
-    const { action, forMs } = fault
+    const { forMs } = fault
+    const action = fault.action === 'interrupt' ? 'kill' : fault.action
     const { cluster, recorder } = this.#scene
     const node = nodeOf(process.host)
     const kill = { kind: 'kill', nodes: [node ?? 0], forMs } as const
@@ -93,6 +94,7 @@ export class FaultRunner {
     if (action === 'kill') {
       cluster.nodes[node! - 1]!.kill('SIGKILL')
       this.#run(kill)
+      if (fault.action === 'interrupt') for (const giveUp of this.#scene.openCalls) giveUp()
     } else this.#begun.push(new Promise(resolve => this.#own.after(forMs * 1_000, 'fault', () => resolve(undefined))))
     return true
   }

@@ -15,6 +15,8 @@ import type { BranchName } from './named-branches.ts'
 
 type Setting = Pick<Plan, 'cluster' | 'topics' | 'callers' | 'calls'>
 
+type TimedFault = FaultOf & { readonly atMs: number }
+
 interface FaultDraw extends Setting {
   readonly random: RandomStream
   readonly node: number
@@ -102,7 +104,7 @@ function drawGrave(draw: FaultDraw): FaultOf | undefined {
 }
 
 /** For half of the time the workers lose what the nodes send them, in outages that they survive. */
-function drawFlapping({ random, nodes, durationMs }: FaultDraw): (FaultOf & { atMs: number })[] {
+function drawFlapping({ random, nodes, durationMs }: FaultDraw): TimedFault[] {
   const links = nodes.map(node => [nodeHost(node), WORKERS_HOST] as const)
   const periodMs = random.between(500, 1_200)
   const count = Math.min(FLAPS_MAX, Math.floor(durationMs / periodMs))
@@ -115,14 +117,24 @@ function drawFlapping({ random, nodes, durationMs }: FaultDraw): (FaultOf & { at
   }))
 }
 
-/** Kills a node between two steps of a call, whichever call that is. */
-function drawInterruption({ random }: FaultDraw): FaultOf {
-  return { kind: 'branch', name: undefined, skips: 0, action: 'kill', forMs: logUniform(random, 20, 500) }
+/** Kills a node at each pause, so that every call with several steps is interrupted if the seed makes it. */
+function drawInterruptions({ random, durationMs }: FaultDraw, branches: readonly BranchName[]): TimedFault[] {
+  const pauses = branches.filter(({ kind }) => kind === 'pause')
+  return pauses.flatMap(({ name }) =>
+    several(random.between(1, 2), () => ({
+      kind: 'branch',
+      name,
+      skips: 0,
+      action: 'interrupt',
+      forMs: logUniform(random, 20, 500),
+      atMs: random.int(durationMs),
+    })),
+  )
 }
 
-function drawAtBranch({ random }: FaultDraw, { name, kind }: BranchName): FaultOf {
+function drawAtBranch({ random }: FaultDraw, { name }: BranchName): FaultOf {
   const actions = ['delay', 'kill', 'peers', 'peers', 'callers', 'callers', 'all'] as const
-  const action = kind === 'pause' && random.chance(0.3) ? 'kill' : random.pick(actions)
+  const action = random.pick(actions)
   return { kind: 'branch', name, skips: logUniform(random, 1, 4) - 1, action, forMs: logUniform(random, 20, 1_500) }
 }
 
@@ -156,7 +168,6 @@ export function drawFaults(
   )
   const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
   const hasWorkers = setting.calls.some(({ operation }) => operation.op === 'work')
-  const interruptedMs = Math.floor(durationMs * (0.25 + random.fraction() / 2))
   const grave = drawGrave(newDraw())
   return [
     ...several(logUniform(random, 1, 6), () => ({ ...random.pick(kinds)(), atMs: drawTime() })),
@@ -166,7 +177,7 @@ export function drawFaults(
         atMs: drawTime(),
       })),
     ),
-    ...several(random.chance(0.6) ? 6 : 0, () => ({ ...drawInterruption(newDraw()), atMs: interruptedMs })),
+    ...(random.chance(0.5) ? drawInterruptions(newDraw(), branches) : []),
     ...(hasWorkers && random.chance(0.7) ? drawFlapping(newDraw()) : []),
     ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
   ]
