@@ -325,6 +325,8 @@ export class GroupReplica {
         this.configurationCommitted(decodeGroupConfiguration(framePayload(frame)), frame.header.index)
       }
       if (batch.frames.length > 0) this.#applied(batch.frames, batch.results)
+      // The state may already cover the whole batch, for example after the log has lost its end.
+      this.reads.applied(this.applier.applied)
       const { entries, responses } = batch.task
       for (const entry of entries) bytes += entry.size
       // A leader accepts proposals once an entry of its term is applied. Count entries that a state restored from a
@@ -444,7 +446,6 @@ export class GroupReplica {
     if (this.leadership.pendingProposals > 0) {
       for (let i = 0; i < frames.length; i++) this.leadership.applied(frames[i]!, results?.[i])
     }
-    this.reads.applied(last.index)
     this.snapshots.applied(frames)
   }
 

@@ -1,4 +1,5 @@
 /** A cluster on the real log store, on disks that stall, fill up, fail and lose their power. */
+import { setImmediate } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { applyCommand } from '../apply-command.ts'
 import { GroupMembers } from '../group/group-members.ts'
@@ -158,7 +159,7 @@ test('a vote is answered only when it is durable, and still counts after a loss 
   await e.f.stalled(1)
   e.ask(2, 5)
   e.ask(3, 5)
-  for (let turn = 0; turn < 20; turn++) await new Promise(resolve => setImmediate(resolve))
+  for (let turn = 0; turn < 20; turn++) await setImmediate()
   expect([e.f.c.handle(1).status().term, e.answers(2), e.answers(3)]).toEqual([5, [], []])
   e.f.resume(1)
   await until('all three are answered', () => e.answers(2).length === 2 && e.answers(3).length === 1)
@@ -241,4 +242,24 @@ test('a replica whose log has lost its end neither votes nor campaigns until a l
   answers.length = 0
   ask(200)
   await until('it votes', () => answers.includes('voted true'))
+})
+
+test('a wait for an entry ends when the log gets it again, although the state already covers it', async () => {
+  const f = await faulty()
+  const { c } = f
+  for (let i = 0; i < 5; i++) await c.append(`entry ${i}`)
+  const damaged = c.nodeIds.find(id => id !== c.leaderOf())!
+  await c.converged(5)
+  const { lastIndex } = c.handle(damaged).status()
+  await f.shutdown(damaged)
+  f.cutLog(damaged)
+  c.network.setFilter((_from, to) => to !== damaged)
+  await c.startNode(damaged)
+  expect(c.machine(damaged).applied.index).toBe(lastIndex)
+  expect(c.handle(damaged).status().lastIndex).toBeLessThan(lastIndex)
+
+  const wait = c.handle(damaged).waitApplied(lastIndex)
+  c.network.setFilter(undefined)
+  await until('it has the entry again', () => c.handle(damaged).status().applied === lastIndex)
+  expect(await Promise.race([wait, setImmediate('still waits')])).toBeUndefined()
 })
