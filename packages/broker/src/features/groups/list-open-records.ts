@@ -10,7 +10,8 @@ import {
 } from '@millrace/proto'
 import { checkNumber, reasonMatcher } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
-import type { PartitionInfo, TopicInfo } from '@millrace/topics'
+import type { Partition, PartitionInfo, TopicInfo } from '@millrace/topics'
+import { within } from '../../base/support/timing.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { onAllNodes } from '../../core/calls/routing.ts'
 import type { Row } from '../../core/calls/row.ts'
@@ -26,6 +27,8 @@ const SIZE_DEFAULT = 100
 /** How long a page waits for a partition that is between two leaders. */
 const LEADER_WAIT_MS = 1_000
 const RETRY_MS = 50
+/** Shorter than the time that a node waits for the answers of the others. */
+const CONFIRM_MS = 500
 
 /**
  * A page has `nodesMissing` unless it covers every partition that it spans. The first page spans all, for its reasons.
@@ -53,12 +56,19 @@ const gatherPage: ScatterGatherMethod<Method> = {
   join: (context, request, answers) => {
     const topic = context.topics.describe(request.topic)
     const size = sizeOf(request)
-    const records = answers.flatMap(answer => answer.records).sort(byPosition)
+    // Two nodes report a partition whose leader has changed between their answers. It counts as missing.
+    const reports = Map.groupBy(
+      answers.flatMap(answer => answer.partitions),
+      partition => partition,
+    )
+    const seen = new Set([...reports].flatMap(([partition, { length }]) => (length === 1 ? [partition] : [])))
+    const records = answers
+      .flatMap(answer => answer.records.filter(({ partition }) => seen.has(partition)))
+      .sort(byPosition)
     const reasons = new FailureReasons()
     for (const answer of answers)
       for (const { error, records: count, lastTime } of answer.reasons)
         reasons.add(error, count, lastTime === undefined ? undefined : Number(lastTime))
-    const seen = new Set(answers.flatMap(answer => answer.partitions))
     const page = records.slice(0, size)
     const more = records.length > size || answers.some(answer => answer.more)
     const unseen = topic.partitions.filter(
@@ -124,10 +134,10 @@ async function listHere(
   const reasons = new FailureReasons()
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
-  for (const { partition: number } of topic.partitions) {
+  for (const partition of await confirmedPartitions(context, topic)) {
     await yieldIfDue()
-    const partition = context.topics.partition(topic.name, number)
-    if (!partition?.leading) continue
+    if (!partition.leading) continue
+    const number = partition.partition
     partitions.push(number)
     // One record beyond the page size is collected, to detect that more follow.
     if (!isFirstPage && (number < afterPartition || records.length > size)) continue
@@ -152,6 +162,15 @@ async function listHere(
     more: records.length > size,
     partitions,
   })
+}
+
+/** The partitions that this node leads, as a majority confirms. A replaced leader would list jobs that have ended. */
+async function confirmedPartitions({ topics }: BrokerContext, topic: TopicInfo): Promise<readonly Partition[]> {
+  const led = topic.partitions
+    .flatMap(({ partition }) => topics.partition(topic.name, partition) ?? [])
+    .filter(({ leading }) => leading)
+  const areConfirmed = await Promise.all(led.map(partition => within(CONFIRM_MS, partition.readBarrier())))
+  return led.filter((_, at) => areConfirmed[at])
 }
 
 function isWanted(state: OpenRecordState, wanted: OpenRecordState): boolean {
