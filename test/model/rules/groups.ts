@@ -75,6 +75,7 @@ export function* erasedJobsAreCancelled(history: History): Iterable<Violation> {
       erasuresOf(history, topic.name, record.key).find(
         call =>
           isOk(call) &&
+          !record.isErasure &&
           call.endedMs < timeMs &&
           record.appliedMs < call.beganMs &&
           erasedMs(log, record) <= call.endedMs,
