@@ -249,9 +249,9 @@ export interface GroupHandle {
    */
   takeSnapshot(): Promise<SnapshotInfo>
   /**
-   * Trims this replica's log up to at most `index`. Keeps entries that the newest checkpoint does not cover, and those
-   * that a follower needs after a snapshot. The node does this automatically for state machines with snapshots of kind
-   * `applied`.
+   * Trims this replica's log up to at most `index`. Keeps entries that are not applied or not covered by the newest
+   * checkpoint, and those that a follower needs after a snapshot. The node does this automatically for state machines
+   * with snapshots of kind `applied`.
    *
    * @returns the log's new base index
    * @throws LogError

@@ -123,7 +123,8 @@ export class GroupSnapshots {
   async trim(index: LogIndex): Promise<LogIndex> {
     const { applier } = this.#replica
     if (index > applier.checkpointed && !applier.restoring) await applier.checkpoint()
-    return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed))
+    // The checkpoint is ahead of the applied index if the log has lost its end. The core still reads the entries between.
+    return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed, applier.applied))
   }
 
   /** See `GroupHandle.retainLog`. */

@@ -244,7 +244,8 @@ test('a replica whose log has lost its end neither votes nor campaigns until a l
   await until('it votes', () => answers.includes('voted true'))
 })
 
-test('a wait for an entry ends when the log gets it again, although the state already covers it', async () => {
+/** Restarts a follower whose checkpoint is ahead of its log. It hears no other node. */
+async function withStateAheadOfLog() {
   const f = await faulty()
   const { c } = f
   for (let i = 0; i < 5; i++) await c.append(`entry ${i}`)
@@ -255,11 +256,26 @@ test('a wait for an entry ends when the log gets it again, although the state al
   f.cutLog(damaged)
   c.network.setFilter((_from, to) => to !== damaged)
   await c.startNode(damaged)
+  const handle = c.handle(damaged)
   expect(c.machine(damaged).applied.index).toBe(lastIndex)
-  expect(c.handle(damaged).status().lastIndex).toBeLessThan(lastIndex)
+  expect(handle.status().lastIndex).toBeLessThan(lastIndex)
+  return { c, handle, lastIndex }
+}
 
-  const wait = c.handle(damaged).waitApplied(lastIndex)
+test('a wait for an entry ends when the log gets it again, although the state already covers it', async () => {
+  const { c, handle, lastIndex } = await withStateAheadOfLog()
+  const wait = handle.waitApplied(lastIndex)
   c.network.setFilter(undefined)
-  await until('it has the entry again', () => c.handle(damaged).status().applied === lastIndex)
+  await until('it has the entry again', () => handle.status().applied === lastIndex)
   expect(await Promise.race([wait, setImmediate('still waits')])).toBeUndefined()
+})
+
+test('a trim keeps the entries that the state covers, until they are known to be committed', async () => {
+  const { c, handle, lastIndex } = await withStateAheadOfLog()
+  const { applied, lastIndex: logEnd } = handle.status()
+  expect(applied).toBeLessThan(logEnd)
+  expect(await handle.trimLog(lastIndex)).toBe(applied)
+  c.network.setFilter(undefined)
+  await until('it applies again', () => handle.status().applied === lastIndex)
+  expect(await handle.trimLog(lastIndex)).toBe(lastIndex)
 })
