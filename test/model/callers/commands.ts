@@ -44,9 +44,10 @@ export async function purge(
   { signal, answer }: RunningCall,
 ): Promise<void> {
   await using client = cluster.connect()
-  let pending: ErasureStatus['pending']
+  let pending: ErasureStatus['pending'] = []
   do {
     await sleep(PURGE_POLL_MS)
+    if (signal.aborted) throw new NoAnswer('PENDING', JSON.stringify(pending))
     pending = (await topicOf(client, topic).erasure(LAST_KEY, { signal })).pending
   } while (!pending.every(({ reason }) => FORMER_REPLICA.test(reason)))
   const purged = cluster.nodes.filter(({ node }) => !pending.some(replica => replica.node === node))
