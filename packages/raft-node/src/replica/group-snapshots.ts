@@ -121,10 +121,11 @@ export class GroupSnapshots {
 
   /** Trims the log up to at most `index`, after writing a checkpoint if needed. */
   async trim(index: LogIndex): Promise<LogIndex> {
-    const { applier } = this.#replica
+    const { applier, stepper } = this.#replica
     if (index > applier.checkpointed && !applier.restoring) await applier.checkpoint()
-    // The checkpoint is ahead of the applied index if the log has lost its end. The core still reads the entries between.
-    return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed, applier.applied))
+    // The state is ahead of the core if it came from a peer, or if the log has lost its end. The core still reads the
+    // entries between them.
+    return await this.#trimmer.trimTo(Math.min(index, applier.checkpointed, stepper.status().applied))
   }
 
   /** See `GroupHandle.retainLog`. */

@@ -228,6 +228,22 @@ test('a state that ends before the log here begins is refused with the reason', 
   await c.converged()
 })
 
+test('a trim keeps the entries that the core still replays behind a state from a peer', async () => {
+  const { c, lose, again } = await clusterOf()
+  // The core needs several reads for so many bytes.
+  for (let key = 0; key < 60; key++) await c.set(key % KEYS, 500_000)
+  await c.converged()
+  await trimAll(c)
+  const { applied } = c.at(3).handle.status()
+  await lose(3)
+  const { handle } = await again(3)
+  await handle.waitApplied(applied)
+  await handle.trimLog(applied)
+  await c.set(0, 10)
+  await c.converged()
+  expect(await handle.trimLog(applied)).toBe(applied)
+})
+
 const behind = (node: number): string => `the state of node ${node} does not hold entry ${TRIMMED_TO} either`
 
 test('where the log is complete the state is built from it, and no other replica is asked', async () => {
