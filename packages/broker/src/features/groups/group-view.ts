@@ -56,7 +56,11 @@ export const describeGroup: ScatterGatherMethod<typeof GroupService.method.descr
   // Partitions that no node reported are shown without a leader. Other nodes may know more partitions than this one.
   join: (context, request, [own, ...others]) => {
     const { partitions } = context.topics.describe(request.topic)
-    const known = new Map([own, ...others].flatMap(answer => answer.partitions.map(view => [view.partition, view])))
+    const known = new Map<number, GroupPartition>()
+    // A replaced leader may report a partition too. The leader that this node knows takes precedence.
+    for (const view of [own, ...others].flatMap(answer => answer.partitions))
+      if (!known.has(view.partition) || view.leaderNode === context.topics.leaderOf(request.topic, view.partition))
+        known.set(view.partition, view)
     const views = Array.from(
       { length: Math.max(partitions.length - 1, ...known.keys()) + 1 },
       (_, partition) => known.get(partition) ?? create(GroupPartitionSchema, { partition }),

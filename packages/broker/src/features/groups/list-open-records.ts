@@ -94,7 +94,8 @@ function spans(
   partition: number,
 ): boolean {
   if (afterPartition === undefined) return true
-  return partition >= afterPartition && (!more || partition < page.at(-1)!.partition)
+  const last = more ? page.at(-1) : undefined
+  return partition >= afterPartition && (last === undefined || partition < last.partition)
 }
 
 function sizeOf(request: ListOpenRecordsRequest): number {

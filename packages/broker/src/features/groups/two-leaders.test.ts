@@ -1,4 +1,4 @@
-/** Node 1 leads a partition with one running job, and node 3 takes itself for the leader too. */
+/** Node 1 leads a partition with three running jobs, and node 3 takes itself for the leader too. */
 import { GroupService, TopicService } from '@millrace/proto'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -14,31 +14,38 @@ beforeEach(async () => {
   await context.call(TopicService.method.createTopic, { name: 'jobs', config: { partitions: 1 } })
   await cluster.lead('jobs', 0, 1)
   await context.call(GroupService.method.createGroup, GROUP)
-  await fetch(`${url}/v1/topics/jobs/records`, { method: 'POST', body: 'job' })
-  const taken = await fetch(`${url}/v1/topics/jobs/groups/billing/take?waitMs=20000`, { method: 'POST' })
-  expect(await taken.json()).toMatchObject({ records: [{ offset: 0 }] })
+  for (const body of ['a', 'b', 'c']) await fetch(`${url}/v1/topics/jobs/records`, { method: 'POST', body })
+  const taken = await fetch(`${url}/v1/topics/jobs/groups/billing/take?waitMs=20000&max=3`, { method: 'POST' })
+  expect(await taken.json()).toMatchObject({ records: { length: 3 } })
 })
 afterEach(() => Promise.all(nodes.map(node => node.close())))
 
-/** @returns the page that node 2 gathers */
-async function listWithSecondLeader(readBarrier: () => Promise<void>) {
-  const { topics } = nodes[2]!
-  const { groups } = nodes[0]!.topics.partition('jobs', 0)!
-  vi.spyOn(topics, 'partition').mockReturnValue({
-    partition: 0,
-    leading: true,
-    groups,
-    readBarrier,
-  } as never)
-  return await nodes[1]!.context.call(GroupService.method.listOpenRecords, GROUP)
+/** @returns the context of node 2, which gathers the answers */
+function withSecondLeader(readBarrier: () => Promise<void>) {
+  const real = nodes[0]!.topics.partition('jobs', 0)!
+  const { groups, highWatermark, logStartOffset } = real
+  const replica = { partition: 0, leading: true, groups, highWatermark, logStartOffset, read: real.read.bind(real) }
+  vi.spyOn(nodes[2]!.topics, 'partition').mockReturnValue({ ...replica, readBarrier } as never)
+  return nodes[1]!.context
 }
 
+const replaced = () => Promise.reject(new Error('replaced'))
+
 test('a replaced leader adds nothing to a page', async () => {
-  const page = await listWithSecondLeader(() => Promise.reject(new Error('replaced')))
-  expect(page).toMatchObject({ records: [{ partition: 0 }], partitions: [0], nodesMissing: [] })
+  const page = await withSecondLeader(replaced).call(GroupService.method.listOpenRecords, GROUP)
+  expect(page).toMatchObject({ records: { length: 3 }, partitions: [0], nodesMissing: [] })
 })
 
-test('a partition that two leaders report counts as missing, and its jobs are not listed twice', async () => {
-  const page = await listWithSecondLeader(() => Promise.resolve())
-  expect(page).toMatchObject({ records: [], partitions: [], nodesMissing: [1] })
+test.for([{}, { size: 1, afterPartition: 0, afterOffset: 0n }])(
+  'a partition that two leaders confirm is missing from page %#, and no job is listed twice',
+  async paging => {
+    const context = withSecondLeader(() => Promise.resolve())
+    const page = await context.call(GroupService.method.listOpenRecords, { ...GROUP, ...paging })
+    expect(page).toMatchObject({ records: [], partitions: [], nodesMissing: [1] })
+  },
+)
+
+test("a description has the current leader's view", async () => {
+  const view = await withSecondLeader(replaced).call(GroupService.method.describeGroup, GROUP)
+  expect(view.partitions).toMatchObject([{ leaderNode: 1 }])
 })
