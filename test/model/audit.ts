@@ -3,7 +3,7 @@
  * drawn calls have left behind. The model judges their answers like all others.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Back, Operation, Way } from './base/calls.ts'
+import { type Back, FIRST_AUDIT_ID, type Operation, type Way } from './base/calls.ts'
 import type { Attempt, History } from './base/history.ts'
 import { answerText, requestText } from './base/texts.ts'
 import { Caller } from './callers/caller.ts'
@@ -17,8 +17,6 @@ import { attemptsOf } from './rules/queries.ts'
 
 /** The time for each step. A new leader waits 45 s for a missing worker, and an erasure may take two minutes. */
 export const RECOVERY_MS = 150_000
-/** Ids of drawn calls and faults are lower. */
-export const FIRST_AUDIT_ID = 10_001
 const RETRY_MS = 500
 const LIMIT_MS = 10_000
 const WAYS: readonly Way[] = ['sdk', 'http', 'kafka']

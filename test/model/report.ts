@@ -1,5 +1,5 @@
 /** Tells the story of a failed run: its cluster, and its calls and faults in their order. */
-import { FIRST_AUDIT_ID } from './audit.ts'
+import { FIRST_AUDIT_ID } from './base/calls.ts'
 import type { Plan } from './base/plan.ts'
 import { answerText, faultText, requestText } from './base/texts.ts'
 import type { Struck } from './cluster/fault-runner.ts'

@@ -1,5 +1,8 @@
 /** Calls as data. A plan lists them, a driver for each way turns them into requests, and the model judges their answers. */
 
+/** The first id of the calls that follow the last fault. The ids of drawn calls and faults are lower. */
+export const FIRST_AUDIT_ID = 10_001
+
 export type Way = 'sdk' | 'http' | 'kafka'
 
 export type Header = readonly [name: string, value: string]

@@ -38,14 +38,19 @@ export function* outcomesAreTrue(history: History): Iterable<Violation> {
   }
 }
 
-/** The place of a duplicate has the first record of its id. That is the record itself if the SDK has sent it twice. */
+/**
+ * The place of a duplicate has the first record of its id, which is younger than the window. That is the record itself if
+ * the SDK has sent it twice.
+ */
 function isAtItsPlace(history: History, { attempt, topic, drawn, result, copies }: Sent): boolean {
   const { partition, offset } = result.place!
   return livesOf(history, topic, attempt).some(({ partitions }) => {
     const record = partitions[partition]?.records[offset]
     if (record === undefined || record.appliedMs > attempt.endedMs) return false
     if (record.name === drawn.name) return true
-    return result.isDuplicate === true && copies.length === 0 && record.id === drawn.id && record.key === drawn.key
+    const isKnown = attempt.beganMs <= record.appliedMs + history.idWindowMs + history.skewMs
+    const isSame = record.id === drawn.id && record.key === drawn.key
+    return result.isDuplicate === true && copies.length === 0 && isKnown && isSame
   })
 }
 

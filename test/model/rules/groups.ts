@@ -34,7 +34,7 @@ export function* endedJobsStayEnded(history: History): Iterable<Violation> {
       const acked = part.certainJobs.find(
         other =>
           other.stored === stored &&
-          other.ending === 'ack' &&
+          DONE.includes(other.ending) &&
           other.confirmedMs < beganMs &&
           other.fence <= fence &&
           !isSought(other.beganMs),
@@ -67,10 +67,40 @@ export function* endedJobsStayEnded(history: History): Iterable<Violation> {
     }
 }
 
+/** A list of parked and waiting jobs has each once, and none whose `ack` was confirmed before the call. */
+export function* listedJobsAreOpen(history: History): Iterable<Violation> {
+  for (const part of groupPartitions(history))
+    for (const { list, records } of listsOf(history, part))
+      for (const [at, record] of records.entries()) {
+        if (records.indexOf(record) < at)
+          yield violation('groups', `${recordText(record)} is listed twice`, senderOf(record), list.id)
+        const acked = part.certainJobs.find(
+          ({ stored, ending, confirmedMs, beganMs }) =>
+            stored === record &&
+            DONE.includes(ending) &&
+            confirmedMs < list.beganMs &&
+            part.calls('seek', beganMs, list.endedMs).length === 0,
+        )
+        if (acked === undefined) continue
+        const text = `${recordText(record)} is listed after its ack`
+        yield violation('acknowledged', text, senderOf(record), acked.worker, list.id)
+      }
+}
+
+/** The calls that have listed the group's parked and waiting jobs, each with those of this partition. */
+function* listsOf(history: History, { topic, log, group }: GroupPartition) {
+  for (const list of attemptsOf(history, 'openRecords')) {
+    const lives = livesOf(history, list.request.topic, list)
+    if (list.request.group !== group || lives.length > 1 || lives[0] !== topic) continue
+    const places = list.answer.failed?.filter(({ partition }) => partition === log.partition) ?? []
+    yield { list, records: places.map(({ offset }) => log.records[offset]!) }
+  }
+}
+
 /** After a confirmed erasure, the key's earlier jobs are neither handed out nor listed as parked or waiting. */
 export function* erasedJobsAreCancelled(history: History): Iterable<Violation> {
   for (const part of groupPartitions(history)) {
-    const { topic, log, group } = part
+    const { topic, log } = part
     const erasureBefore = (record: StoredRecord, timeMs: number): number | undefined =>
       erasuresOf(history, topic.name, record.key).find(
         call =>
@@ -91,14 +121,11 @@ export function* erasedJobsAreCancelled(history: History): Iterable<Violation> {
           worker,
         )
     }
-    for (const list of attemptsOf(history, 'openRecords')) {
-      const lives = livesOf(history, list.request.topic, list)
-      if (list.request.group !== group || lives.length > 1 || lives[0] !== topic) continue
-      for (const { offset } of list.answer.failed?.filter(({ partition }) => partition === log.partition) ?? []) {
-        const record = log.records[offset]!
+    for (const { list, records } of listsOf(history, part)) {
+      for (const record of records) {
         // A group that reaches an erased record hands it out, and cancels it unsent. A new leader repeats that.
         const handOut = [...log.handOuts.values()].findLast(
-          ({ offsets, appliedMs }) => offsets.includes(offset) && appliedMs < list.endedMs,
+          ({ offsets, appliedMs }) => offsets.includes(record.offset) && appliedMs < list.endedMs,
         )
         if (handOut !== undefined && handOut.appliedMs > erasedMs(log, record)) continue
         const erasure = erasureBefore(record, list.beganMs)

@@ -5,6 +5,7 @@ import {
   allRecords,
   attemptsOf,
   difference,
+  endsBefore,
   fewestFaults,
   isOk,
   livesOf,
@@ -69,24 +70,31 @@ export function* storedRecordsMeetTheirConditions(history: History): Iterable<Vi
   }
 }
 
-/** A condition on a key fails for a newer record, a record in another partition, or an offset beyond the end. */
+/**
+ * A condition on a key fails for a newer record, a record in another partition, or an offset beyond the end. A condition on
+ * a partition fails if the log has ended at another offset during the call.
+ */
 export function* refusalsHaveAReason(history: History): Iterable<Violation> {
-  for (const call of attemptsOf(history, 'append')) {
-    const { topic, keyOffset, records, partition } = call.request
-    if (keyOffset === undefined || call.error?.code !== 'EXPECTATION_FAILED') continue
+  for (const call of attemptsOf(history, 'append').filter(({ error }) => error?.code === 'EXPECTATION_FAILED')) {
+    const { topic, keyOffset, partitionOffset, records, partition } = call.request
     const hasReason = livesOf(history, topic, call).some(({ partitions }) => {
-      const ofKey = partitions.flatMap(log =>
-        log.records.filter(({ key, appliedMs }) => key === records[0]!.key && appliedMs <= call.endedMs),
+      const log = partitions[partition!]
+      if (keyOffset === undefined)
+        return endsBefore(log, partitionOffset!, call.beganMs) || !endsBefore(log, partitionOffset! + 1, call.endedMs)
+      const ofKey = partitions.flatMap(each =>
+        each.records.filter(({ key, appliedMs }) => key === records[0]!.key && appliedMs <= call.endedMs),
       )
-      const isBeyondEnd =
-        (partitions[partition!]?.records[keyOffset]?.appliedMs ?? Number.POSITIVE_INFINITY) >= call.beganMs
       return (
-        (keyOffset >= 0 && isBeyondEnd) ||
+        endsBefore(log, keyOffset + 1, call.beganMs) ||
         ofKey.some(record => record.offset > keyOffset || record.partition !== partition)
       )
     })
-    if (!hasReason)
-      yield violation('keys', `the key has no record after offset ${keyOffset}, and the append was refused`, call.id)
+    if (hasReason) continue
+    const state =
+      keyOffset === undefined
+        ? `the partition ends at offset ${partitionOffset}`
+        : `the key has no record after offset ${keyOffset}`
+    yield violation('keys', `${state}, and the append was refused`, call.id)
   }
 }
 
@@ -118,15 +126,16 @@ export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
 }
 
 export function* purgesRemoveTheBytes(history: History): Iterable<Violation> {
-  // The first partition of an `appendAll` keeps a copy of all its records, and a deleted topic its files for a while.
+  // The first partition of an `appendAll` keeps a copy of all its records. A deleted topic keeps its files for a while,
+  // also with records that were never committed there.
+  const deleted = new Set(history.topics.flatMap(({ name, deleted }) => (deleted === undefined ? [] : name)))
   const copied = sentRecords(history).filter(
-    ({ attempt, copies }) =>
-      attempt.request.op === 'appendAll' || copies.some(({ topic }) => topic.deleted !== undefined),
+    ({ attempt, topic }) => attempt.request.op === 'appendAll' || deleted.has(topic),
   )
   const names = new Set<string | undefined>(copied.map(({ drawn }) => drawn.name))
   for (const { id, request, answer, beganMs } of attemptsOf(history, 'purge').filter(isOk))
     for (const { topic, log, record } of allRecords(history)) {
-      if (topic.name !== request.topic || topic.deleted !== undefined || names.has(record.name)) continue
+      if (topic.name !== request.topic || names.has(record.name)) continue
       if (answer.names?.has(record.name ?? '') && erasedMs(log, record) < beganMs)
         yield violation(
           'erasure',

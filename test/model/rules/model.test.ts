@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import type { DrawnRecord, Request } from '../base/calls.ts'
+import { type DrawnRecord, FIRST_AUDIT_ID, type Request } from '../base/calls.ts'
 import type { Attempt, Handling, History, PartitionLog, StoredRecord, TopicLog } from '../base/history.ts'
 import { cutBack } from './backups.ts'
 import { GUARANTEES, type Guarantee } from './guarantees.ts'
@@ -11,6 +11,12 @@ import { outstandingIn, violationsOf } from './model.ts'
 const NEVER = Number.POSITIVE_INFINITY
 const IN_GROUP = { topic: 'a', group: 'g' }
 const IN_PARTITION = { ...IN_GROUP, partition: 0 }
+
+const LATER = { beganMs: 2_000, endedMs: 2_005 }
+
+function refusal(code: string): Partial<Attempt> {
+  return { outcome: 'not_stored', error: { code, message: '' } }
+}
 
 /** Writes a history of one partition, in which each step takes 10 ms and follows the one before. */
 class Story implements History {
@@ -117,6 +123,26 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
     },
   ],
   'an id that is stored twice': ['ids', s => [s.append(s.drawn('id')), s.append(s.drawn('id'))]],
+  'a duplicate of an id that has expired': [
+    'ids',
+    s => {
+      const results = [{ outcome: 'ok' as const, place: s.append(s.drawn('id')), isDuplicate: true }]
+      s.call({ op: 'append', topic: 'a', records: [s.drawn('id')] }, { ...LATER, answer: { results } })
+    },
+  ],
+  'an offset in the log that is called out of range': [
+    'reads',
+    s => s.call({ op: 'read', topic: 'a', from: s.append() }, refusal('OFFSET_OUT_OF_RANGE')),
+  ],
+  'a read of a deleted topic by the audit': [
+    'reads',
+    s => {
+      const [topic] = s.topics
+      s.topics.unshift({ ...topic!, deleted: topic!.created, partitions: [{ ...s.log, records: [] }] })
+      s.append()
+      s.call({ op: 'read', topic: 'a' }, { id: FIRST_AUDIT_ID })
+    },
+  ],
   'a stale read': ['reads', s => s.read([s.append(), s.append()].slice(0, 1))],
   'a read with a gap': ['reads', s => s.read([s.append(), s.append()].slice(1))],
   'a read without an id': ['gaps', s => s.read([{ ...s.append(s.drawn('id')), id: null }])],
@@ -127,12 +153,16 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
     s => s.call({ op: 'latest', topic: 'a', key: 'k' }, { answer: { records: [s.append(), s.append()].slice(0, 1) } }),
   ],
   'a condition that did not hold': ['keys', s => [s.append(), s.append(s.drawn(), { keyOffset: -1 })]],
-  'a refusal without a reason': [
+  'a refusal of a key without a reason': [
+    'keys',
+    s => s.call({ op: 'append', ...IN_PARTITION, records: [s.drawn()], keyOffset: -1 }, refusal('EXPECTATION_FAILED')),
+  ],
+  'a refusal of the right end': [
     'keys',
     s =>
       s.call(
-        { op: 'append', topic: 'a', records: [s.drawn()], partition: 0, keyOffset: -1 },
-        { outcome: 'not_stored', error: { code: 'EXPECTATION_FAILED', message: '' } },
+        { op: 'append', ...IN_PARTITION, records: [s.drawn()], partitionOffset: 0 },
+        refusal('EXPECTATION_FAILED'),
       ),
   ],
   'an erasure without a tombstone': ['erasedKey', s => s.append() && s.erase() && s.log.records.pop()],
@@ -156,6 +186,12 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
   ],
   'an early release': ['schedules', s => s.store(s.schedule(), { scheduledFor: 15 })],
   'a scheduled record that never comes': ['schedules', s => s.schedule()],
+  'a scheduled record that is gone before its cancel': [
+    'schedules',
+    s =>
+      s.schedule() &&
+      s.call({ op: 'cancel', topic: 'a', id: 'id', key: 'k' }, { way: 'http', answer: { isCancelled: false } }),
+  ],
   'a release after a cancel': [
     'schedules',
     s => {
@@ -165,6 +201,19 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
     },
   ],
   'a job after its ack': ['acknowledged', s => [s.handle(s.append()), s.handle(s.log.records[0]!)]],
+  'a job with another value': ['gaps', s => s.handle({ ...s.append(), value: 'other' })],
+  'a job that is listed after its ack': [
+    'acknowledged',
+    s => [s.handle(s.append()), s.call({ op: 'openRecords', ...IN_GROUP }, { answer: { failed: s.log.records } })],
+  ],
+  'a job that is listed twice': [
+    'groups',
+    s => {
+      const record = s.append()
+      s.call({ op: 'openRecords', ...IN_GROUP }, { answer: { failed: [record, record] } })
+      s.handle(record)
+    },
+  ],
   'two handlers of one key': ['groups', s => [s.handle(s.append(), { endedMs: 100 }), s.handle(s.append())]],
   'jobs of a key in another order': ['groups', s => [s.append(), s.append()].reverse().map(each => s.handle(each))],
   'a skipped job': ['groups', s => s.handle(s.append(), { isLost: true, confirmedMs: NEVER })],

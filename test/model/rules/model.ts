@@ -9,7 +9,7 @@ import { commitsAreReturned } from './commits.ts'
 import * as groups from './groups.ts'
 import type { Rule, Violation } from './guarantees.ts'
 import * as keys from './keys.ts'
-import { nothingIsRemovedEarly, readsAreSlices } from './reads.ts'
+import { nothingIsRemovedEarly, offsetsInRangeAreRead, readsAreSlices } from './reads.ts'
 import * as schedules from './schedules.ts'
 
 /** These rules hold at every moment. */
@@ -19,6 +19,7 @@ const SAFETY: readonly Rule[] = [
   appends.producersKeepTheirOrder,
   appends.idsAreStoredOnce,
   readsAreSlices,
+  offsetsInRangeAreRead,
   nothingIsRemovedEarly,
   keys.latestIsNewest,
   keys.storedRecordsMeetTheirConditions,
@@ -29,6 +30,7 @@ const SAFETY: readonly Rule[] = [
   schedules.cancelledRecordsStayAway,
   groups.jobsAreAsStored,
   groups.endedJobsStayEnded,
+  groups.listedJobsAreOpen,
   groups.erasedJobsAreCancelled,
   groups.locksAreExclusive,
   groups.jobsKeepTheirOrder,

@@ -1,5 +1,5 @@
 /** The questions that several rules ask of a history. */
-import type { DrawnRecord, Op } from '../base/calls.ts'
+import { type DrawnRecord, FIRST_AUDIT_ID, type Op } from '../base/calls.ts'
 import type {
   Attempt,
   History,
@@ -31,10 +31,16 @@ export function mayActBetween(attempt: Omit<Attempt, 'request'>, fromMs: number,
 
 /**
  * The lives of a topic that a call may have reached. A node that is cut off serves a deleted topic until it hears of the
- * deletion, so the deleted ones are among them.
+ * deletion, so the deleted ones are among them, except for the calls of the audit.
  */
-export function livesOf({ topics }: History, name: string, { endedMs }: Pick<Attempt, 'endedMs'>): TopicLog[] {
-  return topics.filter(topic => topic.name === name && topic.created.appliedMs <= endedMs)
+export function livesOf(
+  { topics }: History,
+  name: string,
+  { id = 0, beganMs = 0, endedMs }: Pick<Attempt, 'endedMs'> & Partial<Pick<Attempt, 'id' | 'beganMs'>>,
+): TopicLog[] {
+  const lives = topics.filter(topic => topic.name === name && topic.created.appliedMs <= endedMs)
+  const current = lives.findLastIndex(({ created }) => created.appliedMs < beganMs)
+  return id < FIRST_AUDIT_ID ? lives : lives.slice(Math.max(0, current))
 }
 
 /** The faults of the life that explains the call best. The newest life wins a tie. */
@@ -44,6 +50,11 @@ export function fewestFaults(
 ): readonly string[] {
   if (lives.length === 0) return ['has succeeded before its topic was created']
   return lives.map(faultsIn).reduce((fewest, faults) => (faults.length <= fewest.length ? faults : fewest))
+}
+
+/** Whether the log had fewer than `offset` records just before that time. */
+export function endsBefore(log: PartitionLog | undefined, offset: number, timeMs: number): boolean {
+  return offset > 0 && (log?.records[offset - 1]?.appliedMs ?? Number.POSITIVE_INFINITY) >= timeMs
 }
 
 export interface Located {

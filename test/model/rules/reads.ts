@@ -4,6 +4,7 @@ import { type Violation, violation } from './guarantees.ts'
 import {
   attemptsOf,
   difference,
+  endsBefore,
   fewestFaults,
   isOk,
   livesOf,
@@ -30,6 +31,22 @@ export function* readsAreSlices(history: History): Iterable<Violation> {
     })
     if (fault !== undefined)
       yield violation(fault.includes('instead of') ? 'gaps' : 'reads', `the read ${fault}`, read.id)
+  }
+}
+
+/** A read is out of range only if it begins beyond the end, or if a trim has passed the offset at which it began. */
+export function* offsetsInRangeAreRead(history: History): Iterable<Violation> {
+  for (const read of attemptsOf(history, 'read').filter(({ error }) => error?.code === 'OFFSET_OUT_OF_RANGE')) {
+    const { topic, from } = read.request
+    const offset = from?.offset ?? 0
+    const hasReason = livesOf(history, topic, read)
+      .flatMap(({ partitions }) => partitions.filter(({ partition }) => partition === (from?.partition ?? partition)))
+      .some(
+        log =>
+          endsBefore(log, offset, read.beganMs) ||
+          log.starts.some(start => start.offset > offset && start.appliedMs <= read.endedMs),
+      )
+    if (!hasReason) yield violation('reads', `the offset ${offset} was in the log, and called out of range`, read.id)
   }
 }
 

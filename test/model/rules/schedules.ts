@@ -63,10 +63,15 @@ export function* scheduledRecordsAreReleased(history: History): Iterable<Violati
     if (!isOk(attempt) || copies.length >= (attempt.request.times ?? 1)) continue
     // A recurring record inherits the count of an earlier one.
     const fromMs = attempt.request.times === undefined ? attempt.beganMs : 0
-    const mayHaveEnded = endersOf(history, scheduled).some(ender =>
-      mayActBetween(ender, fromMs, Number.POSITIVE_INFINITY),
+    const mayHaveEnded = endersOf(history, scheduled).some(
+      ender => mayActBetween(ender, fromMs, Number.POSITIVE_INFINITY) && !hasFoundNothing(ender),
     )
     if (mayHaveEnded || history.topics.some(({ name, deleted }) => name === topic && deleted !== undefined)) continue
     yield violation('schedules', `record ${drawn.name} was released ${copies.length} times`, attempt.id)
   }
+}
+
+/** The SDK repeats a call whose answer was lost, so its first attempt may have cancelled the record. */
+function hasFoundNothing({ way, answer }: Attempt): boolean {
+  return way === 'http' && answer.isCancelled === false
 }
