@@ -58,7 +58,8 @@ export const SUITES: readonly Suite[] = [
   {
     name: 'drawn',
     run: 'slow',
-    command: world('drawn', ...drawnSeeds),
+    // Each failure shrinks for 90 s.
+    command: world('drawn', ...drawnSeeds, '--bail'),
     background: true,
     repeat: `pnpm world drawn ${drawnSeeds.join(' ')}`,
   },

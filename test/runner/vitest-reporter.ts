@@ -5,12 +5,15 @@ import { hasSlowTests } from './slow-files.ts'
 export default class SuiteReporter implements Reporter {
   #tagsFilter: readonly string[] = []
   #files = 0
+  #vitest: Vitest | undefined
+  #unhandled = 0
   readonly #reported = new Set<string>()
   #passed = 0
   #failed = 0
 
-  onInit({ config }: Vitest): void {
-    this.#tagsFilter = config.tagsFilter ?? []
+  onInit(vitest: Vitest): void {
+    this.#vitest = vitest
+    this.#tagsFilter = vitest.config.tagsFilter ?? []
   }
 
   onTestRunStart(files: readonly TestSpecification[]): void {
@@ -31,17 +34,29 @@ export default class SuiteReporter implements Reporter {
     print(`progress: ${this.#reported.size} of ${this.#files} files`)
   }
 
-  onTestRunEnd(files: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
+  onTestRunEnd(files: readonly TestModule[]): void {
     // A file whose process has crashed may not have ended.
     for (const file of files) if (!this.#reported.has(file.moduleId)) this.#report(file)
-    for (const error of unhandledErrors) print(`FAILED unhandled: ${summaryOf([error])}`)
-    print(`${this.#passed} passed, ${this.#failed + unhandledErrors.length} failed`)
+    const failures = this.#takeUnhandled()
+    for (const failure of failures) print(`FAILED ${failure}`)
+    print(`${this.#passed} passed, ${this.#failed + failures.length} failed`)
+  }
+
+  /** The unhandled errors since the last call. They count with the next file that ends, which need not be their own. */
+  #takeUnhandled(): string[] {
+    const errors = this.#vitest!.state.getUnhandledErrors().slice(this.#unhandled) as SerializedError[]
+    this.#unhandled += errors.length
+    return errors.map(error => `unhandled in ${error.VITEST_TEST_PATH ?? 'no file'}: ${summaryOf([error])}`)
   }
 
   /** Prints the results of a file as soon as it has ended, so that an interrupted night keeps them. */
   #report(file: TestModule): void {
     const tests = [...file.children.allTests()].filter(test => this.#isSelected(test))
-    const failures = [...failuresOf(file), ...(hidesSlowTests(file) ? [hiddenSlowTests(file)] : [])]
+    const failures = [
+      ...failuresOf(file),
+      ...(hidesSlowTests(file) ? [hiddenSlowTests(file)] : []),
+      ...this.#takeUnhandled(),
+    ]
     let passed = 0
     for (const test of tests) {
       const result = test.result()

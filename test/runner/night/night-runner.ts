@@ -14,6 +14,8 @@ import { StretchReader } from './stretch-reader.ts'
 const SAVE_MS = 5_000
 /** A simulation has hung if it is still running this long after it should have started its last seed. */
 const HUNG_MS = 600_000
+/** The limit of a stretch of files, rows or mutants. The search for one mutant may take half an hour. */
+const ITEMS_HUNG_MS = 2_700_000
 /** A shutdown signals all processes at once, so a suite may die shortly before this process learns of the interruption. */
 const SHUTDOWN_MS = 200
 
@@ -59,7 +61,8 @@ export class NightRunner {
   async #runStretch(stretch: Stretch, interruption: AbortSignal): Promise<void> {
     const { suite } = stretch
     const { budgetMs, elapsedMs } = this.#night
-    const limitMs = 'items' in stretch ? Math.ceil(budgetMs - elapsedMs) : 1_000 * stretch.seconds + HUNG_MS
+    const leftMs = Math.ceil(budgetMs - elapsedMs)
+    const limitMs = 'items' in stretch ? Math.min(leftMs, ITEMS_HUNG_MS) : 1_000 * stretch.seconds + HUNG_MS
     const limit = AbortSignal.timeout(limitMs)
     const reader = new StretchReader(stretch)
     this.#progress.update(suite.name, reachOf(this.#night, suite))
@@ -72,7 +75,7 @@ export class NightRunner {
     if (error !== undefined) await sleep(SHUTDOWN_MS)
     if (!interruption.aborted) {
       if (!isOverdue) this.#add(suite, reader.end(error))
-      else if ('items' in stretch) this.#add(suite, reader.cut(limitMs, budgetMs))
+      else if ('items' in stretch && limitMs === leftMs) this.#add(suite, reader.cut(limitMs, budgetMs))
       else this.#add(suite, reader.end(`did not end within ${durationText(limitMs)}`))
     }
     this.#chargeTime()
