@@ -10,7 +10,16 @@ import {
   readBatch,
 } from '@millrace/kafka'
 import type { ProtocolClient } from '@millrace/kafka/testing'
-import { FEATURE_LEVEL, FrameKind, framePayload, NO_PRODUCER, RecordSetReader, sealFrame } from '@millrace/record'
+import {
+  FEATURE_LEVEL,
+  FrameKind,
+  framePayload,
+  NO_PRODUCER,
+  RecordSetBuilder,
+  RecordSetReader,
+  sealFrame,
+  sealSparseFrame,
+} from '@millrace/record'
 import { FeatureLevels } from '@millrace/topics/changes'
 import { expect, test, vi } from 'vitest'
 import { startKafkaPort } from '../../../testing/kafka-port.ts'
@@ -113,4 +122,18 @@ test('a frame is compressed once for all readers, as long as it is among those u
   const again = await batchesAt(2)
   expect(again).not.toBe(second)
   expect(again).toEqual(second)
+})
+
+test('a compacted frame is compressed again after a fold has changed it', async () => {
+  const frames = new CompressedFrames()
+  const valuesSent = async (values: readonly string[]): Promise<string[]> => {
+    const builder = new RecordSetBuilder({ codec: 'none' })
+    for (const value of values) builder.add({ key: null, value: Buffer.from(value), headers: [], createTime: 0 })
+    const kept = { offsets: [...values.keys()], timestamps: values.map(() => 0), set: builder.build() }
+    const frame = sealSparseFrame({ group: 1, first: 0, end: 3, timestamp: 0, ...kept })
+    const [batch] = await frames.batchesOf(frame, 'lz4')
+    return Array.from(await openRecords(readBatch(batch!.bytes), 1_000), ({ value }) => Buffer.from(value!).toString())
+  }
+  expect(await valuesSent(['stays', 'erased'])).toEqual(['stays', 'erased'])
+  expect(await valuesSent(['stays'])).toEqual(['stays'])
 })

@@ -45,8 +45,9 @@ export class CompressedFrames {
    */
   async batchesOf(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
     // The cache key needs offset and checksum, because compacted frames have no log index and change with each fold.
-    const { group, index, baseOffset, headerCrc } = frame.header
-    const key = `${group}/${index}/${baseOffset}/${headerCrc}`
+    // `headerCrc` would not do: it is the same for all frames whose chain begins at 0.
+    const { group, index, baseOffset, chain } = frame.header
+    const key = `${group}/${index}/${baseOffset}/${chain}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) {
       this.#kept.delete(key)
