@@ -52,6 +52,9 @@ export class Hunt {
     const { keep, shrinkMs } = this.#options
     this.#branches ??= namedBranches()
     const drawn = drawPlan(seed, this.#branches)
+    const unknown = keep?.filter(id => ![...drawn.calls, ...drawn.faults].some(each => each.id === id)) ?? []
+    if (unknown.length > 0)
+      throw new RangeError(`seed ${seed} draws no call or fault with the id ${unknown.join(', ')}`)
     const plan = keep === undefined ? drawn : keeping(drawn, keep)
     const first = await runOnce(plan, this.#options)
     this.#seeds++
@@ -69,11 +72,13 @@ export class Hunt {
     const all = [...plan.calls, ...plan.faults].sort((a, b) => a.atMs - b.atMs).map(({ id }) => id)
     const active = all.filter(id => !first.idle.includes(id))
     const kept = await shrink((await fails(active)) ? active : all, first.about, fails, () => performance.now() < endMs)
-    const replay = `pnpm world drawn --seed ${seed} --keep ${kept.join(',') || "''"} --log`
+    const replay = `pnpm world drawn --seed ${seed} --keep ${kept.join(',') || "''"}`
+    const isCut = performance.now() >= endMs
     return {
       ...first,
       details: [
-        `shrunk from ${all.length} calls and faults to ${kept.length}: ${replay}`,
+        `shrunk from ${all.length} calls and faults to ${kept.length}: ${replay} --log`,
+        ...(isCut ? ['the time for shrinking has ended; to continue, replace --log with --shrink 600'] : []),
         smallest.violations[0]!,
         ...smallest.story(),
       ],

@@ -1,10 +1,13 @@
 /** Tells the story of a failed run: its cluster, and its calls and faults in their order. */
 import { FIRST_AUDIT_ID } from './base/calls.ts'
+import type { Handling } from './base/history.ts'
 import type { Plan } from './base/plan.ts'
 import { answerText, faultText, requestText } from './base/texts.ts'
 import type { Struck } from './cluster/fault-runner.ts'
 import type { Recorder } from './cluster/recorder.ts'
 import { GUARANTEES, type Violation } from './rules/guarantees.ts'
+import { groupPartitions } from './rules/jobs.ts'
+import { placeText, senderOf } from './rules/queries.ts'
 
 const LINES_MAX = 60
 
@@ -26,6 +29,11 @@ export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[
       const answer = answerText(attempt, recorder.history)
       return { beganMs, text: `${seconds(endedMs)}  call ${id}, ${way} ${caller}: ${requestText(request)} → ${answer}` }
     }),
+    ...handlingsAbout(recorder, about).map(({ worker, record, beganMs, endedMs, ending, confirmedMs, isLost }) => {
+      const settled = Number.isFinite(confirmedMs) ? `, confirmed at ${seconds(confirmedMs).trim()}` : ''
+      const end = `${ending ?? 'no end'}${isLost ? ', refused as lost' : settled}`
+      return { beganMs, text: `${seconds(endedMs)}  worker ${worker} runs ${placeText(record)} → ${end}` }
+    }),
     ...struck.map(({ fault, beganMs, host }) => ({
       beganMs,
       text: `${seconds(Number.NaN)}  fault ${fault.id}${host === undefined ? '' : ` at ${host}`}: ${faultText(fault)}`,
@@ -39,4 +47,10 @@ export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[
     ),
     ...events.sort((a, b) => a.beganMs - b.beganMs).map(({ beganMs, text }) => `${seconds(beganMs)} ${text}`),
   ]
+}
+
+/** The handlers that ran the records which these calls have sent. */
+function handlingsAbout({ histories }: Recorder, calls: readonly number[]): Handling[] {
+  const handlings = histories.flatMap(groupPartitions).flatMap(({ certainJobs }) => certainJobs)
+  return handlings.filter(({ stored }) => calls.includes(senderOf(stored)!)).slice(0, LINES_MAX / 2)
 }

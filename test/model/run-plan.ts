@@ -120,8 +120,8 @@ async function prepare(scene: FaultScene, audit: Audit): Promise<void> {
   }
   if (older === undefined) return
   if (!older.isBeforeGrowth) await copy()
-  await audit.appendToAll()
-  await sleep(WITNESSED_MS)
+  // One write does not show that a copy is old: the copy may have been in doubt about its last mark.
+  for (const waitMs of [WITNESSED_MS / 2, WITNESSED_MS]) await audit.appendToAll().then(() => sleep(waitMs))
 }
 
 /** @returns the end of all calls */

@@ -6,6 +6,7 @@ import {
   connect,
   MillraceError,
   nullable,
+  type OpenRecordsPage,
   type ReceivedRecord,
   type Topic,
   text,
@@ -14,11 +15,13 @@ import { type DrawnRecord, type Request, valueIn } from '../base/calls.ts'
 import type { RecordResult, SeenRecord } from '../base/history.ts'
 import type { CallerPlan } from '../base/plan.ts'
 import { headersOf } from '../cluster/observer.ts'
-import { type NewDriver, type Scene, urlsFrom } from './driver.ts'
+import { type NewDriver, NoAnswer, type Scene, urlsFrom } from './driver.ts'
 
 type Value = string | null
 
 export const EVERY_SECOND = '* * * * * *'
+/** So small that lists have several pages. */
+const PAGE_MAX = 5
 
 export function topicOf(client: Client, name: string, idWindowMs?: number): Topic<Value> {
   return client.topic(name, { value: nullable(text), idWindowMs })
@@ -121,10 +124,14 @@ export const sdkDriver: NewDriver = (scene, caller) => {
     retry: ({ topic: name, group }, { signal }) => client.groups.retry(name, group, { signal }),
     takeBack: ({ topic: name, group }, { signal }) => client.groups.takeBack(name, group, { signal }),
     async openRecords({ topic: name, group }, { signal, answer }) {
-      const records = await Array.fromAsync(client.groups.allOpenRecords(name, group, { signal }))
-      answer.failed = records.flatMap(({ state, partition, offset }) =>
-        state === 'handedOut' ? [] : { partition, offset },
-      )
+      let after: OpenRecordsPage['next']
+      do {
+        const page = await client.groups.openRecords(name, group, { max: PAGE_MAX, signal, ...(after && { after }) })
+        if (page.nodesMissing.length > 0) throw new NoAnswer('NODES_MISSING', `${page.nodesMissing}`)
+        const failed = page.records.filter(({ state }) => state !== 'handedOut')
+        answer.failed = [...(answer.failed ?? []), ...failed.map(({ partition, offset }) => ({ partition, offset }))]
+        after = page.next
+      } while (after !== undefined)
     },
     addPartitions: ({ topic: name, partitions }, { signal }) => client.topics.alter(name, { partitions }, { signal }),
     deleteTopic: ({ topic: name }, { signal }) => client.topics.delete(name, { signal }),

@@ -118,10 +118,28 @@ function needsCalm(fault: FaultOf): fault is FaultOf<'restore' | 'olderFolder'> 
   return fault.kind === 'restore' || (fault.kind === 'olderFolder' && fault.isBeforeGrowth)
 }
 
+/** The switch has no default, so that the compiler asks about each new kind. */
 function stoppedBy(fault: FaultOf): readonly number[] {
-  if (fault.kind === 'kill' || fault.kind === 'stop' || fault.kind === 'suspend' || fault.kind === 'powerCut')
-    return fault.nodes
-  return fault.kind === 'olderFolder' || fault.kind === 'damagedLastWrite' || fault.kind === 'lostFolder'
-    ? [fault.node]
-    : []
+  switch (fault.kind) {
+    case 'kill':
+    case 'stop':
+    case 'suspend':
+    case 'powerCut':
+      return fault.nodes
+    case 'olderFolder':
+    case 'damagedLastWrite':
+    case 'lostFolder':
+      return [fault.node]
+    case 'link':
+    case 'lossy':
+    case 'brokenLink':
+    case 'slowDisk':
+    case 'slowProcessor':
+    case 'fullDisk':
+    case 'skew':
+    case 'drain':
+    case 'restore':
+    case 'branch':
+      return []
+  }
 }

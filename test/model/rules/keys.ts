@@ -14,6 +14,7 @@ import {
   recordText,
   senderOf,
   sentRecords,
+  shownLives,
 } from './queries.ts'
 import { erasedMs, laterOfKey, removableMs } from './removal.ts'
 
@@ -29,7 +30,7 @@ export function erasuresOf(history: History, topic: string, key: string | null):
 /** The answer was the key's newest record in its partition at a moment of the call. */
 export function* latestIsNewest(history: History): Iterable<Violation> {
   for (const call of attemptsOf(history, 'latest').filter(isOk)) {
-    const [fault] = fewestFaults(livesOf(history, call.request.topic, call), topic => latestFaults(call, topic))
+    const [fault] = fewestFaults(shownLives(history, call), topic => latestFaults(call, topic))
     if (fault !== undefined) yield violation('keys', `latest ${fault}`, call.id)
   }
 }

@@ -31,16 +31,17 @@ export function mayActBetween(attempt: Omit<Attempt, 'request'>, fromMs: number,
 
 /**
  * The lives of a topic that a call may have reached. A node that is cut off serves a deleted topic until it hears of the
- * deletion, so the deleted ones are among them, except for the calls of the audit.
+ * deletion, so the deleted ones are among them.
  */
-export function livesOf(
-  { topics }: History,
-  name: string,
-  { id = 0, beganMs = 0, endedMs }: Pick<Attempt, 'endedMs'> & Partial<Pick<Attempt, 'id' | 'beganMs'>>,
-): TopicLog[] {
-  const lives = topics.filter(topic => topic.name === name && topic.created.appliedMs <= endedMs)
-  const current = lives.findLastIndex(({ created }) => created.appliedMs < beganMs)
-  return id < FIRST_AUDIT_ID ? lives : lives.slice(Math.max(0, current))
+export function livesOf({ topics }: History, name: string, { endedMs }: Pick<Attempt, 'endedMs'>): TopicLog[] {
+  return topics.filter(topic => topic.name === name && topic.created.appliedMs <= endedMs)
+}
+
+/** The lives that a read may show. After the last fault, no node serves a topic that was created again. */
+export function shownLives(history: History, read: Attempt<'read' | 'latest'>): TopicLog[] {
+  const lives = livesOf(history, read.request.topic, read)
+  const current = lives.findLastIndex(({ created }) => created.appliedMs < read.beganMs)
+  return read.id < FIRST_AUDIT_ID ? lives : lives.slice(Math.max(0, current))
 }
 
 /** The faults of the life that explains the call best. The newest life wins a tie. */

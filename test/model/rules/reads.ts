@@ -12,6 +12,7 @@ import {
   placeText,
   recordText,
   senderOf,
+  shownLives,
 } from './queries.ts'
 import { erasedMs, foldedMs, trimmedMs } from './removal.ts'
 
@@ -20,7 +21,7 @@ export function* readsAreSlices(history: History): Iterable<Violation> {
   for (const read of attemptsOf(history, 'read')) {
     const { records = [] } = read.answer
     if (!isOk(read) && records.length === 0) continue
-    const [fault] = fewestFaults(livesOf(history, read.request.topic, read), topic => {
+    const [fault] = fewestFaults(shownLives(history, read), topic => {
       const { from } = read.request
       const logs = topic.partitions.filter(({ partition }) => partition === (from?.partition ?? partition))
       const strays = records.filter(({ partition }) => !logs.some(log => log.partition === partition))
