@@ -11,6 +11,8 @@ import {
   GroupService,
   LogService,
   Permission,
+  RecordOutcome,
+  RecordPlace,
   ResultService,
   SettledAs,
   TopicService,
@@ -93,6 +95,20 @@ test('jobs are cancelled that the home of their flow has not heard of yet', asyn
   await call(endFlow, { ...FLOW, cancelJobs: true })
   reports.mockRestore()
   await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(3)
+})
+
+test('a cancelled job is found as cancelled before its group has settled it', async () => {
+  const { nodes, call, create, append, schedule } = await start(1)
+  await create('rows')
+  await append('rows', 3)
+  await schedule(3n)
+  const { host } = nodes[0]!.topics.partition('rows', 0)!.groups
+  vi.spyOn(host, 'cancelAll').mockRejectedValue(DOWN)
+  await call(endFlow, { ...FLOW, cancelJobs: true })
+  await append('rows', 1, { ...FLOW, id: 'other' })
+  const find = (offset: bigint) => call(GroupService.method.findRecord, { topic: 'rows', group: 'g', offset })
+  expect(await find(2n)).toMatchObject({ place: RecordPlace.DONE, outcome: RecordOutcome.CANCELLED })
+  expect(await find(3n)).toMatchObject({ place: RecordPlace.AHEAD })
 })
 
 test('a node that does not lead a flow cancels its jobs in more topics than a flow has conditions', async () => {

@@ -53,8 +53,10 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     const offset = Number(request.offset)
     checkThere(partition, offset)
     const isAhead = (): boolean => placeOf(offset, partition, group, host.state(group.id)) === RecordPlace.AHEAD
-    // The group cancels such a record when it reaches it.
-    if (isAhead() && (await isRemoved(partition, offset)) && isAhead())
+    const isCancelled = async (): Promise<boolean> =>
+      partition.results.isCancelled(group.name, offset) || (await isRemoved(partition, offset))
+    // The group settles such a record when it reaches it.
+    if (isAhead() && (await isCancelled()) && isAhead())
       return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
     const state = host.state(group.id)
     const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
