@@ -3,7 +3,7 @@
  * timestamp, the key's next record could get the same timestamp in another partition, so it is delayed.
  */
 import type { Clock } from '@millrace/raft-node'
-import { recordSetIndex } from '@millrace/record'
+import { invariants, recordSetIndex } from '@millrace/record'
 import type { AppendBatch, AppendDone } from '../../partition/partition.ts'
 
 /** A timer of 1 ms can fire within the same millisecond. */
@@ -42,9 +42,9 @@ export class TimestampTies {
    * batch would get the same timestamp. Otherwise returns undefined.
    */
   wait(batch: AppendBatch): Promise<void> | undefined {
-    const { topic, partition, timeMs } = this.#options
+    const { topic, partition } = this.#options
     const { timestamp, appends } = this.#instant
-    if (!this.#covers(batch) || timeMs() !== timestamp) return undefined
+    if (!this.#covers(batch) || !this.#isCurrent(timestamp)) return undefined
     const others = appends.filter(other => other.topic === topic && other.partition !== partition)
     const isConfirmed = (hash: number): boolean => others.some(({ keyHashes }) => keyHashes.has(hash))
     return others.length > 0 && keyHashesOf(batch).some(isConfirmed) ? this.#outlast(timestamp) : undefined
@@ -57,7 +57,7 @@ export class TimestampTies {
   watch(batch: AppendBatch, done: AppendDone): AppendDone {
     if (!this.#covers(batch)) return done
     const stored: AppendDone['stored'] = place => {
-      if (place.timestamp === this.#options.timeMs()) this.#note(batch, place.timestamp)
+      if (this.#isCurrent(place.timestamp)) this.#note(batch, place.timestamp)
       done.stored(place)
     }
     return { stored, failed: error => done.failed(error) }
@@ -69,6 +69,10 @@ export class TimestampTies {
    */
   #covers({ producer, isCommand }: AppendBatch): boolean {
     return producer !== undefined && isCommand !== true && this.#options.isNeeded()
+  }
+
+  #isCurrent(timestamp: number): boolean {
+    return timestamp === this.#options.timeMs() || (invariants?.sometimes('each append seems instant') ?? false)
   }
 
   #note(batch: AppendBatch, timestamp: number): void {
