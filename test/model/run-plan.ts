@@ -39,6 +39,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
   const cluster = await startDrawnCluster(recorder.world, plan.cluster)
   const firstBackup = Promise.withResolvers<Attempt<'backup'> | undefined>()
   const scene: FaultScene = {
+    branches,
     plan,
     cluster,
     recorder,

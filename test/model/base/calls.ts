@@ -138,3 +138,6 @@ export function namesIn(text: string): string[] {
 export function nameIn(value: string | null, headers: readonly Header[]): string | undefined {
   return value === null ? headers.find(([name]) => name === NAME_HEADER)?.[1] : /^<(.*?)>/.exec(value)?.[1]
 }
+
+/** The name under which calls race with a handler, as they do with a pause of the product. */
+export const SLOW_HANDLER = 'a handler takes long'

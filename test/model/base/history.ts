@@ -123,6 +123,8 @@ export interface Handling {
   /** The lease of a record that was taken over HTTP. Undefined for a member with a stream. */
   readonly leaseMs: number | undefined
   readonly beganMs: number
+  /** When the handler is going to end, unless its process dies. */
+  readonly dueMs: number
   endedMs: number
   /** Undefined if the worker was killed first. */
   ending?: Ending

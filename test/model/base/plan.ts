@@ -87,7 +87,7 @@ export type FaultKind = keyof Faults
 
 export type FaultOf<K extends FaultKind = FaultKind> = { [Each in K]: { readonly kind: Each } & Faults[Each] }[K]
 
-export type Fault = FaultOf & { readonly id: number; readonly atMs: number }
+export type Fault = FaultOf & Pick<Call, 'id' | 'atMs' | 'during'>
 
 export interface Plan {
   readonly seed: number

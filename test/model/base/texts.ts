@@ -29,7 +29,7 @@ export function requestText({ op, ...fields }: Request): string {
   return op + fieldsText(fields)
 }
 
-export function faultText({ id: _, atMs: __, kind, ...fields }: Fault): string {
+export function faultText({ id: _, atMs: __, during: ___, kind, ...fields }: Fault): string {
   return kind + fieldsText(fields)
 }
 

@@ -3,6 +3,7 @@ import type { TestCluster } from '../../end-to-end/testkit.ts'
 import type { Op, Request } from '../base/calls.ts'
 import type { Answer } from '../base/history.ts'
 import type { CallerPlan, Plan } from '../base/plan.ts'
+import type { Branches } from '../cluster/branches.ts'
 import type { Recorder } from '../cluster/recorder.ts'
 
 /** The parts of a run that all callers share. */
@@ -10,6 +11,7 @@ export interface Scene {
   readonly plan: Plan
   readonly cluster: TestCluster
   readonly recorder: Recorder
+  readonly branches: Pick<Branches, 'noteWait'>
   /** Each function aborts a running call. */
   readonly openCalls: Set<() => void>
   /** Fires when the workers that run have to be killed. A restore replaces it. */

@@ -27,13 +27,20 @@ export function requestOf(operation: Operation<Back>, recorder: Recorder): Reque
   return { ...plain, partition, keyOffset: ofKey?.at(-1 - keyOffset.back)?.offset ?? -1 }
 }
 
-/** Points a request at the running job that began last. */
-export function aimed(request: Request, { history }: Recorder): Request {
-  if (request.op !== 'erase' && request.op !== 'cancelJob') return request
-  const job = history.handlings.findLast(({ topic, endedMs }) => topic === request.topic && !Number.isFinite(endedMs))
+/** A job that ends sooner is no target while another one runs. */
+const LEFT_MS = 400
+
+/** Points a request at the running job that began last, or at its key. */
+export function aimed(request: Request, { history, nowMs }: Recorder): Request {
+  if (request.op !== 'erase' && request.op !== 'cancelJob' && request.op !== 'append') return request
+  const running = history.handlings.filter(({ topic, endedMs }) => topic === request.topic && !Number.isFinite(endedMs))
+  const job = running.findLast(({ dueMs, record }) => record.key !== null && dueMs > nowMs + LEFT_MS) ?? running.at(-1)
   if (job === undefined) return request
   const { key, partition, offset } = job.record
-  return request.op === 'erase'
-    ? { ...request, key: key ?? request.key }
-    : { ...request, group: job.group, partition, offset }
+  if (request.op === 'cancelJob') return { ...request, group: job.group, partition, offset }
+  if (key === null) return request
+  if (request.op === 'erase') return { ...request, key }
+  return request.keyOffset === undefined
+    ? { ...request, records: request.records.map(record => ({ ...record, key })) }
+    : request
 }

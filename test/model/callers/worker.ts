@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MillraceError } from '@millrace/client'
 import { RandomStream } from '../../../packages/testkit/src/world/index.ts'
-import type { Ending, Request } from '../base/calls.ts'
+import { type Ending, type Request, SLOW_HANDLER } from '../base/calls.ts'
 import type { Handling, SeenRecord } from '../base/history.ts'
 import { type CallerPlan, WORKERS_HOST } from '../base/plan.ts'
 import { NoAnswer, type RunningCall, type Scene } from './driver.ts'
@@ -12,6 +12,8 @@ import { connectAs, seenBySdk, topicOf } from './sdk-driver.ts'
 const LEASE_MS = 3_000
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 }
 const SLOW = 0.15
+/** Calls race with a key's handler while it has at least this long to run. */
+const RACED_MS = 700
 const RELEASE_MS = 100
 const POLL_MS = 1_000
 const RETRY_MS = 200
@@ -74,6 +76,8 @@ async function handle(
     other => other.record.partition === record.partition && other.record.offset === record.offset,
   )
   const random = new RandomStream(plan.seed, `job ${id} ${job} ${runs.length}`)
+  // Most handlers are quick, so that slow ones run without a backlog behind them.
+  const runMs = random.int(random.chance(SLOW) ? handlerMsMax : handlerMsMax / 30)
   const never = Number.POSITIVE_INFINITY
   const handling: Handling = {
     worker: id,
@@ -83,14 +87,16 @@ async function handle(
     fence,
     leaseMs,
     beganMs: recorder.nowMs,
+    dueMs: recorder.nowMs + runMs,
     endedMs: never,
     confirmedMs: never,
   }
   handlings.push(handling)
   recorder.history.handlings.push(handling)
   recorder.world.log(`worker ${id} begins ${job} of ${topic}, with the key ${record.key} and the fence ${fence}`)
-  // Most handlers are quick, so that slow ones run without a backlog behind them.
-  await sleep(random.int(random.chance(SLOW) ? handlerMsMax : handlerMsMax / 30))
+  if (runMs > RACED_MS && record.key !== null)
+    setTimeout(() => scene.branches.noteWait(SLOW_HANDLER), random.int(runMs - RACED_MS))
+  await sleep(runMs)
   handling.endedMs = recorder.nowMs
   handling.ending = random.pick(endings)
   recorder.world.log(`worker ${id} ends ${job} with ${handling.ending}`)

@@ -54,10 +54,15 @@ export class Branches implements RareBranches {
     if (fault !== undefined && ['delay', 'kill', 'interrupt'].includes(fault.action)) return sleep(fault.forMs)
     const isSlow = !this.#isCalm && this.#forced.includes(name) && this.#random.chance(0.5)
     if (!isSlow) return undefined
+    this.noteWait(name)
+    return sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max))
+  }
+
+  /** Starts the calls that race with this wait. */
+  noteWait(name: string): void {
     const time = this.#waits.get(name) ?? 0
     this.#waits.set(name, time + 1)
     this.#waitOf(name, time).resolve(true)
-    return sleep(logUniform(this.#random, PAUSE_MS.min, PAUSE_MS.max))
   }
 
   /** Resolves with true when a process waits at the pause, after `time` earlier waits, and with false if the faults end first. */

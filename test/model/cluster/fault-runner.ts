@@ -35,9 +35,13 @@ export class FaultRunner {
     this.#branches = branches
   }
 
-  /** Resolves when all faults have begun. */
+  /** Resolves when all faults with a time have begun. */
   async start(faults: readonly Fault[]): Promise<void> {
-    await Promise.all(faults.map(fault => sleep(fault.atMs).then(() => this.#begin(fault))))
+    for (const fault of faults)
+      if (fault.during !== undefined)
+        void this.#branches.waited(fault.during).then(isDue => isDue && this.#begin(fault))
+    const timed = faults.filter(({ during }) => during === undefined)
+    await Promise.all(timed.map(fault => sleep(fault.atMs).then(() => this.#begin(fault))))
   }
 
   /** Resolves when all faults are over, except for a broken link. */

@@ -22,6 +22,8 @@ interface CallKind<O extends Op> {
   readonly beside?: Op
   /** Whether its topic must have keys, or must not. */
   readonly keys?: boolean
+  /** Whether it can take a job away from its handler. Such calls race with slow handlers. */
+  readonly endsJobs?: boolean
   /** Whether a caller may repeat it after a failure. */
   readonly isRepeatable?: boolean
   draw(draw: CallDraw): Operations<Back>[O]
@@ -105,6 +107,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   erase: {
     ways: NATIVE,
     weight: 10,
+    endsJobs: true,
     keys: true,
     isRepeatable: true,
     draw: ({ random, topic, keys }) => ({ topic, key: random.pick(keys), now: random.chance(0.5) }),
@@ -113,6 +116,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   eraseAll: {
     ways: NATIVE,
     weight: 10,
+    endsJobs: true,
     keys: true,
     isRepeatable: true,
     draw: ({ random, topic }) => ({ topic, prefix: random.pick(PREFIXES), now: random.chance(0.5) }),
@@ -155,6 +159,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   cancelJob: {
     ways: NATIVE,
     weight: 24,
+    endsJobs: true,
     beside: 'work',
     isRepeatable: true,
     draw: draw => ({ ...place(draw), group: draw.group, offset: { back: logUniform(draw.random, 1, 12) } }),
@@ -162,11 +167,12 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   seek: {
     ways: NATIVE,
     weight: 3,
+    endsJobs: true,
     beside: 'work',
     draw: draw => ({ ...place(draw), group: draw.group, offset: back(draw) }),
   },
   retry: { ways: NATIVE, weight: 6, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
-  takeBack: { ways: NATIVE, weight: 3, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
+  takeBack: { ways: NATIVE, weight: 3, endsJobs: true, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   openRecords: { ways: NATIVE, weight: 6, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   commit: {
     ways: ['kafka'],
@@ -179,6 +185,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   trim: {
     ways: ['http', 'kafka'],
     weight: 6,
+    endsJobs: true,
     isRepeatable: true,
     draw: draw => ({ ...place(draw), offset: back(draw), force: draw.random.chance(0.7) }),
     observers: ({ topic }) => [{ op: 'read', topic }],

@@ -1,6 +1,6 @@
 /** Draws the callers of a seed, and when each of them makes which call. */
 import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
-import type { Back, Call, Operation, Way } from '../base/calls.ts'
+import { type Back, type Call, type Operation, SLOW_HANDLER, type Way } from '../base/calls.ts'
 import type { CallerPlan, Plan } from '../base/plan.ts'
 import { CALL_KINDS, type CallDraw, type DrawnOp } from './call-kinds.ts'
 import { KEYS, named, type Trait } from './draw-records.ts'
@@ -19,6 +19,7 @@ type Setting = Pick<Plan, 'cluster' | 'topics' | 'groups' | 'callers'>
 
 const OPS = Object.keys(CALL_KINDS) as DrawnOp[]
 const RACES = 2
+const HANDLER_RACES = 6
 const RACING_CALLS = 5
 const LIMIT_MS = { min: 50, max: 60_000 }
 
@@ -31,6 +32,8 @@ export function drawOps(random: RandomStream): DrawnOp[] {
 /** Each enabled kind of call gets a caller that can make it. */
 export function drawCallers(random: RandomStream, ops: readonly DrawnOp[], nodes: number): CallerPlan[] {
   const ways = someOf<Way>(random, ['sdk', 'http', 'kafka'])
+  // Only the SDK has streaming members.
+  if (ops.includes('work') && !ways.includes('sdk') && random.chance(0.5)) ways.push('sdk')
   for (const op of ops)
     if (!CALL_KINDS[op].ways.some(way => ways.includes(way))) ways.push(random.pick(CALL_KINDS[op].ways))
   return [...ways, ...several(random.int(3), () => random.pick(ways))].map(way => ({
@@ -62,13 +65,21 @@ export function drawCalls(
   if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.add('work', { atMs: 0 }, topic)
   if (ops.includes('backup')) several(2, () => list.add('backup', { atMs: random.int(durationMs / 2) }))
   // Calls that follow each other race with the operation that waits.
-  for (const during of pauses.flatMap(pause => several(RACES, time => ({ pause, time })))) {
-    let start: Start = { atMs: 0, during }
-    for (let at = 0; at < RACING_CALLS; at++) {
-      const op = random.chance(0.5) ? 'append' : random.pick(weighted.filter(op => op !== 'work' && op !== 'backup'))
-      start = { ...start, after: list.add(op, start) }
+  const race = (pause: string, races: number, others: readonly DrawnOp[]): void => {
+    for (let time = 0; time < races; time++) {
+      let start: Start = { atMs: 0, during: { pause, time } }
+      for (let at = 0; at < RACING_CALLS; at++)
+        start = { ...start, after: list.add(random.chance(0.5) ? 'append' : random.pick(others), start) }
     }
   }
+  for (const pause of pauses)
+    race(
+      pause,
+      RACES,
+      weighted.filter(op => op !== 'work' && op !== 'backup'),
+    )
+  const onJobs = weighted.filter(op => CALL_KINDS[op].endsJobs === true)
+  if (ops.includes('work') && onJobs.length > 0) race(SLOW_HANDLER, HANDLER_RACES, onJobs)
   // Half of the calls follow the one before at once, so that they meet in a batch or a queue.
   for (let at = 0, atMs = 0; at < count; at++) {
     atMs = random.chance(0.5) ? atMs + random.int(10) : random.int(durationMs)
@@ -115,7 +126,8 @@ class CallList {
     const operation = { op, ...drawOperation(draw) } as Operation<Back>
     const isAborted = op !== 'work' && random.chance(isRepeatable && op !== 'append' ? 0.25 : 0.05)
     const abortMs = isAborted && { abortMs: logUniform(random, 1, 2_000) }
-    const id = this.#push({ ...start, caller, operation, ...abortMs, isAimed: random.chance(0.7) })
+    const isAimed = start.during?.pause === SLOW_HANDLER || (op !== 'append' && random.chance(0.7))
+    const id = this.#push({ ...start, caller, operation, ...abortMs, isAimed })
     let after = id
     const repeat = (repeated: Operation<Back>, count: number): void => {
       for (let at = 0; at < count; at++)

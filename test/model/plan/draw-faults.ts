@@ -1,5 +1,7 @@
 /** Draws the faults of a seed. They overlap, and at most one node loses data, so no fault excuses a loss. */
+
 import type { RandomStream } from '../../../packages/testkit/src/world/index.ts'
+import { SLOW_HANDLER } from '../base/calls.ts'
 import {
   callerHost,
   type Fault,
@@ -15,7 +17,7 @@ import type { BranchName } from './named-branches.ts'
 
 type Setting = Pick<Plan, 'cluster' | 'topics' | 'callers' | 'calls'>
 
-type TimedFault = FaultOf & { readonly atMs: number }
+type TimedFault = FaultOf & Pick<Fault, 'atMs' | 'during'>
 
 interface FaultDraw extends Setting {
   readonly random: RandomStream
@@ -117,6 +119,14 @@ function drawFlapping({ random, nodes, durationMs }: FaultDraw): TimedFault[] {
   }))
 }
 
+/** The workers lose a few messages, or another fault strikes, while calls race with a handler. */
+function drawDuringHandlers({ random, nodes, calls }: FaultDraw, drawAny: () => FaultOf): TimedFault[] {
+  const races = new Set(calls.flatMap(({ during }) => (during?.pause === SLOW_HANDLER ? during : [])))
+  const links = nodes.map(node => [nodeHost(node), WORKERS_HOST] as const)
+  const drawLoss = (): FaultOf => ({ kind: 'link', how: 'lose', links, forMs: random.between(100, 400) })
+  return Array.from(races, during => ({ ...(random.chance(0.75) ? drawLoss() : drawAny()), atMs: 0, during }))
+}
+
 /** Kills a node at each pause, so that every call with several steps is interrupted if the seed makes it. */
 function drawInterruptions({ random, durationMs }: FaultDraw, branches: readonly BranchName[]): TimedFault[] {
   const pauses = branches.filter(({ kind }) => kind === 'pause')
@@ -168,8 +178,11 @@ export function drawFaults(
   )
   const points = branches.filter(({ kind }) => kind !== 'sometimes' && random.chance(ENABLED))
   const hasWorkers = setting.calls.some(({ operation }) => operation.op === 'work')
+  const duringHandlers = drawDuringHandlers(newDraw(), () => random.pick(kinds)())
+  // Faults at other times seldom let a worker run long enough for all races with its handlers.
+  if (duringHandlers.length > 0 && random.chance(ENABLED)) return withIds(duringHandlers)
   const grave = drawGrave(newDraw())
-  return [
+  return withIds([
     ...several(logUniform(random, 1, 6), () => ({ ...random.pick(kinds)(), atMs: drawTime() })),
     ...points.flatMap(point =>
       several(logUniform(random, 1, point.kind === 'pause' ? 2 : 6), () => ({
@@ -178,9 +191,12 @@ export function drawFaults(
       })),
     ),
     ...(random.chance(0.5) ? drawInterruptions(newDraw(), branches) : []),
-    ...(hasWorkers && random.chance(0.7) ? drawFlapping(newDraw()) : []),
+    ...(hasWorkers && random.chance(ENABLED) ? drawFlapping(newDraw()) : []),
+    ...duringHandlers,
     ...(grave === undefined ? [] : [{ ...grave, atMs: random.int(durationMs / 2) }]),
-  ]
-    .sort((a, b) => a.atMs - b.atMs)
-    .map((fault, at) => ({ ...fault, id: FIRST_ID + at }))
+  ])
+}
+
+function withIds(faults: readonly TimedFault[]): Fault[] {
+  return faults.toSorted((a, b) => a.atMs - b.atMs).map((fault, at) => ({ ...fault, id: FIRST_ID + at }))
 }

@@ -93,7 +93,7 @@ class Story implements History {
     const worker = { forMs: 1, concurrency: 1, handlerMsMax: 1, endings: [], exit: 'stop' } as const
     const { id, beganMs: fence, endedMs } = this.call({ op: 'work', ...IN_GROUP, ...worker })
     this.log.handOuts.set(fence, { ...this.entry, proposedMs: fence, offsets: [record.offset] })
-    const times = { leaseMs: undefined, beganMs: fence + 3, endedMs, confirmedMs: endedMs }
+    const times = { leaseMs: undefined, beganMs: fence + 3, dueMs: endedMs, endedMs, confirmedMs: endedMs }
     this.handlings.push({ worker: id, ...IN_GROUP, record, fence, ending: 'ack', ...times, ...fields })
   }
 
