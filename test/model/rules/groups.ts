@@ -214,6 +214,11 @@ function maySkip(part: GroupPartition, record: StoredRecord, fromMs: number, toM
   )
 }
 
+/** HTTP also reports a receipt as lost that a former leader has settled during the same call. */
+function mayBeDone({ ending, isLost, leaseMs }: Job): boolean {
+  return DONE.includes(ending) && (isLost !== true || leaseMs !== undefined)
+}
+
 /** This rule holds only at the end, when all parked records were retried. */
 export function* noJobIsSkipped(history: History): Iterable<Violation> {
   const never = Number.POSITIVE_INFINITY
@@ -224,9 +229,7 @@ export function* noJobIsSkipped(history: History): Iterable<Violation> {
         .calls('seek', 0, never)
         .findLast(call => isOnlyLife && isOk(call) && call.request.offset <= record.offset)
       const sinceMs = seek?.beganMs ?? 0
-      const isDone = part.jobs.some(
-        job => job.stored === record && DONE.includes(job.ending) && !job.isLost && job.endedMs >= sinceMs,
-      )
+      const isDone = part.jobs.some(job => job.stored === record && mayBeDone(job) && job.endedMs >= sinceMs)
       return !isDone && !maySkip(part, record, sinceMs, never)
     })
     if (skipped !== undefined)
