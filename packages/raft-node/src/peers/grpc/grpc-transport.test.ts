@@ -118,6 +118,30 @@ test('a full queue drops messages and reports it, and works again afterwards', a
   })
 })
 
+test('a stream that opens late and is abandoned does not take the answers from the one in use', async () => {
+  await withTransports(async open => {
+    const server = open({ nodeId: 2 })
+    const asked = new RecordingHandler()
+    await server.start(asked)
+    const connect = async (handler: RecordingHandler): Promise<GrpcTransport> => {
+      const transport = open({ peers: new Map([[2, `127.0.0.1:${server.port}`]]), incarnation: 7 })
+      await transport.start(handler)
+      await until('connected', () => transport.isConnected(2))
+      return transport
+    }
+    const answered = new RecordingHandler()
+    const inUse = await connect(answered)
+    await (await connect(new RecordingHandler())).close()
+
+    inUse.send(2, [{ group: 1, message: { type: 'readIndex', from: 1, to: 2, term: 3, context: 9 } }])
+    await until('the question arrives', () => asked.received.length === 1)
+    server.send(1, [
+      { group: 1, message: { type: 'readIndexResponse', from: 2, to: 1, term: 3, index: 5, context: 9 } },
+    ])
+    await until('the answer arrives', () => answered.received.length === 1)
+  })
+})
+
 test('a bad frame only loses its own append', async () => {
   await withTransports(async open => {
     const events: NodeEvent[] = []

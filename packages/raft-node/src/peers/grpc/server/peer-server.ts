@@ -70,7 +70,10 @@ export class PeerServer {
   readonly #listener: PeerListener | undefined
   readonly #votes: VoteAnswers
   readonly #snapshots: SnapshotServer
-  /** Response queues by node, each on the newest stream that the node opened. */
+  /**
+   * Response queues by node, each on the stream on which the node was last heard. The newest stream is not always the one
+   * in use: the hello of an abandoned attempt to connect can arrive after that of the next attempt.
+   */
   readonly #answers = {
     appends: new Map<number, StreamQueue<GroupMessage>>(),
     control: new Map<number, StreamQueue<ControlItem>>(),
@@ -177,11 +180,11 @@ export class PeerServer {
   #streamHandler(kind: Kind): handleBidiStreamingCall<Buffer, Buffer> {
     return call => {
       let hello: PeerHello | undefined
-      let closeQueue = (): void => undefined
+      let route: AnswerRoute | undefined
       this.#calls.add(call)
       const end = (): void => {
         if (!this.#calls.delete(call) || hello === undefined) return
-        closeQueue()
+        route?.close()
         this.#options.ended(hello.fromNode)
       }
       const refuse = (error: unknown): void => {
@@ -190,9 +193,13 @@ export class PeerServer {
       }
       call.on('data', (bytes: Buffer) => {
         try {
-          if (hello !== undefined) return this.#receive(kind, hello.fromNode, bytes)
+          if (hello !== undefined) {
+            route?.select()
+            return this.#receive(kind, hello.fromNode, bytes)
+          }
           hello = this.#greet(call, bytes)
-          closeQueue = this.#openQueue(kind, hello.fromNode, call)
+          route = this.#openRoute(kind, hello.fromNode, call)
+          route.select()
           call.write(encodeWelcome(this.#options.self, hello, this.#options.greeting(hello.fromNode)))
         } catch (error) {
           refuse(error)
@@ -207,19 +214,15 @@ export class PeerServer {
     }
   }
 
-  /**
-   * Routes responses for `fromNode` to this call.
-   * @returns a function that closes the send queue
-   */
-  #openQueue(kind: Kind, fromNode: number, call: Call): () => void {
+  #openRoute(kind: Kind, fromNode: number, call: Call): AnswerRoute {
     const { queueBytesMax } = this.#options
     const write = (bytes: Buffer, flushed: () => void): void => void call.write(bytes, () => flushed())
     if (kind === 'appends') {
       const queue = new StreamQueue<GroupMessage>({ queueBytesMax, encode: encodeAppendResponses, write })
-      return replaceQueue(this.#answers.appends, fromNode, queue)
+      return answerRoute(this.#answers.appends, fromNode, queue)
     }
     const queue = new StreamQueue<ControlItem>({ queueBytesMax, encode: encodeHeartbeatResponses, write })
-    return replaceQueue(this.#answers.control, fromNode, queue)
+    return answerRoute(this.#answers.control, fromNode, queue)
   }
 
   #receive(kind: Kind, fromNode: number, bytes: Buffer): void {
@@ -297,16 +300,28 @@ export class PeerServer {
   }
 }
 
-function replaceQueue<T extends ControlItem>(
+/** The send queue of one stream that a peer has opened. */
+interface AnswerRoute {
+  /** Sends the peer's responses on this stream from now on, unless it is closed. */
+  select(): void
+  close(): void
+}
+
+function answerRoute<T extends ControlItem>(
   queues: Map<number, StreamQueue<T>>,
   node: number,
   queue: StreamQueue<T>,
-): () => void {
-  queues.get(node)?.close()
-  queues.set(node, queue)
-  return () => {
-    queue.close()
-    if (queues.get(node) === queue) queues.delete(node)
+): AnswerRoute {
+  let isClosed = false
+  return {
+    select() {
+      if (!isClosed) queues.set(node, queue)
+    },
+    close() {
+      isClosed = true
+      queue.close()
+      if (queues.get(node) === queue) queues.delete(node)
+    },
   }
 }
 
