@@ -132,6 +132,15 @@ class Member implements MemberChannel {
   }
 }
 
+test('a member whose abandoned stream joins late is told to join again', async () => {
+  const [inUse, abandoned] = [new Member(7, 10), new Member(7, 10)]
+  host.join(GROUP, inUse, 0, [])
+  await settle()
+  host.join(GROUP, abandoned, 0, [])
+  host.leave(GROUP.id, abandoned, false)
+  expect(inUse.end).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ retryable: true }))
+})
+
 test('a change of a group without members is answered, although keys of a backlog are read first', async () => {
   append('a', 'b')
   host = newHost()
