@@ -32,7 +32,7 @@ async function start(level?: number) {
     topics,
     topic,
     handled,
-    stored: (name: Name) => topics.partition(name, 0)!.highWatermark,
+    stored: (name: Name) => topics.partition(name, 0)!.core.highWatermark,
     row: (value: string, partOf: FlowName) => topic('rows').record({ value, partOf }),
     last: (id: string, partOf?: FlowName, key?: string) =>
       topic('merges').record({ id, key, value: `merge ${id}`, partOf, after: { group: 'rows' } }),
@@ -106,7 +106,7 @@ test('a last record without jobs is released, in the partition that its partitio
   const spread = client.topic('spread', { value: text, partitioner: () => 2 })
   work('files', id => [spread.record({ id, key: id, value: '', after: { group: 'nobody' } })])
   await topic('files').appendMany(['a', 'b', 'c'].map(value => ({ value })))
-  await expect.poll(() => topics.partition('spread', 2)!.highWatermark).toBe(3)
+  await expect.poll(() => topics.partition('spread', 2)!.core.highWatermark).toBe(3)
 })
 
 test('another group does not end the jobs of a flow whose group does not exist yet', async () => {

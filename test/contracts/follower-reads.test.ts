@@ -14,10 +14,10 @@ async function startWithLaggingFollower(partitions: number) {
   await cluster.lead('orders', 0, 1)
   const orders = client.topic('orders', { value: text })
   await orders.append({ partition: 0, value: 'a' })
-  await expect.poll(() => nodes[2]!.topics.partition('orders', 0)?.highWatermark).toBe(1)
+  await expect.poll(() => nodes[2]!.topics.partition('orders', 0)?.core.highWatermark).toBe(1)
   const replica = nodes[2]!.topics.partition('orders', 0)!
   cluster.network.setFilter(
-    (_, to, { group, message }) => group !== replica.group || to !== 3 || message.type !== 'append',
+    (_, to, { group, message }) => group !== replica.core.group || to !== 3 || message.type !== 'append',
   )
   await orders.append({ partition: 0, value: 'b' })
   return { leaderUrl: url, followerUrl: nodes[2]!.url, replica, topics: nodes[2]!.topics }
@@ -35,14 +35,14 @@ async function readThrough(...urls: string[]) {
 test.for([1, 16])('a lagging follower forwards the read (%i partitions)', async partitions => {
   const { followerUrl, replica } = await startWithLaggingFollower(partitions)
   expect(await readThrough(followerUrl)).toEqual(['a', 'b'])
-  expect(replica.highWatermark).toBe(1)
+  expect(replica.core.highWatermark).toBe(1)
 })
 
 test.for([1, 16])(
   'a follower that knows no leader leaves the read to the next node (%i partitions)',
   async partitions => {
     const { leaderUrl, followerUrl, replica } = await startWithLaggingFollower(partitions)
-    vi.spyOn(replica, 'leaderNode', 'get').mockReturnValue(0)
+    vi.spyOn(replica.core, 'leaderNode', 'get').mockReturnValue(0)
     expect(await readThrough(followerUrl, leaderUrl)).toEqual(['a', 'b'])
   },
 )
@@ -50,8 +50,8 @@ test.for([1, 16])(
 test('a partition that fails does not starve a lagging one in the same stream', async () => {
   const { followerUrl, topics } = await startWithLaggingFollower(16)
   const failing = await vi.waitUntil(() => topics.partition('orders', 1), { timeout: 20_000 })
-  vi.spyOn(failing, 'leaderNode', 'get').mockReturnValue(0)
-  vi.spyOn(failing, 'readBarrier').mockRejectedValue(new Error('no leader'))
+  vi.spyOn(failing.core, 'leaderNode', 'get').mockReturnValue(0)
+  vi.spyOn(failing.core, 'readBarrier').mockRejectedValue(new Error('no leader'))
   await using client = connect(followerUrl, { routing: 'any' })
   const read = client.topic('orders', { value: text }).read({ from: 'earliest', live: true })
   expect((await read[Symbol.asyncIterator]().next()).value).toMatchObject({ partition: 0 })

@@ -12,7 +12,9 @@ import {
   text,
 } from '@millrace/client'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { PartitionReplica } from '../../packages/topics/src/features/partition-replica.ts'
+import { KeyReads } from '../../packages/topics/src/features/keys/key-reads.ts'
+import { Admission } from '../../packages/topics/src/partition/admission.ts'
+import { CoreReplica } from '../../packages/topics/src/partition/core-replica.ts'
 
 const PARTITIONS = 4
 const shifted: Partitioner = (key, partitions) => (defaultPartitioner(key, partitions) + 1) % partitions
@@ -69,17 +71,13 @@ test('a record that is passed on goes to the partition of its key', async () => 
 
 test('scheduled records keep their order while their partition refuses an append', async () => {
   const own = await topicOf('ordered', shifted)
-  const { append } = PartitionReplica.prototype
+  const { appendRefusal } = CoreReplica.prototype
   const refused = Promise.withResolvers<void>()
-  using spy = vi.spyOn(PartitionReplica.prototype, 'append').mockImplementation(function (
-    this: PartitionReplica,
-    batch,
-    done,
-  ) {
-    if (this.partition !== OTHER) return append.call(this, batch, done)
+  using spy = vi.spyOn(CoreReplica.prototype, 'appendRefusal').mockImplementation(function (this: CoreReplica) {
+    if (this.partition !== OTHER) return appendRefusal.call(this)
     spy.mockRestore()
-    done.failed(new MillraceError('LEADER_STARTING', 'not yet'))
     refused.resolve()
+    return new MillraceError('LEADER_STARTING', 'not yet')
   })
   await own.schedule({ key: 'k', value: 'first', delayMs: 0 })
   await refused.promise
@@ -133,7 +131,7 @@ test('a condition that another partition keeps from being checked fails alone', 
   await using patient = connect(broker, { attemptTimeoutMs: 30_000 })
   const topic = patient.topic('unanswered', { value: text })
   const after = await topic.append({ key: 'k', value: 'a' })
-  using _spy = vi.spyOn(PartitionReplica.prototype, 'latest').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
+  using _spy = vi.spyOn(KeyReads.prototype, 'latest').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
   const unchecked = () => topic.append({ key: 'new', partition: OWN, value: 'b', expect: { keyOffset: 'none' } })
   const calls = [unchecked(), topic.append({ key: 'k', value: 'c', expect: { after } })]
   for (let i = 0; i < 15; i++) calls.push(unchecked(), topic.append({ key: 'k', value: 'd' }))
@@ -149,8 +147,8 @@ test('an HTTP append that times out says why the attempt before was refused', as
   await admin.topics.create('late')
   await admin.topic('late', { value: text }).append({ value: 'a' })
   using _spy = vi
-    .spyOn(PartitionReplica.prototype, 'append')
-    .mockImplementationOnce((_, done) => done.failed(new MillraceError('LEADER_STARTING', 'a sibling is down')))
+    .spyOn(Admission.prototype, 'admit')
+    .mockImplementationOnce(({ done }) => done.failed(new MillraceError('LEADER_STARTING', 'a sibling is down')))
     .mockImplementationOnce(() => {})
   const response = await fetch(`${hasty.url}/v1/topics/late/records`, { method: 'POST', body: 'b' })
   const error = { code: 'APPEND_TIMEOUT', outcome: 'unknown', message: expect.stringContaining('a sibling is down') }

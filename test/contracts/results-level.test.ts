@@ -53,7 +53,7 @@ test('results, appendAll, partOf, flows and rules of schedules are refused at le
   expect(await settled.json()).toMatchObject({ settled: 1 })
   const ack = mergeMap((delivery: GroupDelivery<string>) => delivery.ack({ append: [reports.record({ value: 'b' })] }))
   await expect(firstValueFrom(rows.consume({ group: 'import' }).pipe(take(1), ack))).rejects.toMatchObject(refused)
-  expect(topics.partition('reports', 0)!.highWatermark).toBe(0)
+  expect(topics.partition('reports', 0)!.core.highWatermark).toBe(0)
   expect(topics.results.progress()).toEqual([])
   await client.topics.delete('rows')
 })

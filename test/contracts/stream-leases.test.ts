@@ -35,7 +35,7 @@ async function follow(stream: Stream<string>): Promise<unknown[]> {
   return seen
 }
 
-const highWatermark = () => Math.max(...nodes.map(({ topics }) => topics.partition('chats', 0)!.highWatermark))
+const highWatermark = () => Math.max(...nodes.map(({ topics }) => topics.partition('chats', 0)!.core.highWatermark))
 
 test('one of several callers creates the stream, and the others hold nothing', async () => {
   const handles = [1, 2, 3].map(() => newClient().chats.stream('once'))

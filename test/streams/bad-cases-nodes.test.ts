@@ -3,7 +3,7 @@
 import { text } from '@millrace/client'
 import { nodeDisk } from '@millrace/log-store'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { PartitionReplica } from '../../packages/topics/src/features/partition-replica.ts'
+import { PartitionStreams } from '../../packages/topics/src/features/streams/partition-streams.ts'
 import { Chats, expectRefusal, forkOf, producer, startChats, TEXT, TOPIC } from './bad-cases.ts'
 
 test('a full disk refuses appends with 507, serves reads, and accepts the same numbers later', {
@@ -64,10 +64,10 @@ test('a full disk takes a stop beside appends, also from the client of the write
 test('a node that ignores leaseMs leaves the name free', async () => {
   const { client } = await startChats()
   const create = () => client.topic(TOPIC, { value: text }).stream('answer').create({ leaseMs: 60_000 })
-  const { runStreamStep } = PartitionReplica.prototype
-  using spy = vi.spyOn(PartitionReplica.prototype, 'runStreamStep')
-  spy.mockImplementation(function (this: PartitionReplica, name, step) {
-    return runStreamStep.call(this, name, step.type === 'create' ? { ...step, leaseMs: undefined } : step)
+  const { run } = PartitionStreams.prototype
+  using spy = vi.spyOn(PartitionStreams.prototype, 'run')
+  spy.mockImplementation(function (this: PartitionStreams, name, step) {
+    return run.call(this, name, step.type === 'create' ? { ...step, leaseMs: undefined } : step)
   })
   await expect(create()).rejects.toMatchObject({ code: 'UNSUPPORTED', outcome: 'not_stored' })
   spy.mockRestore()

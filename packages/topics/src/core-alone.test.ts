@@ -13,7 +13,7 @@ import { WantedReplicas } from './catalogue/wanted-replicas.ts'
 import { MemoryStateStore } from './checkpoints/memory-state-store.ts'
 import { Admission } from './partition/admission.ts'
 import { CoreMachine } from './partition/core-machine.ts'
-import { CoreReplica } from './partition/core-replica.ts'
+import { CoreReplica, type ReplicaWithCore } from './partition/core-replica.ts'
 import type { FeatureState } from './partition/feature-state.ts'
 import type { Appended } from './partition/partition.ts'
 import { producerKey } from './partition/producer-table.ts'
@@ -32,12 +32,13 @@ const NO_FEATURES: FeatureState = {
   contentOf: ({ kind }) => (kind === FrameKind.records ? 'data' : 'control'),
   otherBytesFrom: () => 0,
   mayTrim: true,
+  needsTrim: () => false,
   keepFromIndex: Number.POSITIVE_INFINITY,
 }
 
-const CORE: ReplicaFactory<CoreReplica> = {
+const CORE: ReplicaFactory<ReplicaWithCore> = {
   newMachine: options => new CoreMachine(options, () => NO_FEATURES),
-  newReplica: ({ topic, partition }, machine, handle) => new CoreReplica(topic, partition, machine, handle),
+  newReplica: (name, machine, handle) => ({ core: new CoreReplica({ ...name, machine, handle, kept: undefined }) }),
   dropFiles: () => Promise.resolve(),
 }
 
@@ -86,7 +87,7 @@ async function startNode(nodeId: number) {
     errors,
     handle,
     logStore,
-    partitions: () => Array.from(replicas.open(), ({ replica }) => replica),
+    partitions: () => Array.from(replicas.open(), ({ replica }) => replica.core),
     async [Symbol.asyncDispose]() {
       await replicas.close(new MillraceError('SHUTTING_DOWN', 'the test is over'))
       await node.shutdown()
@@ -99,7 +100,12 @@ function append(replica: CoreReplica, text: string, sequence: number): Promise<A
   const payload = Buffer.from(text)
   const producer = { id: new Uint8Array(16).fill(7), epoch: 0, sequence }
   const batch = { payload, payloadCrc: crc32(payload), codec: 0, count: payload.length, producer } as const
-  const admission = new Admission(replica, [({ batch, producer }) => replica.machine.decide(batch, producer)], {})
+  const admission = new Admission(
+    replica,
+    [({ batch, producer }) => replica.machine.decide(batch, producer)],
+    {},
+    { recordsProposed() {} },
+  )
   return new Promise((stored, failed) =>
     admission.admit({ sent: batch, batch, producer: producerKey(producer.id), done: { stored, failed } }),
   )

@@ -312,7 +312,7 @@ test('shutdown wakes readers and refuses appends', async () => {
   await topics.create({ name: 'orders', ifNotExists: false })
   const partition = await opened('orders')
   const woken = vi.fn()
-  partition.waitAbove(0, woken)
+  partition.core.waitAbove(0, woken)
   await topics.shutdown()
   expect(woken).toHaveBeenCalledOnce()
   const refusal = await new Promise((resolve, reject) =>
@@ -335,7 +335,7 @@ describe('alter', () => {
     await until(() => topics.featureLevel >= 3)
     const { partitions } = await topics.alter('orders', { partitions: 2 })
     expect([partitions.length, topics.describe('orders').config.retentionMs]).toEqual([2, 604_800_000])
-    expect((await opened('orders', 1)).highWatermark).toBe(0)
+    expect((await opened('orders', 1)).core.highWatermark).toBe(0)
   })
 
   test('is refused while a node does not know it, and names that node', async () => {

@@ -148,7 +148,7 @@ test('a replica that was skipped is rebuilt from the fillers, but not its namesa
   const readAt = async ({ context }: RunningNode): Promise<unknown> =>
     await context.topics
       .partition('jobs', 0)
-      ?.read(1, 1)
+      ?.core.read(1, 1)
       .catch((error: unknown) => error)
   const abandoned = { code: 'RANGE_DAMAGED', details: { firstOffset: 1, nextOffset: 2 } }
   for (const node of cluster.nodes) await expect.poll(() => readAt(node!), POLL).toMatchObject(abandoned)

@@ -79,7 +79,7 @@ test('calls that are passed on do not take the places of the transfers that they
   const { nodes, create } = await start(2, { 'limits.forwardsMax': 1 })
   await create('pair', 2)
   const calls = nodes.map(({ context, topics }) => {
-    const own = [0, 1].find(partition => topics.partition('pair', partition)?.leading)!
+    const own = [0, 1].find(partition => topics.partition('pair', partition)?.core.leading)!
     const others = [{ topic: 'pair', partition: own, recordSet: setOf(1) }]
     return context.call(appendAll, { topic: 'pair', partition: 1 - own, recordSet: setOf(1), others })
   })
@@ -117,7 +117,7 @@ test('a node that does not lead a flow cancels its jobs in more topics than a fl
   await Promise.all(names.map(name => create(name).then(() => append(name, 1))))
   await schedule(100n)
   await expect.poll(async () => (await flow())?.after[0]?.open.length, SOON).toBe(names.length)
-  const { context } = nodes.find(({ topics }) => topics.partition(FLOW.topic, 0)?.leading !== true)!
+  const { context } = nodes.find(({ topics }) => topics.partition(FLOW.topic, 0)?.core.leading !== true)!
   expect(await context.call(endFlow, { ...FLOW, cancelJobs: true })).toMatchObject({ ended: true })
   await expect.poll(() => names.map(name => cursorOf(nodes[0]!, name)), SOON).toEqual(names.map(() => 1))
 })
@@ -203,7 +203,7 @@ test.for(['\uFEFFa', 'a\uD83D', 'x'.repeat(LIMITS.recordIdBytesMax)])(
     await schedule(1n, id)
     await append('rows', 1, { ...FLOW, id })
     await work('rows')
-    await expect.poll(() => nodes[0]!.topics.partition(FLOW.topic, 0)!.highWatermark, SOON).toBe(1)
+    await expect.poll(() => nodes[0]!.topics.partition(FLOW.topic, 0)!.core.highWatermark, SOON).toBe(1)
     expect((await flow(id))?.state).toBe(FlowState.FINISHED)
   },
 )

@@ -42,7 +42,7 @@ async function newTopic(config: CreateTopic['config'] = {}): Promise<string> {
 
 /** The clients of the leader of a partition, and of another node. */
 function around(topic: string, partition = 0): { leader: Log; other: Log; node: number } {
-  const node = nodes[0]!.cluster.leader(topic, partition)!.leaderNode
+  const node = nodes[0]!.cluster.leader(topic, partition)!.core.leaderNode
   return { leader: logs[node - 1]!, other: logs[node % 3]!, node }
 }
 
@@ -123,7 +123,11 @@ describe('Latest', () => {
     const topic = await newTopic({ partitions: 3 })
     const data = { key, value: null, headers: [], contentType: '', createTime: 1 }
     for (const [partition, timestamp] of [5, 7, 7].entries())
-      vi.spyOn(nodes[0]!.cluster.leader(topic, partition)!, 'latest').mockResolvedValue({ offset: 0, timestamp, data })
+      vi.spyOn(nodes[0]!.cluster.leader(topic, partition)!.keys, 'latest').mockResolvedValue({
+        offset: 0,
+        timestamp,
+        data,
+      })
     for (const log of logs) expect((await log.latest({ topic, key })).partition).toBe(1)
   })
 
@@ -172,8 +176,8 @@ describe('a read by key', () => {
     const topic = await newTopic()
     await append(topic, 0, 'ada=a')
     const partition = nodes[0]!.cluster.leader(topic, 0)!
-    const readKey = partition.readKey.bind(partition)
-    vi.spyOn(partition, 'readKey').mockImplementation(async (key, from, bytesMax) => {
+    const readKey = partition.keys.read.bind(partition.keys)
+    vi.spyOn(partition.keys, 'read').mockImplementation(async (key, from, bytesMax) => {
       if (from === 0) await append(topic, 0, 'ada=late')
       return readKey(key, from, bytesMax)
     })
@@ -184,8 +188,8 @@ describe('a read by key', () => {
     const topic = await newTopic()
     await append(topic, 0, 'ada=a')
     const partition = nodes[0]!.cluster.leader(topic, 0)!
-    const readKey = partition.readKey.bind(partition)
-    vi.spyOn(partition, 'readKey').mockImplementation(async (key, from, bytesMax) => {
+    const readKey = partition.keys.read.bind(partition.keys)
+    vi.spyOn(partition.keys, 'read').mockImplementation(async (key, from, bytesMax) => {
       const result = await readKey(key, from, bytesMax)
       if (from === 0) await append(topic, 0, 'ada=b')
       return result
@@ -200,13 +204,13 @@ describe('a read by key', () => {
     const seen = await follow(other, topic)
     await append(topic, 0, 'bob=a', 'bob=b')
     await expect.poll(() => seen).toContain('idle →2')
-    await nodes[0]!.cluster.leader(topic, 0)!.startLogAt(2)
+    await nodes[0]!.cluster.leader(topic, 0)!.core.startLogAt(2)
     await nodes[0]!.cluster.lead(topic, 0, (node % 3) + 1)
     await append(topic, 0, 'ada=c')
     await expect.poll(() => seen).toContain('c →3')
     // No idle time lies between these.
     await append(topic, 0, 'bob=d')
-    await nodes[0]!.cluster.leader(topic, 0)!.startLogAt(4)
+    await nodes[0]!.cluster.leader(topic, 0)!.core.startLogAt(4)
     await append(topic, 0, 'ada=e')
     await expect.poll(() => seen.filter(text => !text.startsWith('idle'))).toEqual(['by key', 'c →3', 'e →5'])
   })

@@ -45,7 +45,7 @@ async function append(batch: AppendBatch): Promise<unknown> {
   await vi.waitUntil(async () => {
     for (const node of NODES) {
       const partition = orders(node)
-      if (partition?.leading !== true) continue
+      if (partition?.core.leading !== true) continue
       answer = await new Promise(resolve => partition.append(batch, { stored: resolve, failed: resolve }))
       return true
     }
@@ -92,7 +92,7 @@ test('an operator can give them up on every replica, and the partition continues
   for (let sequence = 0; sequence < RECORDS; sequence++) {
     expect(await append(batchOf(sequence))).toMatchObject({ baseOffset: sequence })
     // One by one, so that each is written separately on all nodes.
-    await vi.waitUntil(() => NODES.every(node => orders(node)?.highWatermark === sequence + 1), POLL)
+    await vi.waitUntil(() => NODES.every(node => orders(node)?.core.highWatermark === sequence + 1), POLL)
   }
   for (const node of NODES) await cluster.stop(node)
   damage(DAMAGED)
@@ -120,7 +120,7 @@ test('an operator can give them up on every replica, and the partition continues
   }
   const range = { firstOffset: BigInt(DAMAGED), nextOffset: BigInt(DAMAGED + 1) }
   for (const client of clients) expect(await giveUp(client, false)).toMatchObject(range)
-  expect(NODES.map(node => orders(node)!.highWatermark)).toEqual([DAMAGED, DAMAGED, DAMAGED])
+  expect(NODES.map(node => orders(node)!.core.highWatermark)).toEqual([DAMAGED, DAMAGED, DAMAGED])
   expect(await giveUp(clients[0]!, true)).toMatchObject(range)
 
   // Must not be accepted: earlier batches of the producer may be among the lost records.
@@ -128,15 +128,15 @@ test('an operator can give them up on every replica, and the partition continues
   expect(await append(batchOf(0, true))).toMatchObject({ code: 'PRODUCER_UNKNOWN' })
   const next = { ...batchOf(0), producer: { id: Buffer.alloc(16, 8), epoch: 0, sequence: 0 } }
   expect(await append(next)).toMatchObject({ baseOffset: RECORDS })
-  await vi.waitUntil(() => NODES.every(node => orders(node)?.highWatermark === RECORDS + 1), POLL)
+  await vi.waitUntil(() => NODES.every(node => orders(node)?.core.highWatermark === RECORDS + 1), POLL)
   for (const node of NODES) {
     const partition = orders(node)!
-    await expect(partition.read(DAMAGED, 1_000)).rejects.toMatchObject({
+    await expect(partition.core.read(DAMAGED, 1_000)).rejects.toMatchObject({
       code: 'RANGE_DAMAGED',
       details: { firstOffset: DAMAGED, nextOffset: DAMAGED + 1 },
     })
-    expect((await partition.read(0, 1_000_000)).nextOffset).toBe(DAMAGED)
-    expect((await partition.read(DAMAGED + 1, 1_000_000)).frames.length).toBeGreaterThan(0)
+    expect((await partition.core.read(0, 1_000_000)).nextOffset).toBe(DAMAGED)
+    expect((await partition.core.read(DAMAGED + 1, 1_000_000)).frames.length).toBeGreaterThan(0)
   }
   const hashes = (): string[] =>
     NODES.map(node =>

@@ -31,7 +31,7 @@ async function stopWithWritesUnderWay(shutdownMs: string) {
     .partitions.find(({ replicas }) => replicas[0]!.node === 1)!
   const key = ['a', 'b', 'c', 'd', 'e', 'f'].find(name => partitionOf(keyHash(Buffer.from(name)), 2) === partition)!
   expect((await send('PUT', `streams/chats/${key}`)).ok).toBe(true)
-  const stored = () => hostOf(first).partition('chats', partition)!.highWatermark
+  const stored = () => hostOf(first).partition('chats', partition)!.core.highWatermark
   const before = stored()
 
   proxy.set('stalledBack')

@@ -52,7 +52,7 @@ test('a stalled read does not get the rest of its batch', async () => {
 
 test('a unary call that only reads gets no answer after the revocation', async () => {
   const partition = node.topics.partition('demo', 0)!
-  vi.spyOn(partition, 'offsetAtTime').mockImplementation(() => revoke().then(() => 0))
+  vi.spyOn(partition.core, 'offsetAtTime').mockImplementation(() => revoke().then(() => 0))
   const path = `/${LogService.typeName}/ListOffsets`
   expect(await textOf(begin('leaver', 'POST', path).end('{"topic":"demo","time":"5"}'))).toContain('unauthenticated')
 })

@@ -37,7 +37,7 @@ async function underLoad(name: string, partitions: number, replication: number):
 }
 
 function leaderOf(topic: string, partition: number): number {
-  return running().find(node => hostOf(cluster.nodes[node - 1]!).partition(topic, partition)?.leading) ?? 0
+  return running().find(node => hostOf(cluster.nodes[node - 1]!).partition(topic, partition)?.core.leading) ?? 0
 }
 
 /** Stops a node once no group has a member there. */

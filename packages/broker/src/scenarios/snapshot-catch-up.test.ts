@@ -131,7 +131,7 @@ async function recordsFrom(node: number, partition: number, offset: number): Pro
   const read: Uint8Array[] = []
   for (let next = offset; ; ) {
     try {
-      const { frames, nextOffset, highWatermark } = await at.read(next, 1_000_000)
+      const { frames, nextOffset, highWatermark } = await at.core.read(next, 1_000_000)
       read.push(...frames.map(({ bytes }) => bytes))
       next = nextOffset
       if (next === highWatermark) return Buffer.concat(read).toString('hex')

@@ -51,7 +51,7 @@ test('a new leader stores no id until it knows where keys have moved; other reco
   expect(await post(third, 'records')).toMatchObject({ partition: 0, offset: 0 })
   heal()
   await expect.poll(() => post(third, `${payment}&partition=0`)).toMatchObject({ offset: 0, duplicate: true })
-  expect(third.topics.partition('orders', 0)!.highWatermark).toBe(1)
+  expect(third.topics.partition('orders', 0)!.core.highWatermark).toBe(1)
 })
 
 test.for([
@@ -122,7 +122,7 @@ test('calls about all partitions do not leave out the new ones', async () => {
   const refused = { reason: { code: 'NO_LEADER' } }
   expect(await calls()).toMatchObject([refusedByHttp, refusedByHttp, refused, refused])
   heal()
-  await expect.poll(() => third.topics.partition('orders', 1)?.leaderNode).toBeGreaterThan(0)
+  await expect.poll(() => third.topics.partition('orders', 1)?.core.leaderNode).toBeGreaterThan(0)
   const [withRecord, both] = [{ value: expect.stringContaining('after') }, { value: { partitions: [{}, {}] } }]
   expect(await calls()).toMatchObject([withRecord, withRecord, both, both])
 })
@@ -168,7 +168,7 @@ test('the receipt of an added partition is settled once the node has caught up, 
   expect(await settle()).toMatchObject({ error: { code: 'NO_LEADER' } })
   heal()
   await expect.poll(settle).toMatchObject({ settled: 1 })
-  await expect.poll(() => first.topics.partition('orders', 0)!.highWatermark).toBe(1)
+  await expect.poll(() => first.topics.partition('orders', 0)!.core.highWatermark).toBe(1)
 })
 
 test.each(['before', 'after'])(
@@ -191,9 +191,9 @@ test.each(['before', 'after'])(
     await third.topics.waitCatalogue()
     // A log start that was proposed would be committed before this record.
     expect(await post(third, 'records')).toMatchObject({ offset: 3 })
-    expect(replica.logStartOffset).toBe(0)
+    expect(replica.core.logStartOffset).toBe(0)
     await limitTo(1)
-    await expect.poll(() => replica.logStartOffset).toBeGreaterThan(0)
+    await expect.poll(() => replica.core.logStartOffset).toBeGreaterThan(0)
   },
 )
 
@@ -207,12 +207,12 @@ test('a trim does not remove the records of a consumer group that the leader has
   await expect(trim()).rejects.toMatchObject({ code: 'NO_LEADER', retryable: true })
   heal()
   await expect.poll(() => trim().catch(error => error)).toMatchObject({ code: 'GROUP_BEHIND' })
-  expect(third.topics.partition('orders', 0)!.logStartOffset).toBe(0)
+  expect(third.topics.partition('orders', 0)!.core.logStartOffset).toBe(0)
 })
 
 test('a replica that is behind does not call the position of a reader out of range', async () => {
   const replica = third.topics.partition('orders', 0)!
-  const heal = silence(replica.group)
+  const heal = silence(replica.core.group)
   await post(first, 'records')
   const open = (offset: number) => {
     const limits = { batchBytesMax: 1_000, idleMs: 1_000, signal: AbortSignal.abort() }
@@ -233,6 +233,6 @@ test('a leader that no majority confirms does not call an offset out of range', 
   await first.cluster.lead('orders', 0, 3)
   const trim = () => third.context.call(TopicService.method.trimPartition, { topic: 'orders', beforeOffset: 1n })
   await expect(trim()).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
-  vi.spyOn(third.topics.partition('orders', 0)!, 'readBarrier').mockRejectedValue(new Error('deposed'))
+  vi.spyOn(third.topics.partition('orders', 0)!.core, 'readBarrier').mockRejectedValue(new Error('deposed'))
   await expect(trim()).rejects.toMatchObject({ code: 'NO_LEADER', retryable: true })
 })

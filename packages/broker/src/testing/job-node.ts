@@ -61,6 +61,6 @@ export class JobNode {
 
   /** High watermark of the topic's first partition. */
   records(topic: string): number {
-    return this.#context.topics.partition(topic, 0)!.highWatermark
+    return this.#context.topics.partition(topic, 0)!.core.highWatermark
   }
 }

@@ -80,7 +80,7 @@ export async function expectStoredOnce(node: RunningNode, acked: readonly AckedB
   for (const { topic, partition } of partitions.values()) {
     const last = Math.max(...acked.filter(b => b.topic === topic && b.partition === partition).map(b => b.offset))
     const replica = () => hostOf(node).partition(topic, partition)
-    await expect.poll(() => replica()?.highWatermark ?? 0, PATIENCE).toBeGreaterThan(last)
+    await expect.poll(() => replica()?.core.highWatermark ?? 0, PATIENCE).toBeGreaterThan(last)
     for (const { header } of await recordFrames(node, topic, partition)) {
       if (header.kind !== FrameKind.records) continue
       const key = keyOf(topic, partition, header.producerId, header.sequence)

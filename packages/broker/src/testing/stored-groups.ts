@@ -14,8 +14,8 @@ export async function recordFrames(node: RunningNode, topic: string, partition: 
   const replica = node.context.topics.partition(topic, partition)
   if (replica === undefined) throw new Error(`node ${node.nodeId} does not run ${topic}/${partition}`)
   const frames: Frame[] = []
-  for (let offset = replica.logStartOffset; offset < replica.highWatermark; ) {
-    const read = await replica.read(offset, 1_048_576)
+  for (let offset = replica.core.logStartOffset; offset < replica.core.highWatermark; ) {
+    const read = await replica.core.read(offset, 1_048_576)
     frames.push(...read.frames.filter(frame => frame.header.kind === FrameKind.records))
     offset = read.nextOffset
   }

@@ -57,6 +57,9 @@ export interface MemoryRequest {
 /** Ends a memory reservation. Must be called once, when the entry is applied or has failed. */
 export type EndRequest = () => void
 
+/** Reserves memory for state that all replicas of one partition will hold. See {@link MemoryAccount.take}. */
+export type TakeMemory = (request: MemoryRequest) => EndRequest
+
 export class MemoryAccount {
   readonly bytesMax: number
   readonly #clock: Pick<Clock, 'monotonicMs'>

@@ -30,13 +30,15 @@ export interface CheckpointedMachineOptions {
   readonly snapshotKind: MachineSnapshots['kind']
 }
 
+export interface SnapshotGuard {
+  /** Runs before a received snapshot that contains state is installed. See `MachineSnapshots.prepare`. */
+  beforeSnapshot(snapshot: SnapshotInfo, stored: StoredState): Promise<void>
+}
+
 export abstract class CheckpointedMachine implements StateMachine {
   readonly group: number
   readonly snapshots?: MachineSnapshots
-  /**
-   * Hook that runs before a partition installs a received snapshot that contains state. See `MachineSnapshots.prepare`.
-   */
-  beforeSnapshot: ((snapshot: SnapshotInfo, stored: StoredState) => Promise<void>) | undefined
+  #snapshotGuard: SnapshotGuard | undefined
   readonly #name: string
   readonly #stateStore: StateStore
   readonly #checkpoints: CheckpointWriter
@@ -99,6 +101,11 @@ export abstract class CheckpointedMachine implements StateMachine {
 
   get applied(): AppliedPosition {
     return this.#applied
+  }
+
+  /** Lets the guard delay or refuse snapshots from now on. */
+  setSnapshotGuard(guard: SnapshotGuard): void {
+    this.#snapshotGuard = guard
   }
 
   /** A checksum of the state: equal on all replicas at the same applied index. */
@@ -176,7 +183,8 @@ export abstract class CheckpointedMachine implements StateMachine {
   }
 
   async #prepare(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<void> {
-    if (snapshot.contentBytes > 0) await this.beforeSnapshot?.(snapshot, await decodeStateSnapshot(content))
+    if (snapshot.contentBytes > 0)
+      await this.#snapshotGuard?.beforeSnapshot(snapshot, await decodeStateSnapshot(content))
   }
 
   async #restore(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<AppliedPosition> {

@@ -21,7 +21,7 @@
  */
 
 import { FrameCodec, invariants, MillraceError, recordSetFlows, recordSetIndex } from '@millrace/record'
-import type { EndRequest, MemoryAccount, MemoryRequest } from '../base/memory-account.ts'
+import type { MemoryAccount, MemoryRequest, TakeMemory } from '../base/memory-account.ts'
 import { MEMORY_SIZES } from '../base/memory-sizes.ts'
 import {
   ACCEPT,
@@ -34,6 +34,7 @@ import {
 } from '../partition/admission.ts'
 import { checkAppendBatch } from '../partition/append-batch-check.ts'
 import type { CoreReplica } from '../partition/core-replica.ts'
+import type { LeaderCatalogue } from '../partition/leader-catalogue.ts'
 import type { AppendBatch, AppendDone } from '../partition/partition.ts'
 import { producerKey, type StoredBatch } from '../partition/producer-table.ts'
 import { batchRefusal } from './batch-level.ts'
@@ -41,7 +42,6 @@ import { answerRetry, type FindId } from './ids/batch-ids.ts'
 import type { DuplicateJobs } from './ids/duplicate-jobs.ts'
 import type { Identified, IdentifiedAppends, IdLookup } from './ids/identified-appends.ts'
 import type { KeyConditions } from './keys/key-conditions.ts'
-import { withoutKeys } from './keys/partition-keys.ts'
 import type { TimestampTies } from './keys/timestamp-ties.ts'
 import type { PartitionMachine } from './partition-machine.ts'
 
@@ -70,21 +70,19 @@ export interface FeatureAppend extends Append, IdLookup {
   catalogue: Promise<void> | 'current' | undefined
 }
 
-/** The parts of a partition that the steps use. See `PartitionReplica` for the replica's members. */
+/** The parts of a partition that the steps use. */
 export interface AppendParts {
-  readonly replica: CoreReplica<PartitionMachine> & {
-    readonly knowsCatalogue: boolean
-    readonly staleTopicsRefusal: (() => MillraceError | undefined) | undefined
-    confirmCatalogue(): Promise<void> | undefined
-    takeMemory(request: MemoryRequest): EndRequest
-  }
+  readonly replica: CoreReplica<PartitionMachine>
+  readonly catalogue: LeaderCatalogue
+  /** The error while new jobs could be attributed to a deleted topic. */
+  readonly staleTopicsRefusal: () => MillraceError | undefined
   readonly timeMs: () => number
   readonly memory: MemoryAccount | undefined
+  readonly takeMemory: TakeMemory
   readonly ids: IdentifiedAppends
   readonly jobs: DuplicateJobs
-  /** Undefined if the partition never has a key index, like `ties`. */
-  readonly conditions: KeyConditions | undefined
-  readonly ties: TimestampTies | undefined
+  readonly conditions: KeyConditions
+  readonly ties: TimestampTies
 }
 
 /** A command that changes nothing. */
@@ -118,8 +116,8 @@ function currentCatalogue(append: FeatureAppend, parts: AppendParts): Verdict {
   return append.catalogue === undefined ? ACCEPT : { type: 'wait', over: append.catalogue }
 }
 
-function readCatalogue(append: FeatureAppend, { replica }: AppendParts): Promise<void> | undefined {
-  return replica.confirmCatalogue()?.then(async () => {
+function readCatalogue(append: FeatureAppend, { catalogue }: AppendParts): Promise<void> | undefined {
+  return catalogue.confirm()?.then(async () => {
     await invariants?.pause('a job waits for the catalogue')
     append.catalogue = 'current'
   })
@@ -134,12 +132,12 @@ function featureLevel({ batch }: FeatureAppend, { replica }: AppendParts): Verdi
 }
 
 /** Refuses ids until a new leader has caught up with the catalogue, and jobs while it tracks flows of deleted topics. */
-function knownCatalogue({ batch }: FeatureAppend, { replica }: AppendParts): Verdict {
-  if (batch.notes?.ids !== undefined && !replica.knowsCatalogue) {
+function knownCatalogue({ batch }: FeatureAppend, { replica, catalogue, staleTopicsRefusal }: AppendParts): Verdict {
+  if (batch.notes?.ids !== undefined && !catalogue.isKnown) {
     const message = `${replica.name} takes records with ids when its new leader has caught up with the catalogue; try again`
     return refuseIf(new MillraceError('LEADER_STARTING', message))
   }
-  return batch.hasFlows === true ? refuseIf(replica.staleTopicsRefusal?.()) : ACCEPT
+  return batch.hasFlows === true ? refuseIf(staleTopicsRefusal()) : ACCEPT
 }
 
 function findIds(append: FeatureAppend, { ids }: AppendParts): Verdict {
@@ -171,12 +169,10 @@ function duplicateJobs({ batch, identified }: FeatureAppend, { jobs }: AppendPar
 }
 
 function keyConditions({ batch, identified }: FeatureAppend, { replica, conditions }: AppendParts): Verdict {
-  if (batch.conditions === undefined) return ACCEPT
-  return conditions?.decide(batch, replica.term, identified?.ids) ?? refuseIf(withoutKeys(replica.topic))
+  return batch.conditions === undefined ? ACCEPT : conditions.decide(batch, replica.term, identified?.ids)
 }
 
 function distinctTimestamp(append: FeatureAppend, { ties }: AppendParts): Verdict {
-  if (ties === undefined) return ACCEPT
   const over = ties.wait(append.batch)
   if (over !== undefined) {
     invariants?.reached('a batch waits for a distinct timestamp')
@@ -227,7 +223,7 @@ function mayRefuseJobs({ hasFlows, producer, payload }: AppendBatch): boolean {
 function reserveMemory(append: FeatureAppend, parts: AppendParts): Verdict {
   const { batch, identified } = append
   if (batch.hasFlows !== true && identified === undefined) return ACCEPT
-  const end = parts.replica.takeMemory(memoryFor(batch, identified?.ids.added.size ?? 0, parts))
+  const end = parts.takeMemory(memoryFor(batch, identified?.ids.added.size ?? 0, parts))
   append.done = endingFirst(end, append.done)
   return ACCEPT
 }

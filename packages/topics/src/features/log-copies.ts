@@ -2,7 +2,7 @@
  * Tells retention about log entries with outbox items or flows' last records, which count towards the size limit.
  */
 import type { LogCopies } from '../retention/retention-decision.ts'
-import type { PartitionReplica } from './partition-replica.ts'
+import type { PartitionStorage } from './build-partition.ts'
 import { itemTimeMs } from './results/state/outbox.ts'
 
 /**
@@ -13,7 +13,7 @@ import { itemTimeMs } from './results/state/outbox.ts'
  * @returns undefined if the log holds none, or the topic has no consumer group yet
  */
 export function logCopiesOf(
-  { machine, handle }: PartitionReplica,
+  { machine, handle }: Pick<PartitionStorage, 'machine' | 'handle'>,
   doneBefore: number | undefined,
 ): LogCopies | undefined {
   if (doneBefore === undefined) return undefined

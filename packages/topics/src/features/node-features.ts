@@ -17,17 +17,16 @@ import type { PartitionName, ReplicaFactory } from '../replicas/replica-opener.t
 import { Retention, type RetentionOptions } from '../retention/retention.ts'
 import type { ClusterTime } from '../time/cluster-time.ts'
 import type { RecordAges } from '../time/record-ages.ts'
+import { buildPartition, type HostedPartition, type PartitionOptions } from './build-partition.ts'
 import { Compaction, type CompactionResources } from './compaction/compaction.ts'
 import { type PurgedStores, Purger } from './erasure/purger.ts'
 import { ConsumerGroups } from './groups/leader/consumer-groups.ts'
-import { HostedReplica } from './hosted-replica.ts'
 import type { KeyStore } from './keys/key-store.ts'
 import { NodeKeys } from './keys/node-keys.ts'
 import { logCopiesOf } from './log-copies.ts'
 import { PartitionMachine } from './partition-machine.ts'
 import type { PartitionPeers } from './partition-peers.ts'
 import { flowJobBytes, REPLICA_MEMORY } from './replica-memory.ts'
-import { ResultScopes } from './results/leader/result-scopes.ts'
 import { Results } from './results/leader/results.ts'
 import { RESULT_LIMITS } from './results/state/result-limits.ts'
 import { Schedules } from './schedules/leader/schedules.ts'
@@ -51,7 +50,7 @@ export interface NodeFeaturesOptions {
   readonly stores: PurgedStores
   readonly peers: PartitionPeers
   /** The replicas that run on this node. */
-  readonly replicas: () => readonly HostedReplica[]
+  readonly replicas: () => readonly HostedPartition[]
   /** False while this node refuses appends for lack of disk space. */
   readonly hasSpace: () => boolean
   /** Enforces the node's memory limit for replica state. Default: no limit. */
@@ -77,13 +76,13 @@ export interface MovableTime {
 const RESULTS_WAIT_MS = 5_000
 const COMPACTION_INTERVAL_MS = 500
 
-export class NodeFeatures implements ReplicaFactory<HostedReplica> {
+export class NodeFeatures implements ReplicaFactory<HostedPartition> {
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
   readonly results: Results
   readonly compaction: Compaction
-  readonly purger: Purger
-  readonly retention: Retention<HostedReplica>
+  readonly purger: Purger<HostedPartition>
+  readonly retention: Retention<HostedPartition>
   readonly #keys: NodeKeys
   readonly #memory: MemoryAccount
   readonly #options: NodeFeaturesOptions
@@ -108,14 +107,13 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       hasSpace,
       hasOutboxCapacity,
       areOutboxesCrowded: () => this.results.isCrowded,
-      scopesOf: replica => new ResultScopes(replica, { ...shared, timeMs }),
       resultLimits: RESULT_LIMITS,
       memory,
     })
     this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
     this.results = new Results({ ...shared, timeMs, memory, onStored: options.onResultsStored })
     // The non-null assertion is safe: retention calls this only after `configOf` has found the replica's topic.
-    const topicId = (replica: HostedReplica): number => this.#topicOf(replica)!.id
+    const topicId = (replica: HostedPartition): number => this.#topicOf(replica)!.id
     this.retention = new Retention({
       ...options.retention,
       clock,
@@ -143,10 +141,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
         options.retention.timing.retentionIntervalMs ?? Number.POSITIVE_INFINITY,
       ),
       seed: options.keys.seed,
-      topicOf: replica => this.#topicOf(replica),
       whenCatalogueCurrent: options.whenCatalogueCurrent ?? (done => done()),
-      unreadTombstones: (replica, nowMs) => replica.erasures.unread(nowMs),
-      trimLog: replica => this.retention.trimSoon(replica),
     })
     this.purger = new Purger({
       ...options.stores,
@@ -175,10 +170,15 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     return new PartitionMachine(options)
   }
 
-  newReplica({ topic, partition }: PartitionName, machine: PartitionMachine, handle: GroupHandle): HostedReplica {
+  newReplica({ topic, partition }: PartitionName, machine: PartitionMachine, handle: GroupHandle): HostedPartition {
     const { clock, time, replicaTimeMs = () => time.wallMs(), ages, level, peers } = this.#options
-    const { consumers, schedules, results } = this
-    const replica: HostedReplica = new HostedReplica(topic, partition, machine, handle, {
+    const { consumers, schedules, results, compaction, purger, retention } = this
+    const info = (): TopicInfo | undefined => this.#topicOf({ topic, partition, handle })
+    const options: PartitionOptions = {
+      topic,
+      partition,
+      machine,
+      handle,
       nowMs: () => clock.monotonicMs(),
       timeMs: replicaTimeMs,
       ages,
@@ -186,34 +186,32 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       keys: this.#keys,
       keptStore: this.#options.compaction.store,
       siblingKeys: {
-        exist: () => (this.#topicOf(replica)?.partitions.length ?? 0) > 1,
+        exist: () => (info()?.partitions.length ?? 0) > 1,
         find: async keys => {
-          const info = this.#topicOf(replica)
-          const others = info?.partitions.flatMap(other => (other.partition === partition ? [] : other.partition))
+          const others = info()?.partitions.flatMap(other => (other.partition === partition ? [] : other.partition))
           return others === undefined ? [] : await peers.findKeys(topic, others, keys)
         },
       },
       memory: this.#memory,
-      nodes: () => this.#topicOf(replica)?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
-      timelines: () => timelinesOf(this.#topicOf(replica) ?? {}, partition),
+      nodes: () => info()?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
+      timelines: () => timelinesOf(info() ?? {}, partition),
       whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
       waitCatalogue: this.#options.waitCatalogue,
       others: {
         placesOf: topic => schedules.historyInIdWindow(topic),
         ask: (topic, question) => peers.findIds(topic, question),
       },
+    }
+    return buildPartition(options, {
       consumers,
       schedules,
       results,
-      pendingPurge: () => this.purger.pending(replica),
-      consumedTopic: () => {
-        const info = this.#topicOf(replica)
-        return info && { config: info.config, groups: this.#options.machine.state.consumers.ofTopic(info.id) }
-      },
+      compaction,
+      purger,
+      retention,
+      topic: info,
+      groupsOf: ({ id }) => this.#options.machine.state.consumers.ofTopic(id),
     })
-    this.#indexKeys(replica)
-    this.compaction.open(replica)
-    return replica
   }
 
   async dropFiles(group: number): Promise<void> {
@@ -224,7 +222,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */
   catalogueChanged(): void {
     const replicas = this.#options.replicas()
-    for (const replica of replicas) this.#indexKeys(replica)
+    for (const replica of replicas) replica.keyIndex.want(this.#topicOf(replica)?.config.keys === true)
     for (const replica of replicas) replica.groups.catalogueChanged()
     this.results.catalogueChanged()
   }
@@ -254,16 +252,16 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       leftMs -= stepMs
     }
     step(leftMs)
-    await Promise.all(this.#options.replicas().map(replica => replica.skipStreamLeases(ms)))
-  }
-
-  #indexKeys(replica: HostedReplica): void {
-    replica.indexKeys(this.#topicOf(replica)?.config.keys === true)
+    await Promise.all(this.#options.replicas().map(replica => replica.streams.skip(ms)))
   }
 
   /** Undefined if the replica's topic was deleted, even if a new topic has its name. */
-  #topicOf({ topic, partition, group }: HostedReplica): TopicInfo | undefined {
+  #topicOf({
+    topic,
+    partition,
+    handle,
+  }: Pick<HostedPartition, 'topic' | 'partition' | 'handle'>): TopicInfo | undefined {
     const info = this.#options.machine.state.topic(topic)?.info
-    return info?.partitions[partition]?.group === group ? info : undefined
+    return info?.partitions[partition]?.group === handle.group ? info : undefined
   }
 }

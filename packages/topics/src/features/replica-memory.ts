@@ -3,19 +3,19 @@
  * memory limit.
  */
 import { MEMORY_SIZES } from '../base/memory-sizes.ts'
-import type { HostedReplica } from './hosted-replica.ts'
+import type { HostedPartition } from './build-partition.ts'
 
 /**
  * Returns a replica's memory use for one kind of state, in bytes. Runs several times a second, so it must not iterate
  * over that state.
  */
-type Measure = (replica: HostedReplica) => number
+type Measure = (replica: HostedPartition) => number
 
 export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   scheduledRecords: ({ machine: { schedules } }) =>
     schedules.waiting.size * MEMORY_SIZES.scheduledRecord +
     schedules.waiting.ruleRows.size * MEMORY_SIZES.scheduleRules,
-  recordIds: replica => replica.rememberedIds * MEMORY_SIZES.recordId,
+  recordIds: ({ ids }) => ids.size * MEMORY_SIZES.recordId,
   waitingFlows: ({ machine }) => machine.results.tables.flows.bytes,
   endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes,
   cancelledFlows: ({ machine }) => machine.results.tables.cancelled.bytes,
@@ -27,15 +27,15 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   openRecords: ({ machine }) => machine.consumers.openBytes,
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
   erasures: ({ machine }) => machine.erasures.size * MEMORY_SIZES.erasure,
-  keyIndexes: replica => replica.keyIndexBytes,
-  streams: replica => replica.streamsInMemory * MEMORY_SIZES.stream + replica.machine.leases.bytes,
+  keyIndexes: ({ keyIndex, core }) => keyIndex.memoryBytes + core.kept.memoryBytes,
+  streams: ({ streams, machine }) => streams.size * MEMORY_SIZES.stream + machine.leases.bytes,
 }
 
 /**
  * Memory used on a node by the jobs of flows and by job reports. Reports arrive later and are rarely refused, so this
  * counts at least as many as the local jobs will generate.
  */
-export function flowJobBytes(replicas: readonly HostedReplica[]): number {
+export function flowJobBytes(replicas: readonly HostedPartition[]): number {
   const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES
   const bytes = { jobs: 0, expectedReports: 0, storedReports: 0 }
   for (const { machine, groups } of replicas) {

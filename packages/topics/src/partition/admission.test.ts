@@ -23,7 +23,7 @@ async function newAdmission() {
       return ACCEPT
     },
   ]
-  const admission = new Admission(replica, steps, undefined)
+  const admission = new Admission(replica.core, steps, undefined, { recordsProposed() {} })
   const done = { stored: () => undefined, failed: (error: unknown) => void events.push(error) }
   const append = (name: string, producer: string, check?: Promise<void>, release = (): void => undefined) => {
     const over = check?.then(() => {

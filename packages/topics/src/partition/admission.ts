@@ -73,6 +73,11 @@ export function endingFirst(end: () => void, done: AppendDone): AppendDone {
   }
 }
 
+export interface ProposalListener {
+  /** Called in the turn of the event loop in which a batch with records was proposed. */
+  recordsProposed(baseOffset: number, batch: AppendBatch): void
+}
+
 /** The wait of one batch, and the later batches of its producer. */
 interface Held<A> {
   readonly over: Promise<void>
@@ -83,12 +88,14 @@ export class Admission<A extends Append = Append, P = unknown> {
   readonly #replica: CoreReplica
   readonly #steps: readonly Step<A, P>[]
   readonly #parts: P
+  readonly #listener: ProposalListener
   /** By producer. */
   readonly #held = new Map<string, Held<A>>()
   readonly #leaderGone = (reason: string): MillraceError => notLeading(this.#replica.handle, this.#replica.name, reason)
 
   /** @param parts what the steps need of the partition */
-  constructor(replica: CoreReplica, steps: readonly Step<A, P>[], parts: P) {
+  constructor(replica: CoreReplica, steps: readonly Step<A, P>[], parts: P, listener: ProposalListener) {
+    this.#listener = listener
     this.#replica = replica
     this.#steps = steps
     this.#parts = parts
@@ -164,7 +171,7 @@ export class Admission<A extends Append = Append, P = unknown> {
       return
     }
     replica.machine.accepted(pending, result.index, result.baseOffset)
-    if (batch.isCommand !== true) replica.onProposed?.(result.baseOffset, batch)
+    if (batch.isCommand !== true) this.#listener.recordsProposed(result.baseOffset, batch)
   }
 
   /** The first verdict other than `accept`, if there is one. */

@@ -33,7 +33,7 @@ describe('append', () => {
     expect(answers).toEqual(['0+3', '3+1'])
     at.group.commit()
     expect(answers).toEqual(['0+3', '3+1', '4+2'])
-    expect(at.replica.highWatermark).toBe(6)
+    expect(at.replica.core.highWatermark).toBe(6)
   })
 
   test('answers with the leader’s time', () => {
@@ -121,7 +121,7 @@ describe('idempotence', () => {
     at.append(batch('xx'), idempotent('ab', 0), idempotent('cd', 1))
     at.group.commit()
     expect(at.append(idempotent('ab', 0), idempotent('cd', 1))).toEqual(['=2+2', '=4+2'])
-    expect(at.replica.highWatermark).toBe(6)
+    expect(at.replica.core.highWatermark).toBe(6)
   })
 
   test('retry of a batch in flight answered before it is committed', () => {

@@ -8,7 +8,7 @@ import type { CoreReplica } from './core-replica.ts'
  * @throws MillraceError from `submitEntry`; UNSUPPORTED if the feature level is too low
  */
 export function proposeCommand(
-  { handle, name, level }: CoreReplica,
+  { handle, name, level }: Pick<CoreReplica, 'handle' | 'name' | 'level'>,
   command: NewPartitionCommand,
   kind: FrameKind = FrameKind.command,
 ): Promise<void> {

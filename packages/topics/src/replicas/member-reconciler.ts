@@ -94,7 +94,7 @@ export class MemberReconciler {
 
   *#handles(): Iterable<GroupHandle> {
     yield this.#catalogue
-    for (const { replica } of this.#replicas.open()) yield replica.handle
+    for (const { replica } of this.#replicas.open()) yield replica.core.handle
   }
 
   #isSettled(desired: DesiredMembers, { group, term }: GroupHandle): boolean {

@@ -66,8 +66,8 @@ test('everything acknowledged survives kills of one node and of all at once', as
   await producing
 
   const leader = await until(() => cluster.leader('orders', 0))
-  expect(leader.highWatermark).toBe(360)
-  const { frames } = await leader.read(0, 10_000_000)
+  expect(leader.core.highWatermark).toBe(360)
+  const { frames } = await leader.core.read(0, 10_000_000)
   for (const [i, acknowledged] of answers.entries()) {
     const own = frames.filter(f => f.header.producerId[0] === i + 1)
     expect(own.map(f => f.header.sequence)).toEqual(Array.from({ length: 60 }, (_, sequence) => sequence))
@@ -94,7 +94,7 @@ test('an append whose leader loses its majority is unknown, and stored at most o
   cluster.network.heal()
   const again = await cluster.appendUntilStored('orders', 0, idempotent('cd', 1))
   expect([first.baseOffset, again.baseOffset]).toEqual([0, 2])
-  expect((await until(() => cluster.leader('orders', 0))).highWatermark).toBe(4)
+  expect((await until(() => cluster.leader('orders', 0))).core.highWatermark).toBe(4)
 }, 60_000)
 
 test('lost, duplicated and late messages change nothing', async () => {
@@ -107,5 +107,5 @@ test('lost, duplicated and late messages change nothing', async () => {
   await until(converged)
   const offsets = answers.flat().map(a => a.baseOffset)
   expect(offsets.sort((a, b) => a - b)).toEqual(Array.from({ length: 80 }, (_, i) => 2 * i))
-  expect((await until(() => cluster.leader('orders', 0))).highWatermark).toBe(160)
+  expect((await until(() => cluster.leader('orders', 0))).core.highWatermark).toBe(160)
 }, 60_000)

@@ -115,7 +115,7 @@ test('idempotent appends over a leader change are stored once, in order', async 
     expect(again).toMatchObject({ baseOffset: 2 * sequence, duplicate: true })
   }
   const leader = cluster.leader('orders', 0)!
-  expect(leader.highWatermark).toBe(60)
+  expect(leader.core.highWatermark).toBe(60)
 })
 
 test('replicas have equal states, and the same after restart from their checkpoints', { tags: ['slow'] }, async () => {
@@ -130,13 +130,13 @@ test('replicas have equal states, and the same after restart from their checkpoi
     await cluster.appendUntilStored('orders', i % 3, batch('-'))
   }
   await until(() => converged())
-  const before = [0, 1, 2].map(p => cluster.leader('orders', p)!.highWatermark)
+  const before = [0, 1, 2].map(p => cluster.leader('orders', p)!.core.highWatermark)
   await restartAll()
   await until(() => converged())
   for (const p of [0, 1, 2]) {
     const leader = await until(() => cluster.leader('orders', p))
-    expect(leader.highWatermark).toBe(before[p])
-    const { frames } = await leader.read(0, 1_000_000)
+    expect(leader.core.highWatermark).toBe(before[p])
+    const { frames } = await leader.core.read(0, 1_000_000)
     expect(frames.reduce((sum, f) => sum + f.header.recordCount, 0)).toBe(before[p])
   }
   expect(cluster.events.filter(e => e.level === 'error')).toEqual([])

@@ -2,14 +2,14 @@
 import { FrameKind } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
-import type { HostedReplica } from '../features/hosted-replica.ts'
+import type { HostedPartition } from '../features/build-partition.ts'
 import { MemoryCluster } from '../testing/memory-cluster.ts'
 import { idempotent } from '../testing/partition-fixture.ts'
 
 const POLL = { timeout: 10_000, interval: 5 }
 
 /** Restarts a node with four records. The middle two are damaged, and its checkpoint covers the first `checkpointed`. */
-async function damagedReplica(level: number, checkpointed: number): Promise<HostedReplica> {
+async function damagedReplica(level: number, checkpointed: number): Promise<HostedPartition> {
   const stores = [new MemoryStateStore(), new MemoryStateStore()]
   // The second node holds the feature level down.
   const cluster = await MemoryCluster.found(2, node => stores[node - 1]!, { knownLevel: () => level })
@@ -19,7 +19,9 @@ async function damagedReplica(level: number, checkpointed: number): Promise<Host
   )
   await cluster.opened(topic)
   const { node } = topic.partitions[0]!.replicas[0]!
-  const { machine, group, level: clusterLevel } = cluster.replica(node, 't', 0)!
+  const {
+    core: { machine, group, level: clusterLevel },
+  } = cluster.replica(node, 't', 0)!
   await vi.waitUntil(() => clusterLevel.current === level, POLL)
   for (let count = 1; count <= 4; count++) {
     await cluster.appendUntilStored('t', 0, idempotent('a', count - 1))
@@ -34,7 +36,10 @@ async function damagedReplica(level: number, checkpointed: number): Promise<Host
     const replica = cluster.replica(node, 't', 0)
     const status = replica?.handle.status()
     return (
-      status?.role === 'leader' && status.commit === status.lastIndex && replica?.level.current === level && replica
+      status?.role === 'leader' &&
+      status.commit === status.lastIndex &&
+      replica?.core.level.current === level &&
+      replica
     )
   }, POLL)
 }
@@ -66,10 +71,12 @@ async function damagedMajority() {
   )
   await cluster.opened(topic)
   await cluster.lead('t', 0, 1)
-  const on = (node: number): HostedReplica => cluster.replica(node, 't', 0)!
-  await vi.waitUntil(() => on(1).level.current >= 21, POLL)
+  const on = (node: number): HostedPartition => cluster.replica(node, 't', 0)!
+  await vi.waitUntil(() => on(1).core.level.current >= 21, POLL)
   for (let count = 0; count < 4; count++) await cluster.appendUntilStored('t', 0, idempotent('a', count))
-  const { group, machine } = on(1)
+  const {
+    core: { group, machine },
+  } = on(1)
   const end = machine.applied.index
   await vi.waitUntil(() => [2, 3].every(node => on(node).machine.applied.index === end), POLL)
   await cluster.stop(3)

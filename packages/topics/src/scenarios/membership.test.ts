@@ -96,8 +96,8 @@ async function expectStoredOnce(node: number, load: Load, partitions: readonly n
   const end = (partition: number): number =>
     Math.max(...load.acknowledged.flatMap((own, i) => (i % 2 === partition ? own.map(a => a.baseOffset) : [])))
   for (const partition of partitions) {
-    await until(() => (cluster.replica(node, 'orders', partition)?.highWatermark ?? 0) > end(partition))
-    const { frames } = await cluster.replica(node, 'orders', partition)!.read(0, 100_000_000)
+    await until(() => (cluster.replica(node, 'orders', partition)?.core.highWatermark ?? 0) > end(partition))
+    const { frames } = await cluster.replica(node, 'orders', partition)!.core.read(0, 100_000_000)
     for (const [producer, own] of load.acknowledged.entries()) {
       if (producer % 2 !== partition) continue
       const stored = frames.filter(f => f.header.producerId[0] === producer + 1)

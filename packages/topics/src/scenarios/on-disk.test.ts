@@ -66,7 +66,7 @@ const until = <T>(holds: () => T) => vi.waitUntil(holds, { timeout: 20_000, inte
 async function append(partition: number, batch: AppendBatch): Promise<Appended> {
   const leader = await until(() => {
     const replica = topics.partition('orders', partition)
-    return replica?.leading ? replica : undefined
+    return replica?.core.leading ? replica : undefined
   })
   return new Promise((resolve, reject) => leader.append(batch, { stored: resolve, failed: reject }))
 }
@@ -78,7 +78,7 @@ test('a restart finds topics, records and producers', async () => {
   await openStores()
   await start()
   expect(await append(0, idempotent('abc', 6))).toMatchObject({ baseOffset: 18, duplicate: true })
-  const { frames } = await topics.partition('orders', 0)!.read(0, 1_000_000)
+  const { frames } = await topics.partition('orders', 0)!.core.read(0, 1_000_000)
   expect(frames.map(f => f.header.sequence)).toEqual([0, 1, 2, 3, 4, 5, 6])
   expect(events.filter(e => e.level !== 'info')).toEqual([])
 })

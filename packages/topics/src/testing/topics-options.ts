@@ -61,7 +61,7 @@ export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOpti
 }
 
 /** The options of a consumer host whose jobs belong to no flow. */
-export const NO_FLOWS: Pick<ConsumerHostOptions, 'scopesOf' | 'resultLimits'> = {
-  scopesOf: () => ({ refusal: () => undefined, decide: ({ results }) => results }),
+export const NO_FLOWS: Pick<ConsumerHostOptions, 'scopes' | 'resultLimits'> = {
+  scopes: { refusal: () => undefined, decide: ({ results }) => results },
   resultLimits: RESULT_LIMITS,
 }

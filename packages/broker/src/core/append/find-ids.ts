@@ -33,7 +33,7 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
     const flows: Record<number, string> = {}
     for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_PER_STEP) {
       if (start > 0) await yieldIfDue()
-      const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_PER_STEP) })
+      const places = await local.ids.find({ ...question, hashes: question.hashes.slice(start, start + IDS_PER_STEP) })
       for (const [at, place] of places.entries()) {
         if (place !== undefined) known.push(knownMessage({ record: start + at, ...place }))
         if (place?.flow !== undefined) flows[start + at] = place.flow

@@ -269,6 +269,6 @@ class CountedAppend implements AppendDone {
 function withLeaderUrl(directory: NodeDirectory, partition: Partition, error: unknown): unknown {
   if (!(error instanceof MillraceError) || error.code !== 'NOT_LEADER' || error.details.leaderUrl !== undefined)
     return error
-  const { topic, partition: number, leaderNode, term } = partition
+  const { topic, partition: number, leaderNode, term } = partition.core
   return notLeader(directory, { what: `${topic}/${number}`, leaderNode, term })
 }

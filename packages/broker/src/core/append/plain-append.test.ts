@@ -13,7 +13,7 @@ test('plain records of one call may be years apart', async () => {
   const headers = { 'content-type': 'application/json' }
   const answer = await fetch(`${node.url}/millrace.v1alpha1.LogService/Append`, { method: 'POST', headers, body })
   expect(answer.status, await answer.text()).toBe(200)
-  const { frames } = await node.topics.partition('history', 0)!.read(0, 1_000)
+  const { frames } = await node.topics.partition('history', 0)!.core.read(0, 1_000)
   const set = recordSetIndex(framePayload(frames[0]!))
   expect([set.createTime(0), set.createTime(1)]).toEqual(TIMES)
 })

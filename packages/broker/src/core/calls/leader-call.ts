@@ -39,9 +39,9 @@ export interface LeaderCall<T> {
 export async function atLeader<T>(context: Context, call: LeaderCall<T>): Promise<T> {
   const { topic, partition, forwarded, isRead, skipsLeavingReplica, lastAsked, here, there } = call
   const replica = await localPartition(context, topic, partition)
-  if (replica !== undefined && (isRead ? servesReads(replica) : replica.leading)) return here(replica)
+  if (replica !== undefined && (isRead ? servesReads(replica) : replica.core.leading)) return here(replica)
   const isSkipped =
-    replica !== undefined && (!replica.hasJoined || (skipsLeavingReplica && !isPlacedHere(context, replica)))
+    replica !== undefined && (!replica.core.hasJoined || (skipsLeavingReplica && !isPlacedHere(context, replica)))
   const remote = { topic, partition, local: isSkipped ? undefined : replica, forwarded }
   if (remote.local !== undefined || lastAsked === undefined) return callLeader(context, remote, there)
   return callLastAsked(context, remote, lastAsked, there)
@@ -81,11 +81,11 @@ export async function callLeader<T>(
   call: (node: number) => Promise<T>,
 ): Promise<T> {
   const { topic, partition, local, forwarded } = remote
-  if (local?.halt !== undefined) throw local.halt.error
+  if (local?.core.halt !== undefined) throw local.core.halt.error
   const leaderNode = context.topics.leaderOf(topic.name, partition)
   if (!forwarded && leaderNode !== 0 && leaderNode !== context.nodeId) return followLeader(context, leaderNode, call)
   const what = `${topic.name}/${partition}`
-  const refusal = notLeader(context.directory, { what, leaderNode, term: local?.term ?? 0 })
+  const refusal = notLeader(context.directory, { what, leaderNode, term: local?.core.term ?? 0 })
   if (forwarded) throw refusal
   // With a local replica there is no need to probe other nodes: it learns of a new leader as soon as one is elected.
   if (local !== undefined && !context.stopping.aborted) throw refusal

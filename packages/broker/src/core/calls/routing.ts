@@ -87,13 +87,13 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
 
 /** Confirms leadership before reporting OFFSET_OUT_OF_RANGE, because a deposed leader lacks its successor's records. */
 async function withConfirmedRange<T>(partition: Partition, handle: () => Promise<T>): Promise<T> {
-  const { term } = partition
+  const { term } = partition.core
   try {
     return await handle()
   } catch (error) {
     if (!(error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error
     await confirmLeadership(partition)
-    if (partition.term === term) throw error
+    if (partition.core.term === term) throw error
     throw new MillraceError(
       'NO_LEADER',
       `the leader of ${partition.topic}/${partition.partition} has changed; try again`,

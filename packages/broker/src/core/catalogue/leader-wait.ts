@@ -21,8 +21,8 @@ export async function waitForLeaders(
   const here = topic.partitions.filter(({ replicas }) => replicas.some(({ node }) => node === nodeId))
   const hasLeader = ({ partition }: { partition: number }) => {
     const replica = topics.partition(topic.name, partition)
-    if (replica === undefined || replica.leaderNode === 0) return false
-    return replica.leading || replica.leaderNode !== nodeId
+    if (replica === undefined || replica.core.leaderNode === 0) return false
+    return replica.core.leading || replica.core.leaderNode !== nodeId
   }
   while (!here.every(hasLeader)) {
     if (performance.now() > deadline || stopping.aborted) return false

@@ -11,7 +11,7 @@ import { checkPartition, findTopic, localPartition } from './topic-lookup.ts'
  */
 export async function ledPartition(context: BrokerContext, name: string, index: number): Promise<Partition> {
   const partition = await servedPartition(context, name, index)
-  if (partition.halt !== undefined) throw partition.halt.error
+  if (partition.core.halt !== undefined) throw partition.core.halt.error
   return partition
 }
 
@@ -21,6 +21,10 @@ export async function servedPartition(context: BrokerContext, name: string, inde
   checkPartition(topic, index)
   const partition = await localPartition(context, topic, index)
   if (partition !== undefined && servesReads(partition)) return partition
-  const leadership = { what: `${name}/${index}`, leaderNode: partition?.leaderNode ?? 0, term: partition?.term ?? 0 }
+  const leadership = {
+    what: `${name}/${index}`,
+    leaderNode: partition?.core.leaderNode ?? 0,
+    term: partition?.core.term ?? 0,
+  }
   throw notLeader(context.directory, leadership)
 }

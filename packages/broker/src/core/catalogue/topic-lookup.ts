@@ -148,7 +148,7 @@ export function isPlacedHere(
 
 /** Whether a local replica has the partition's records and keeps receiving them: it is neither arriving nor leaving. */
 export function isSettledHere(context: Pick<LookupContext, 'topics' | 'nodeId'>, partition: Partition): boolean {
-  return partition.hasJoined && isPlacedHere(context, partition)
+  return partition.core.hasJoined && isPlacedHere(context, partition)
 }
 
 /** How long the replica of a new topic may take to open. */
@@ -173,7 +173,7 @@ export async function localPartition(
     const { id } = topics.describe(topic.name)
     if (id !== topic.id) throw topicReplaced(topic.name, { id: topic.id, now: id })
     const found = topics.partition(topic.name, partition)
-    if (found?.leading === true && !topics.hasCaughtUp) await catchUp(context)
+    if (found?.core.leading === true && !topics.hasCaughtUp) await catchUp(context)
     else if (found !== undefined || !placedHere || waitedMs >= OPEN_WAIT_MS || stopping.aborted) return found
     else await sleep(10)
   }

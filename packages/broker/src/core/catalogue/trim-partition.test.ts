@@ -16,7 +16,7 @@ afterEach(async () => {
 })
 
 const records = (node: number, query: string) => `${nodes[node]!.url}/v1/topics/demo/records${query}`
-const logStart = () => nodes[1]!.topics.partition('demo', 1)!.logStartOffset
+const logStart = () => nodes[1]!.topics.partition('demo', 1)!.core.logStartOffset
 
 async function trim(node: number, query: string): Promise<object> {
   const response = await fetch(records(node, query), { method: 'DELETE' })

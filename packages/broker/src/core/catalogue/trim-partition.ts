@@ -26,14 +26,14 @@ export const trimPartition: PartitionMethod<typeof TopicService.method.trimParti
     const offset = Number(beforeOffset)
     if (!force) refuseIfNeeded(topic, partition, offset)
     await partition.groups.beginBefore(topic.id, offset)
-    return { logStartOffset: BigInt(await partition.startLogAt(offset)) }
+    return { logStartOffset: BigInt(await partition.core.startLogAt(offset)) }
   },
   join: ([answer]) => answer!,
 }
 
 function refuseIfNeeded(topic: TopicInfo, partition: Partition, beforeOffset: number): void {
-  if (beforeOffset <= partition.logStartOffset) return
-  const behind = partition.groups.behind(topic.id, Math.min(beforeOffset, partition.highWatermark))
+  if (beforeOffset <= partition.core.logStartOffset) return
+  const behind = partition.groups.behind(topic.id, Math.min(beforeOffset, partition.core.highWatermark))
   if (behind.length === 0) return
   const groups = behind.map(({ group, records }) => `${group} (${records} records)`).join(', ')
   const message = `${topic.name}/${partition.partition}: consumer groups have not processed these records: ${groups}. Use force to trim anyway`

@@ -23,10 +23,10 @@ export async function confirmLeaderships(
   partitions: readonly Partition[],
   limitMs: number = CONFIRM_MS,
 ): Promise<void> {
-  const open = new Set(partitions.filter(({ halt }) => halt === undefined))
+  const open = new Set(partitions.filter(({ core: { halt } }) => halt === undefined))
   if (open.size === 0) return
   const confirmations = [...open].map(async partition => {
-    await partition.readBarrier()
+    await partition.core.readBarrier()
     open.delete(partition)
   })
   await within(limitMs, Promise.all(confirmations))
@@ -34,6 +34,6 @@ export async function confirmLeaderships(
   if (unconfirmed === undefined) return
   throw new MillraceError(
     'NO_LEADER',
-    `no majority confirms that this node ${unconfirmed.leading ? 'leads' : 'has all of'} ${unconfirmed.topic}/${unconfirmed.partition}; try again`,
+    `no majority confirms that this node ${unconfirmed.core.leading ? 'leads' : 'has all of'} ${unconfirmed.topic}/${unconfirmed.partition}; try again`,
   )
 }

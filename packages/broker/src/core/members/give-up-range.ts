@@ -25,12 +25,12 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   if (replica !== undefined && local !== undefined) {
     if (resume) {
       const held = heldJobs(local, info.id)
-      if (!(await local.resumeJobs())) return {}
+      if (!(await local.losses.resumeJobs())) return {}
       log.warn({ topic, partition }, 'jobs were resumed on request of an operator')
       return { held }
     }
     // Below feature level 21, damage to applied entries matters only if a key index or scheduled records need them.
-    const hasSchedules = local.scheduled > 0
+    const hasSchedules = local.schedules.size > 0
     const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true || hasSchedules)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')
@@ -44,13 +44,10 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   return call.pass(leaderNode, request)
 }
 
-function heldJobs(
-  { groups, scheduled, waitingFlows }: Partition,
-  topicId: number,
-): MessageInitShape<typeof HeldJobsSchema> {
+function heldJobs({ groups, schedules, results }: Partition, topicId: number): MessageInitShape<typeof HeldJobsSchema> {
   return {
     groups: groups.positions(topicId).map(({ name, offset }) => ({ name, offset: BigInt(offset) })),
-    scheduledRecords: BigInt(scheduled),
-    waitingFlows: BigInt(waitingFlows),
+    scheduledRecords: BigInt(schedules.size),
+    waitingFlows: BigInt(results.waitingFlows),
   }
 }

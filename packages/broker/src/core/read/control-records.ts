@@ -21,9 +21,9 @@ export function isControlAt(frame: Frame, offset: number): boolean {
  */
 export async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
   await yieldIfDue()
-  const start = Math.max(from, partition.logStartOffset)
-  if (start >= Math.min(end, partition.highWatermark)) return { offsets: [], nextOffset: end }
-  const { frames, nextOffset } = await partition.read(start, SEARCH_BYTES)
+  const start = Math.max(from, partition.core.logStartOffset)
+  if (start >= Math.min(end, partition.core.highWatermark)) return { offsets: [], nextOffset: end }
+  const { frames, nextOffset } = await partition.core.read(start, SEARCH_BYTES)
   const offsets: number[] = []
   const gapBounds: number[] = []
   for (const frame of frames) {

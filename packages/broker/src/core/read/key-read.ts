@@ -29,7 +29,7 @@ export interface KeyRead {
  * @throws MillraceError REPLICA_BEHIND while the index is being built
  */
 export async function checkIndex(partition: Partition, key: Uint8Array): Promise<void> {
-  if (partition.readRefusal === undefined) await partition.readKey(key, partition.highWatermark, 1)
+  if (partition.core.readRefusal === undefined) await partition.keys.read(key, partition.core.highWatermark, 1)
 }
 
 export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<ReadEvent> {
@@ -45,13 +45,14 @@ export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<R
     await yieldIfDue()
     if (signal.aborted) return
     mayServe()
-    if (offset >= partition.highWatermark && partition.readRefusal !== undefined) throw partition.readRefusal
+    if (offset >= partition.core.highWatermark && partition.core.readRefusal !== undefined)
+      throw partition.core.readRefusal
     watch?.begin()
     const event = yield* batch({ ...read, end }, offset, isAtEnd, watch)
     end = event?.end ?? end
     offset = event?.nextOffset ?? offset
     isAtEnd = event !== undefined && offset >= event.highWatermark
-    if (watch !== undefined && isAtEnd && partition.readRefusal === undefined)
+    if (watch !== undefined && isAtEnd && partition.core.readRefusal === undefined)
       offset = yield* whileQuiet(read, watch, offset)
   }
 }
@@ -73,7 +74,7 @@ async function* whileQuiet(
     if (options.signal.aborted) return nextOffset
     if (watch.isIdle) {
       mayServe()
-      yield { type: 'idle', highWatermark: partition.highWatermark, nextOffset }
+      yield { type: 'idle', highWatermark: partition.core.highWatermark, nextOffset }
       watch.taken()
     }
     if (watch.hasChanged) return Math.max(nextOffset, watch.clearBelow)
@@ -97,7 +98,7 @@ async function* batch(
   let hold: Hold | undefined
   try {
     if (budget !== undefined && !isAtEnd) {
-      const idle = (): ReadEvent => ({ type: 'idle', highWatermark: partition.highWatermark, nextOffset: offset })
+      const idle = (): ReadEvent => ({ type: 'idle', highWatermark: partition.core.highWatermark, nextOffset: offset })
       hold = budget.reserve() ?? (yield* budget.wait(idle))
       if (hold === undefined) return undefined
     }
@@ -127,7 +128,7 @@ async function readRecords(
   offset: number,
   bytesMax: number,
 ): Promise<RecordsEvent> {
-  const { records, nextOffset, highWatermark } = await partition.readKey(key, offset, bytesMax)
+  const { records, nextOffset, highWatermark } = await partition.keys.read(key, offset, bytesMax)
   if (nextOffset <= offset && offset < highWatermark) {
     const message = `read of a key in ${partition.topic}/${partition.partition} at ${offset} made no progress`
     throw new MillraceError('INTERNAL', message)
@@ -139,6 +140,6 @@ async function readRecords(
     records: copies,
     nextOffset,
     highWatermark,
-    ...(offset < partition.compactedBelow && { compactedBelow: partition.successorsBelow }),
+    ...(offset < partition.core.compactedBelow && { compactedBelow: partition.core.successorsBelow }),
   }
 }

@@ -60,14 +60,14 @@ export class KeyWatch {
    */
   begin(): void {
     const partition = this.#partition
-    const { leading, term } = partition
+    const { leading, term } = partition.core
     this.#wait?.cancel()
     this.hasChanged = false
-    this.#wait = partition.waitForKey(this.#key, () => {
+    this.#wait = partition.keys.wait(this.#key, () => {
       // This is the watched key's first record since the wait began. A leader trims only records that it applied
       // earlier, so nothing trimmed during the wait had the key, and the reader may skip to the log start.
-      if (leading && partition.leading && partition.term === term)
-        this.clearBelow = Math.max(this.clearBelow, partition.logStartOffset)
+      if (leading && partition.core.leading && partition.core.term === term)
+        this.clearBelow = Math.max(this.clearBelow, partition.core.logStartOffset)
       this.hasChanged = true
       this.#wake()
     })
@@ -88,7 +88,7 @@ export class KeyWatch {
   }
 
   tick(): void {
-    if (this.#wait?.isOver === false) this.clearBelow = this.#partition.highWatermark
+    if (this.#wait?.isOver === false) this.clearBelow = this.#partition.core.highWatermark
     this.#quietTicks++
     if (this.isIdle) this.#wake()
   }

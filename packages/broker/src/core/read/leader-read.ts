@@ -33,7 +33,7 @@ export async function openRead(
       return await openPartitionRead(context, local, options)
     } catch (error) {
       // A node that cannot reach the leader fails immediately, so that the client tries another node.
-      const reachesLeader = otherNodes(context).includes(local.leaderNode)
+      const reachesLeader = otherNodes(context).includes(local.core.leaderNode)
       if (!options.linearizable || !reachesLeader || !isTransient(error)) throw error
     }
   }

@@ -29,7 +29,7 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
   handle: async ({ topics }, partition, { time, controlFrom, controlEnd }) => {
     await confirmLeadership(partition)
     const offsets = await offsetsOf(partition, time)
-    offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true || partition.compactedBelow > 0
+    offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true || partition.core.compactedBelow > 0
     if (controlFrom !== undefined) {
       const page = await controlIn(partition, Number(controlFrom), Number(controlEnd || offsets.highWatermark))
       offsets.controlOffsets = page.offsets.map(BigInt)
@@ -44,9 +44,9 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
 async function offsetsOf(partition: Partition, time: bigint | undefined): Promise<PartitionOffsets> {
   const offsets = create(PartitionOffsetsSchema, {
     partition: partition.partition,
-    logStartOffset: BigInt(partition.logStartOffset),
+    logStartOffset: BigInt(partition.core.logStartOffset),
     highWatermark: BigInt(endOffset(partition)),
   })
-  if (time !== undefined) offsets.timeOffset = BigInt(await partition.offsetAtTime(Number(time)))
+  if (time !== undefined) offsets.timeOffset = BigInt(await partition.core.offsetAtTime(Number(time)))
   return offsets
 }

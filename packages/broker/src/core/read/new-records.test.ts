@@ -20,8 +20,8 @@ beforeEach(async () => {
   partitions = [0, 1].map(number => node.topics.partition('demo', number)!)
   open = 0
   for (const partition of partitions) {
-    const waitAbove = partition.waitAbove.bind(partition)
-    vi.spyOn(partition, 'waitAbove').mockImplementation((offset, wake) => {
+    const waitAbove = partition.core.waitAbove.bind(partition.core)
+    vi.spyOn(partition.core, 'waitAbove').mockImplementation((offset, wake) => {
       open++
       const wait = waitAbove(offset, wake)
       return {
@@ -47,7 +47,7 @@ async function append(partition: number): Promise<void> {
 
 async function halt(): Promise<void> {
   node.cluster.halt('demo', 0)
-  await vi.waitUntil(() => partitions[0]!.readRefusal !== undefined)
+  await vi.waitUntil(() => partitions[0]!.core.readRefusal !== undefined)
 }
 
 test('a wait ends with the first record of any partition', async () => {

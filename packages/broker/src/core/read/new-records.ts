@@ -11,7 +11,7 @@ export interface ReadCursor {
 
 /** Whether a read at this position would return records or an error without waiting. */
 function hasAnswer({ partition, offset }: ReadCursor): boolean {
-  return partition.highWatermark > offset || partition.readRefusal !== undefined
+  return partition.core.highWatermark > offset || partition.core.readRefusal !== undefined
 }
 
 /**
@@ -38,7 +38,7 @@ async function isWoken(places: readonly ReadCursor[], limits: WaitLimits): Promi
     news.notify()
   }
   try {
-    for (const { partition, offset } of places) waits.push(partition.waitAbove(offset, wake))
+    for (const { partition, offset } of places) waits.push(partition.core.waitAbove(offset, wake))
     return await news.until(() => woken || places.some(hasAnswer), limits)
   } finally {
     for (const wait of waits) wait.cancel()

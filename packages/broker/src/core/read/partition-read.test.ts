@@ -12,10 +12,10 @@ afterEach(() => node.close())
 
 test.each([true, false])('a live read ends when its replica halts (any replica: %s)', async anyReplica => {
   const partition = node.topics.partition('demo', 0)!
-  const waitAbove = partition.waitAbove.bind(partition)
+  const waitAbove = partition.core.waitAbove.bind(partition.core)
   // Further waits would end at once, in a loop that lets nothing else in the process run.
-  const waits = vi.spyOn(partition, 'waitAbove').mockImplementation((offset, wake) => {
-    if (partition.readRefusal !== undefined) throw new Error('the read waits again for what cannot come')
+  const waits = vi.spyOn(partition.core, 'waitAbove').mockImplementation((offset, wake) => {
+    if (partition.core.readRefusal !== undefined) throw new Error('the read waits again for what cannot come')
     return waitAbove(offset, wake)
   })
   const read = await openPartitionRead(node.context, partition, {

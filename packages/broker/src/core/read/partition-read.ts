@@ -55,8 +55,8 @@ export async function openPartitionRead(
   mayServe()
   // An offset beyond the local high watermark may be valid: the reader may have got it from a replica that is further
   // ahead.
-  const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
-  if (options.linearizable && !partition.leading) await confirmLeadership(partition, FOLLOWER_WAIT_MS)
+  const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.core.highWatermark
+  if (options.linearizable && !partition.core.leading) await confirmLeadership(partition, FOLLOWER_WAIT_MS)
   else if (!options.anyReplica || options.linearizable || mayBeBehind) await confirmLeadership(partition)
   const { key } = options
   if (key !== undefined) await checkIndex(partition, key)
@@ -65,7 +65,7 @@ export async function openPartitionRead(
   return {
     partition: partition.partition,
     startOffset: start,
-    logStartOffset: partition.logStartOffset,
+    logStartOffset: partition.core.logStartOffset,
     highWatermark,
     events:
       key === undefined
@@ -77,7 +77,7 @@ export async function openPartitionRead(
 function checkServes(context: ReadContext, partition: Partition, { anyReplica }: ReadOptions): void {
   if (servesReads(partition)) return
   const what = `${partition.topic}/${partition.partition}`
-  const { leaderNode, term, leaderlessMs } = partition
+  const { leaderNode, term, leaderlessMs } = partition.core
   if (!anyReplica || !isPlacedHere(context, partition)) throw notLeader(context.directory, { what, leaderNode, term })
   if (leaderlessMs < LEADERLESS_MS) return
   const seconds = Math.floor(leaderlessMs / 1_000)
@@ -99,11 +99,11 @@ async function* events(
   let isAtEnd = false
   while (!signal.aborted && (live || offset < end)) {
     mayServe()
-    if (partition.highWatermark <= offset) {
-      if (partition.readRefusal !== undefined) throw partition.readRefusal
+    if (partition.core.highWatermark <= offset) {
+      if (partition.core.readRefusal !== undefined) throw partition.core.readRefusal
       await newRecords([{ partition, offset }], { ms: Math.min(LEADING_CHECK_MS, idleMs), signal })
       isAtEnd = true
-      if (signal.aborted || partition.highWatermark > offset) continue
+      if (signal.aborted || partition.core.highWatermark > offset) continue
       if (performance.now() - quietSince >= idleMs) {
         yield idle(partition)
         quietSince = performance.now()
@@ -144,7 +144,7 @@ async function* batch(
       hold = budget.reserve() ?? (yield* budget.wait(() => idle(partition)))
       if (hold === undefined) return undefined
     }
-    const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
+    const { frames, nextOffset, highWatermark } = await partition.core.read(offset, batchBytesMax)
     if (frames.length === 0 && nextOffset <= offset) {
       throw new MillraceError(
         'INTERNAL',
@@ -158,7 +158,7 @@ async function* batch(
     invariants?.check(coversFrom(frames, offset), 'the frames of a read leave no gap', { offset })
     const stored: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
     const read: BatchEvent = frames.some(isSparse)
-      ? compactedRecords(stored, offset, partition.successorsBelow)
+      ? compactedRecords(stored, offset, partition.core.successorsBelow)
       : stored
     if (budget !== undefined) {
       hold?.resize(budget.bytesOf(read))
@@ -174,7 +174,7 @@ async function* batch(
   }
 }
 
-function idle({ highWatermark }: Partition): ReadEvent {
+function idle({ core: { highWatermark } }: Partition): ReadEvent {
   return { type: 'idle', highWatermark }
 }
 

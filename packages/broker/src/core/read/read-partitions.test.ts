@@ -65,7 +65,7 @@ test('reads all partitions to their ends, including those that another node lead
 test('a partition that fails does not stop the others', async () => {
   for (const { partition } of all) await append(partition, 'a')
   nodes[0]!.cluster.halt('demo', 3)
-  const halted = () => nodes.map(({ topics }) => topics.partition('demo', 3)!.readRefusal?.code)
+  const halted = () => nodes.map(({ topics }) => topics.partition('demo', 3)!.core.readRefusal?.code)
   await expect.poll(halted).toEqual(['PARTITION_HALTED', 'PARTITION_HALTED'])
   const offset = { position: { case: 'offset' as const, value: 9n } }
   const partitions = all.map(({ partition }) =>
@@ -82,7 +82,7 @@ test('a partition that fails does not stop the others', async () => {
 
 test('a partition without a leader does not delay the others', async () => {
   await append(0, 'a')
-  vi.spyOn(nodes[0]!.topics.partition('demo', 1)!, 'leaderNode', 'get').mockReturnValue(0)
+  vi.spyOn(nodes[0]!.topics.partition('demo', 1)!.core, 'leaderNode', 'get').mockReturnValue(0)
   const stop = new AbortController()
   const partitions = [{ partition: 1 }, { partition: 0 }]
   const events = log[0]!.readPartitions({ topic: 'demo', partitions }, { signal: stop.signal })[Symbol.asyncIterator]()

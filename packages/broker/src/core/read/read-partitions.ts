@@ -78,7 +78,7 @@ export async function* readPartitions(
 function idleFilter({ topics, settings }: BrokerContext, topic: TopicInfo, { key }: ReadPartitionsRequest): IdleFilter {
   const logStartOf = (partition: number): number | undefined =>
     knownTopic(topics, topic.name)?.id === topic.id
-      ? topics.partition(topic.name, partition)?.logStartOffset
+      ? topics.partition(topic.name, partition)?.core.logStartOffset
       : undefined
   return new IdleFilter(settings.readIdleMs, performance.now(), key === undefined ? undefined : logStartOf)
 }

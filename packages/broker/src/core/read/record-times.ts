@@ -59,7 +59,7 @@ export class RecordTimes {
 
   async #timeAt({ topic, partition, offset }: PolledRecord): Promise<KnownTime> {
     try {
-      const read = await this.#topics.partition(topic, partition)?.read(offset, 1)
+      const read = await this.#topics.partition(topic, partition)?.core.read(offset, 1)
       const frame = read?.frames[0]
       return {
         offset,

@@ -55,19 +55,19 @@ export function checkTimeline(topic: TopicInfo, partition: number, from: StartPo
 export async function startOffset(partition: Partition, from: StartPosition): Promise<number> {
   switch (from.type) {
     case 'earliest':
-      return partition.logStartOffset
+      return partition.core.logStartOffset
     case 'latest':
-      return partition.highWatermark
+      return partition.core.highWatermark
     case 'time': {
-      const offset = await partition.offsetAtTime(from.timeMs)
-      return Math.min(Math.max(offset, partition.logStartOffset), partition.highWatermark)
+      const offset = await partition.core.offsetAtTime(from.timeMs)
+      return Math.min(Math.max(offset, partition.core.logStartOffset), partition.core.highWatermark)
     }
     case 'offset': {
-      const { logStartOffset, highWatermark } = partition
+      const { logStartOffset, highWatermark } = partition.core
       if (from.offset >= logStartOffset && from.offset <= highWatermark) return from.offset
       // Report the halt instead of OFFSET_OUT_OF_RANGE: the offset may be valid, and the reader must not reset its
       // position.
-      if (from.offset > highWatermark && partition.halt !== undefined) throw partition.halt.error
+      if (from.offset > highWatermark && partition.core.halt !== undefined) throw partition.core.halt.error
       throw new MillraceError(
         'OFFSET_OUT_OF_RANGE',
         `offset ${from.offset} of ${partition.topic}/${partition.partition} is not in ${logStartOffset} to ${highWatermark}`,

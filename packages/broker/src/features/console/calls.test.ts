@@ -75,7 +75,7 @@ test('a search looks at every record once, in all partitions, in as many calls a
   for (let i = 0; i < 30; i++) await append(i % 3, `{"n":${i}}`)
   // Each node looks through its own replicas, which may be a moment behind.
   const isThere = ({ topics }: MemoryNode): boolean =>
-    [0, 1, 2].every(partition => topics.partition('orders', partition)?.highWatermark === 10)
+    [0, 1, 2].every(partition => topics.partition('orders', partition)?.core.highWatermark === 10)
   await vi.waitUntil(() => nodes.every(isThere), { interval: 5 })
   const all = await searchAll(1, { terms: ['n >= 10'], recordsMax: 4 })
   expect(all.found.toSorted()).toEqual(Array.from({ length: 20 }, (_, i) => `{"n":${i + 10}}`).toSorted())
@@ -117,7 +117,7 @@ test('a search for a key asks the index, and reads all records where it is missi
       const url = `${nodes[0]!.url}/v1/topics/${topic}/records?partition=${n % 2}&key=${n % 3 === 0 ? 'k' : 'other'}`
       await fetch(url, { method: 'POST', body: `{"n":${n}}` })
     }
-    const count = (partition: number): number => nodes[0]!.topics.partition(topic, partition)!.highWatermark
+    const count = (partition: number): number => nodes[0]!.topics.partition(topic, partition)!.core.highWatermark
     await vi.waitUntil(() => count(0) + count(1) === end, { interval: 5 })
   }
   await nodes[0]!.topics.create({ name: 'keyed', config: { partitions: 2, keys: true }, ifNotExists: false })
@@ -130,7 +130,7 @@ test('a search for a key asks the index, and reads all records where it is missi
   expect(await search({ topic: 'orders' })).toMatchObject(whole)
 
   const partitions = [0, 1].map(partition => nodes[0]!.topics.partition('keyed', partition)!)
-  const scans = partitions.map(partition => vi.spyOn(partition, 'read'))
+  const scans = partitions.map(partition => vi.spyOn(partition.core, 'read'))
   expect(await search({})).toMatchObject(whole)
   // Reads of one byte only ask for the time of a record.
   expect(scans.flatMap(({ mock }) => mock.calls).filter(([, bytesMax]) => bytesMax === 1_048_576)).toEqual([])
@@ -146,7 +146,7 @@ test('a search for a key asks the index, and reads all records where it is missi
   const news = { records: [{ partition: 0 }], lookedAt: 4n, leftOut: 1n }
   expect(await consoleOf(0).searchRecords({ ...live, ranges })).toMatchObject({ ...news, partitionsIndexing: [] })
 
-  vi.spyOn(partitions[1]!, 'readKey').mockRejectedValue(new MillraceError('REPLICA_BEHIND', 'it is being built'))
+  vi.spyOn(partitions[1]!.keys, 'read').mockRejectedValue(new MillraceError('REPLICA_BEHIND', 'it is being built'))
   expect(await search({})).toMatchObject({ numbers: [...whole.numbers, 18, 21], lookedAt: 22, indexing: [1] })
   expect(await consoleOf(0).searchRecords({ ...live, ranges })).toMatchObject({ ...news, partitionsIndexing: [1] })
 })

@@ -37,8 +37,8 @@ export const getRecords: PartitionMethod<typeof ConsoleService.method.getRecords
 }
 
 async function recordAt(partition: Partition, offset: number): Promise<PlacedData | undefined> {
-  if (offset < partition.logStartOffset || offset >= partition.highWatermark) return undefined
-  const { frames } = await partition.read(offset, 1)
+  if (offset < partition.core.logStartOffset || offset >= partition.core.highWatermark) return undefined
+  const { frames } = await partition.core.read(offset, 1)
   const records = new FrameRecords(frames[0]!)
   const i = records.indexOf(offset)
   if (i < 0) return undefined

@@ -10,15 +10,17 @@ function partitionWith(offsets: readonly number[], valueBytes = 10, logStartOffs
   const data = { key: KEY, value: new Uint8Array(valueBytes), headers: [], contentType: '', createTime: 0 }
   const recordAt = (offset: number): KeyRecord => ({ offset, timestamp: offset, data })
   const partition = {
-    logStartOffset,
+    core: { logStartOffset },
     recordsRead: 0,
-    latest: async () => (offsets.length === 0 ? undefined : recordAt(offsets.at(-1)!)),
-    async readKey(_key: Uint8Array, from: number, bytesMax: number) {
-      if (from < logStartOffset) throw new Error(`offset ${from} is below the start of the log`)
-      const at = offsets.findIndex(offset => offset >= from)
-      const found = at < 0 ? [] : offsets.slice(at, at + Math.ceil(bytesMax / valueBytes))
-      partition.recordsRead += found.length
-      return { records: found.map(recordAt), nextOffset: (found.at(-1) ?? END - 1) + 1, highWatermark: END }
+    keys: {
+      latest: async () => (offsets.length === 0 ? undefined : recordAt(offsets.at(-1)!)),
+      async read(_key: Uint8Array, from: number, bytesMax: number) {
+        if (from < logStartOffset) throw new Error(`offset ${from} is below the start of the log`)
+        const at = offsets.findIndex(offset => offset >= from)
+        const found = at < 0 ? [] : offsets.slice(at, at + Math.ceil(bytesMax / valueBytes))
+        partition.recordsRead += found.length
+        return { records: found.map(recordAt), nextOffset: (found.at(-1) ?? END - 1) + 1, highWatermark: END }
+      },
     },
   }
   return partition

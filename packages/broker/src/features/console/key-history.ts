@@ -18,7 +18,10 @@ const GROWTH = 8
 /** Reads by key are kept small, because they can overshoot the offset range being searched. */
 const READ_BYTES_MAX = 16_384
 
-type IndexedPartition = Pick<Partition, 'latest' | 'readKey' | 'logStartOffset'>
+interface IndexedPartition {
+  readonly core: Pick<Partition['core'], 'logStartOffset'>
+  readonly keys: Pick<Partition['keys'], 'latest' | 'read'>
+}
 
 /** The half-open offset range from `first` to `end`. */
 interface Offsets {
@@ -38,7 +41,7 @@ export async function* newestFirst(
   range: Offsets,
   isLate: () => boolean,
 ): AsyncGenerator<KeyRecord, void, undefined> {
-  const newest = await partition.latest(key)
+  const newest = await partition.keys.latest(key)
   if (newest === undefined) return
   let end = Math.min(range.end, newest.offset + 1)
   let length = 1
@@ -50,7 +53,7 @@ export async function* newestFirst(
   let crowded = Number.POSITIVE_INFINITY
   for (;;) {
     const halfway = crowded < end ? Math.floor((crowded + end) / 2) : 0
-    const first = Math.max(range.first, partition.logStartOffset, end - length, halfway)
+    const first = Math.max(range.first, partition.core.logStartOffset, end - length, halfway)
     if (first >= end) return
     const recordsMax = Math.min(Math.max(yielded, WINDOW_RECORDS_MIN), WINDOW_RECORDS_MAX)
     const isTooMany = (count: number): boolean => count > (isLate() ? 1 : recordsMax)
@@ -76,7 +79,7 @@ async function readWindow(
   const records: KeyRecord[] = []
   let bytes = 0
   for (let offset = first; offset < end; ) {
-    const read = await partition.readKey(key, offset, Math.min(Math.max(bytes, 1), READ_BYTES_MAX))
+    const read = await partition.keys.read(key, offset, Math.min(Math.max(bytes, 1), READ_BYTES_MAX))
     for (const record of read.records) {
       if (record.offset >= end) return { records, isWhole: true }
       records.push({ ...record, data: copyOf(record.data) })

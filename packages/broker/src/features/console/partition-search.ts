@@ -87,8 +87,8 @@ export class PartitionSearch {
   async #forwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
     const left: OffsetRange[] = []
     for (const [partition, { first }] of ranges) {
-      let offset = Math.max(Number(first ?? partition.highWatermark), partition.logStartOffset)
-      const end = partition.highWatermark
+      let offset = Math.max(Number(first ?? partition.core.highWatermark), partition.core.logStartOffset)
+      const end = partition.core.highWatermark
       while (offset < end && !this.#pace.isOver) {
         if (this.#asksIndex(partition)) {
           offset = await this.#followKey(partition, offset, end)
@@ -97,7 +97,7 @@ export class PartitionSearch {
         // If every record matches and the result is already full, further records are only counted and need no
         // decoding.
         const isCounted = this.#terms.length === 0 && this.#keyHash === undefined && this.#isFull
-        const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
+        const { frames, nextOffset } = await partition.core.read(offset, READ_BYTES)
         if (isCounted) {
           this.#lookedAt += Math.min(nextOffset, end) - offset
           this.#leftOut += Math.min(nextOffset, end) - offset
@@ -153,9 +153,9 @@ export class PartitionSearch {
 
   async #resolveRange(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<SearchRange> {
     const { since, until } = this.#request
-    const { highWatermark, logStartOffset } = partition
-    const begin = first ?? (since === undefined ? 0 : await partition.offsetAtTime(Number(since)))
-    const behind = end ?? (until === undefined ? highWatermark : await partition.offsetAtTime(Number(until)))
+    const { highWatermark, logStartOffset } = partition.core
+    const begin = first ?? (since === undefined ? 0 : await partition.core.offsetAtTime(Number(since)))
+    const behind = end ?? (until === undefined ? highWatermark : await partition.core.offsetAtTime(Number(until)))
     const limit = Math.min(Number(behind), highWatermark)
     if (first !== undefined) this.#removed += Math.max(0, Math.min(logStartOffset, limit) - Number(first))
     return {
@@ -172,7 +172,8 @@ export class PartitionSearch {
    */
   async #scanBack(range: SearchRange, ranges: number): Promise<SearchRange[]> {
     const { partition, first, end } = range
-    const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
+    const bytesPerRecord =
+      partition.core.logBytes / Math.max(1, partition.core.highWatermark - partition.core.logStartOffset)
     // Choose how many records to scan from the match rate so far. The first scans split the wanted matches evenly
     // across partitions.
     const share = (this.#found.length + 1) / (this.#lookedAt + 1)
@@ -184,7 +185,7 @@ export class PartitionSearch {
     let offset = start
     let reachedMs: number | undefined
     while (offset < end && (offset === start || !this.#mustStop)) {
-      const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
+      const { frames, nextOffset } = await partition.core.read(offset, READ_BYTES)
       reachedMs ??= frames[0] && timestampAt(frames[0], offset)
       offset = await this.#pace.run(this.#scan(partition, frames, offset, Math.min(nextOffset, end)))
     }
@@ -227,7 +228,7 @@ export class PartitionSearch {
    */
   async #followKey(partition: Partition, from: number, end: number): Promise<number> {
     try {
-      const { records, nextOffset } = await partition.readKey(this.#request.key!, from, KEY_READ_BYTES)
+      const { records, nextOffset } = await partition.keys.read(this.#request.key!, from, KEY_READ_BYTES)
       for (const record of records) if (record.offset < end) await this.#matchRecord(partition, record)
       this.#lookedAt += Math.min(nextOffset, end) - from
       return Math.min(nextOffset, end)
@@ -319,8 +320,8 @@ export class PartitionSearch {
 
 /** Append time of the record at an offset: infinite at the high watermark, 0 below the log start. */
 async function timeAt(partition: Partition, offset: number): Promise<number> {
-  if (offset >= partition.highWatermark) return Number.POSITIVE_INFINITY
-  if (offset < partition.logStartOffset) return 0
-  const { frames } = await partition.read(offset, 1)
+  if (offset >= partition.core.highWatermark) return Number.POSITIVE_INFINITY
+  if (offset < partition.core.logStartOffset) return 0
+  const { frames } = await partition.core.read(offset, 1)
   return frames[0] === undefined ? 0 : timestampAt(frames[0], offset)
 }

@@ -75,7 +75,11 @@ function wholeTopic({ partitions }: TopicInfo, { partition: wanted }: RequestOf<
 /** Picks the node that searches a partition, preferring this one. Returns 0 if no replica is reachable. */
 function nodeFor(context: BrokerContext, topic: TopicInfo, partition: number): number {
   const here = context.topics.partition(topic.name, partition)
-  if (here !== undefined && (here.readRefusal === undefined || here.halt !== undefined) && isSettledHere(context, here))
+  if (
+    here !== undefined &&
+    (here.core.readRefusal === undefined || here.core.halt !== undefined) &&
+    isSettledHere(context, here)
+  )
     return context.nodeId
   const others = nodesToAsk(context, topic.partitions[partition]?.replicas ?? [])
   // The only replica of a partition may be moving here, from its leader.
@@ -91,7 +95,7 @@ async function searchHere(
 ): Promise<SearchRecordsResponse> {
   const here = ranges.map(range => {
     const partition = topics.partition(topic.name, range.partition)
-    if (partition?.hasJoined === true) return [partition, range] as const
+    if (partition?.core.hasJoined === true) return [partition, range] as const
     throw new MillraceError('NOT_LEADER', `node ${nodeId} has no complete replica of ${topic.name}/${range.partition}`)
   })
   return new PartitionSearch(request, topic.config.keys === true, signal).run(here)

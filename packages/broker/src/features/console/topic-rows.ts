@@ -56,13 +56,13 @@ function rowOf(context: BrokerContext, { id, name, config, partitions }: TopicIn
   row.partitionsMissing = partitions.length
   for (const { partition } of partitions) {
     const here = topics.partition(name, partition)
-    if (here?.leading !== true) continue
+    if (here?.core.leading !== true) continue
     row.partitionsMissing--
-    const { logStartOffset, highWatermark, group } = here
+    const { logStartOffset, highWatermark, group } = here.core
     row.records += BigInt(recordCount({ logStartOffset, highWatermark, compaction: topics.compaction.status(group) }))
-    row.appended += BigInt(here.highWatermark)
-    row.bytes += BigInt(here.logBytes)
-    row.scheduled += BigInt(here.scheduled)
+    row.appended += BigInt(here.core.highWatermark)
+    row.bytes += BigInt(here.core.logBytes)
+    row.scheduled += BigInt(here.schedules.size)
   }
   return row
 }
@@ -72,8 +72,8 @@ async function addNewestTimes(context: BrokerContext, infos: readonly TopicInfo[
   for (const { name: topic, partitions } of infos) {
     for (const { partition } of partitions) {
       const here = context.topics.partition(topic, partition)
-      if (here?.leading !== true || here.highWatermark === here.logStartOffset) continue
-      newest.set(`${topic}/${partition}`, { topic, partition, offset: here.highWatermark - 1 })
+      if (here?.core.leading !== true || here.core.highWatermark === here.core.logStartOffset) continue
+      newest.set(`${topic}/${partition}`, { topic, partition, offset: here.core.highWatermark - 1 })
     }
   }
   const byName = new Map(rows.map(row => [row.name, row]))

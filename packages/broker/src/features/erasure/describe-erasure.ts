@@ -122,7 +122,7 @@ async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurg
   try {
     // A follower must have applied the erasure before it may report the purge as finished.
     await confirmLeadership(replica)
-    if (replica.readRefusal !== undefined) throw replica.readRefusal
+    if (replica.core.readRefusal !== undefined) throw replica.core.readRefusal
   } catch (error) {
     return assumedPending(partition, toMillraceError(error).message)
   }

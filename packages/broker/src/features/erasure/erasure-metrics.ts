@@ -52,7 +52,7 @@ export const addErasureMetrics: AddMetrics = (registry, topics) => {
 
 function unreadErasures(topics: Topics): readonly Unread[] {
   const oldest = new Map<string, Unread>()
-  for (const { topic, erasures } of localPartitions(topics).filter(({ leading }) => leading)) {
+  for (const { topic, erasures } of localPartitions(topics).filter(({ core: { leading } }) => leading)) {
     const nowMs = topics.timeMs()
     for (const { group, erasedAtMs, untilMs } of erasures.unread(nowMs)) {
       const [name, ageMs] = [`${topic}/${group}`, Math.max(0, nowMs - erasedAtMs)]

@@ -1,8 +1,10 @@
 // @module-tag slow
 /** A member asks for no more records while it expects some. So room that brings none has to be there again. */
+
 import { PassThrough } from 'node:stream'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, type ConsumeResponse, SettledAs } from '@millrace/proto'
+import { appendErasure } from '@millrace/topics/testing'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
@@ -76,7 +78,7 @@ test('room comes back that was used for records which retention removed before t
   const { consumers } = replica.machine
   say({ grant: 1 })
   await until(() => consumers.ids().some(id => consumers.get(id)!.handOuts.size > 0))
-  await replica.startLogAt(1)
+  await replica.core.startLogAt(1)
   await hearEvent('handedOut')
   expect(await unusedRoom()).toBe(1)
 })
@@ -89,7 +91,7 @@ test.for(['trimmed', 'erased'])('a member gets a hand-out only after its %s reco
   await fetch(`${url}/v1/topics/jobs/records?key=ann`, { method: 'POST', body: 'b' })
   say({ grant: 2 })
   await until(() => held() === 2)
-  await (fate === 'trimmed' ? replica.startLogAt(1) : replica.appendErasure(Buffer.from('ann'), Date.now()))
+  await (fate === 'trimmed' ? replica.core.startLogAt(1) : appendErasure(replica, Buffer.from('ann'), Date.now()))
   const { events } = await hearEvent('handedOut')
   const [handOut] = consumers.get(consumers.ids()[0]!)!.handOuts.values()
   expect(events.at(-1)).toMatchObject({ event: { value: { fence: BigInt(handOut!.fence) } } })
@@ -104,7 +106,7 @@ test('a trimmed record counts as removed, and takes no later record of its key w
   say({ grant: 3 })
   await until(() => state()?.handedOut === 3)
   const fence = [...state()!.handOuts.keys()].at(-1)!
-  await replica.startLogAt(2)
+  await replica.core.startLogAt(2)
   await hearEvent('ended')
   expect(state()!.handOuts.get(fence)?.records.offsets()).toEqual([2])
   expect([state()!.removed, state()!.listed.size]).toEqual([2, 0])
@@ -116,7 +118,7 @@ test('a partition that cannot commit the end of withheld records leaves the stre
   const { consumers } = replica.machine
   say({ grant: 1 })
   await until(() => consumers.ids().some(id => consumers.get(id)!.handOuts.size > 0))
-  await replica.startLogAt(1)
+  await replica.core.startLogAt(1)
   const releases = [2, 3].map(node => cluster.holdWrites(node))
   const { events } = await hear(({ events }) => events.length > 0)
   for (const release of releases) release()

@@ -300,7 +300,7 @@ class MemberStream {
   }
 
   send(link: PartitionLink, message: MemberMessage): void {
-    const { partition, term } = link.partition
+    const { partition, term } = link.partition.core
     this.#queue.push({ partition, term, message, link })
     this.#unsent += MESSAGE_WORK + ('offsets' in message ? message.offsets.length : 0)
     if (message.type === 'handOut') this.#endTurnIfDue(partition)
@@ -323,7 +323,7 @@ class MemberStream {
     // Refund the member's credit for hand-outs planned in the partition it has left, since they will never arrive. If
     // the refund is too large, the member returns the surplus records.
     if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
-    this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
+    this.#queue.push({ partition, term: link?.partition.core.term ?? 0, message: { type: 'left', error } })
     this.#unsent += MESSAGE_WORK
     this.#changed.notify()
   }
@@ -425,11 +425,15 @@ class MemberStream {
       checkPartition(topic, number)
       const partition = await localPartition(this.#context, topic, number)
       if (this.#signal.aborted) return
-      if (partition?.halt !== undefined) throw partition.halt.error
-      if (!partition?.leading) {
+      if (partition?.core.halt !== undefined) throw partition.core.halt.error
+      if (!partition?.core.leading) {
         const { topics, directory } = this.#context
         const leaderNode = topics.leaderOf(this.#topic.name, number)
-        throw notLeader(directory, { what: `${this.#topic.name}/${number}`, leaderNode, term: partition?.term ?? 0 })
+        throw notLeader(directory, {
+          what: `${this.#topic.name}/${number}`,
+          leaderNode,
+          term: partition?.core.term ?? 0,
+        })
       }
       const { host } = partition.groups
       const link = new PartitionLink(this, partition, host)

@@ -117,7 +117,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
   logBytes: {
     // Partitions have one byte counter for all log entries without records, so this figure covers schedules and results
     // as well as consumer groups.
-    entries: inAllReplicas('otherEntries'),
+    entries: inAllReplicas(({ groups }) => groups.logBytes),
   },
   restore: reconcileGroups,
 }

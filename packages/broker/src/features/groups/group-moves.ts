@@ -155,7 +155,7 @@ export const takeBack: PartitionMethod<Calls['takeBack']> = {
 }
 
 /** The start offset of a consumer group in a partition that it has not read yet. */
-export function startOf({ start }: ConsumerGroupInfo, { partition, logStartOffset }: Partition): number {
+export function startOf({ start }: ConsumerGroupInfo, { partition, core: { logStartOffset } }: Partition): number {
   return Math.max(start[partition] ?? 0, logStartOffset)
 }
 
@@ -164,7 +164,7 @@ export function cursorOf(group: ConsumerGroupInfo, partition: Partition): number
   const { host } = partition.groups
   const state = host.state(group.id)
   if (state !== undefined) return state.cursor
-  return Math.max(host.position(group.id)?.offset ?? startOf(group, partition), partition.logStartOffset)
+  return Math.max(host.position(group.id)?.offset ?? startOf(group, partition), partition.core.logStartOffset)
 }
 
 function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | undefined }>): readonly number[] {

@@ -38,8 +38,9 @@ export const describeGroup: ScatterGatherMethod<typeof GroupService.method.descr
     const { topic, group } = await findGroup(context, request)
     const viewsOf = ({ partition }: PartitionInfo): (GroupPartition | Promise<GroupPartition>)[] => {
       const local = context.topics.partition(topic.name, partition)
-      if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
-      return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
+      if (local?.core.halt)
+        return [create(GroupPartitionSchema, { partition, haltReason: local.core.halt.error.message })]
+      return local?.core.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
     }
     const partitions: GroupPartition[] = []
     for (let at = 0; at < topic.partitions.length; at += CONCURRENT_PARTITIONS) {
@@ -88,7 +89,7 @@ async function partitionView(
 ): Promise<GroupPartition> {
   const { host } = partition.groups
   const state = host.state(group.id)
-  const { highWatermark } = partition
+  const { highWatermark } = partition.core
   const holders = holdersOf(host, group.id)
   const cursor = cursorOf(group, partition)
   const view = create(GroupPartitionSchema, {
@@ -178,7 +179,7 @@ function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, Group
 /** Reads the frame that contains an offset. Returns undefined if the read fails. */
 async function frameOf(partition: Partition, offset: number): Promise<Frame | undefined> {
   try {
-    const { frames } = await partition.read(Math.max(offset, partition.logStartOffset), 1)
+    const { frames } = await partition.core.read(Math.max(offset, partition.core.logStartOffset), 1)
     return frames[0]
   } catch {
     // The record was just trimmed, or the log is being repaired. The description is still valid without its timestamp.

@@ -137,7 +137,7 @@ async function listHere(
   const partitions: number[] = []
   for (const partition of await confirmedPartitions(context, topic)) {
     await yieldIfDue()
-    if (!partition.leading) continue
+    if (!partition.core.leading) continue
     const number = partition.partition
     partitions.push(number)
     // One record beyond the page size is collected, to detect that more follow.
@@ -169,8 +169,8 @@ async function listHere(
 async function confirmedPartitions({ topics }: BrokerContext, topic: TopicInfo): Promise<readonly Partition[]> {
   const led = topic.partitions
     .flatMap(({ partition }) => topics.partition(topic.name, partition) ?? [])
-    .filter(({ leading }) => leading)
-  const areConfirmed = await Promise.all(led.map(partition => within(CONFIRM_MS, partition.readBarrier())))
+    .filter(({ core: { leading } }) => leading)
+  const areConfirmed = await Promise.all(led.map(partition => within(CONFIRM_MS, partition.core.readBarrier())))
   return led.filter((_, at) => areConfirmed[at])
 }
 

@@ -82,7 +82,7 @@ async function split<R extends RecordRequest>(
   return { topic, requests: new Map([[request.partition, request]]) }
 }
 
-function checkThere({ topic, partition, highWatermark }: Partition, offset: number): void {
+function checkThere({ topic, partition, core: { highWatermark } }: Partition, offset: number): void {
   if (offset < highWatermark) return
   const message = `offset ${offset} of ${topic}/${partition}: the next record will have ${highWatermark}`
   throw new MillraceError('OFFSET_OUT_OF_RANGE', message, { details: { offset, highWatermark } })
@@ -91,9 +91,9 @@ function checkThere({ topic, partition, highWatermark }: Partition, offset: numb
 /** Whether the record is erased or compacted. False if it cannot be read, since the group's state is still known. */
 async function isRemoved(partition: Partition, offset: number): Promise<boolean> {
   const { state } = partition.erasures
-  if (offset >= Math.max(state.endOffset, partition.compactedBelow)) return false
+  if (offset >= Math.max(state.endOffset, partition.core.compactedBelow)) return false
   try {
-    const { frames } = await partition.read(offset, 1)
+    const { frames } = await partition.core.read(offset, 1)
     return state.isRemoved(new FrameRecords(frames[0]!), offset)
   } catch (error) {
     if (error instanceof MillraceError) return false
@@ -109,7 +109,7 @@ function placeOf(
 ): RecordPlace {
   const cursor = cursorOf(group, partition)
   // A seek may have moved the consumer group to before its original start offset.
-  const first = Math.min(startOf(group, partition), Math.max(cursor, partition.logStartOffset))
+  const first = Math.min(startOf(group, partition), Math.max(cursor, partition.core.logStartOffset))
   if (offset < first) return RecordPlace.REMOVED
   return (state?.isFree(offset) ?? offset >= cursor) ? RecordPlace.AHEAD : RecordPlace.DONE
 }

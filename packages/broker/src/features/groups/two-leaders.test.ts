@@ -23,9 +23,10 @@ afterEach(() => Promise.all(nodes.map(node => node.close())))
 /** @returns the context of node 2, which gathers the answers */
 function withSecondLeader(readBarrier: () => Promise<void>) {
   const real = nodes[0]!.topics.partition('jobs', 0)!
-  const { groups, highWatermark, logStartOffset } = real
-  const replica = { partition: 0, leading: true, groups, highWatermark, logStartOffset, read: real.read.bind(real) }
-  vi.spyOn(nodes[2]!.topics, 'partition').mockReturnValue({ ...replica, readBarrier } as never)
+  const { highWatermark, logStartOffset } = real.core
+  const read = real.core.read.bind(real.core)
+  const core = { partition: 0, leading: true, highWatermark, logStartOffset, read, readBarrier }
+  vi.spyOn(nodes[2]!.topics, 'partition').mockReturnValue({ partition: 0, groups: real.groups, core } as never)
   return nodes[1]!.context
 }
 

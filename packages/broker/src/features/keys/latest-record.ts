@@ -66,7 +66,7 @@ async function newestOf(
   withControl: boolean,
 ): Promise<Answer> {
   const answers = await mapConcurrently(partitions, CONCURRENT_LOOKUPS, async (partition): Promise<Answer> => {
-    const found = await partition.latest(key, { withControl })
+    const found = await partition.keys.latest(key, { withControl })
     if (found === undefined) return {}
     counters.recordsRead++
     counters.bytesRead += recordBytes(found.data)

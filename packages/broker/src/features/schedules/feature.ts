@@ -33,6 +33,6 @@ export const SCHEDULES: BrokerFeature<'schedules'> = {
   },
   metrics: addScheduleMetrics,
   memoryBytes: 'only in its replicas',
-  logBytes: { scheduledRecords: inAllReplicas('scheduledRecords') },
+  logBytes: { scheduledRecords: inAllReplicas(({ schedules }) => schedules.logBytes) },
   restore: reconcileSchedules,
 }

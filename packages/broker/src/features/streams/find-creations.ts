@@ -46,17 +46,14 @@ export const findCreations: PerLeaderRead<typeof StreamService.method.findCreati
     // Only the first page of a stream listing depends on the current high watermark and needs a read barrier.
     if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(partitions)
     const found = await mapConcurrently(partitions, CONCURRENT_PARTITIONS, partition =>
-      creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
+      creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.core.highWatermark), request),
     )
     return { partitions: [...found] }
   },
   join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
 }
 
-type ScannedPartition = Pick<
-  Partition,
-  'partition' | 'read' | 'offsetAtTime' | 'logStartOffset' | 'highWatermark' | 'isGivenUp'
->
+type ScannedPartition = Pick<Partition, 'partition' | 'core' | 'losses'>
 type Search = Pick<FindCreationsRequest, 'prefix' | 'since' | 'creationsMax' | 'bytesMax'>
 
 /**
@@ -68,12 +65,12 @@ export async function creationsBelow(
   below: number,
   { prefix, since, creationsMax, bytesMax }: Search,
 ): Promise<PartitionCreations> {
-  const wanted = since === undefined ? 0 : await partition.offsetAtTime(Number(since))
-  const first = (): number => Math.max(wanted, partition.logStartOffset)
+  const wanted = since === undefined ? 0 : await partition.core.offsetAtTime(Number(since))
+  const first = (): number => Math.max(wanted, partition.core.logStartOffset)
   const prefixBytes = Buffer.from(prefix)
   const readBytes = Math.min(bytesMax, READ_BYTES_MAX)
   const creations: StreamCreation[] = []
-  let end = Math.min(below, partition.highWatermark)
+  let end = Math.min(below, partition.core.highWatermark)
   let endTime: number | undefined
   let length = FIRST_WINDOW_RECORDS
   for (let bytes = 0; end > first() && creations.length < creationsMax; ) {
@@ -110,7 +107,7 @@ export async function creationsBelow(
     first: BigInt(first()),
     end: BigInt(Math.max(first(), end)),
     endTime: BigInt(endTime ?? 0),
-    isIncomplete: partition.logStartOffset > 0 && wanted <= partition.logStartOffset,
+    isIncomplete: partition.core.logStartOffset > 0 && wanted <= partition.core.logStartOffset,
   })
 }
 
@@ -121,13 +118,13 @@ async function readUnlessRemoved(
   bytesMax: number,
 ): Promise<ReadResult | { readonly goneFrom: number; readonly nextOffset: number }> {
   try {
-    return await partition.read(offset, bytesMax)
+    return await partition.core.read(offset, bytesMax)
   } catch (error) {
     if (!(error instanceof MillraceError)) throw error
     const { code, details } = error
-    if (code === 'OFFSET_OUT_OF_RANGE' && offset < partition.logStartOffset)
-      return { goneFrom: 0, nextOffset: partition.logStartOffset }
-    if (code === 'RANGE_DAMAGED' && (await partition.isGivenUp(offset)))
+    if (code === 'OFFSET_OUT_OF_RANGE' && offset < partition.core.logStartOffset)
+      return { goneFrom: 0, nextOffset: partition.core.logStartOffset }
+    if (code === 'RANGE_DAMAGED' && (await partition.losses.isGivenUp(offset)))
       return { goneFrom: Number(details.firstOffset), nextOffset: Number(details.nextOffset) }
     throw error
   }

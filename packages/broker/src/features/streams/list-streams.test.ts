@@ -109,10 +109,10 @@ test('reads little in one call, and gets through records of very different sizes
     const body = new Uint8Array(i % 40 < 5 ? 20_000 : 1).map(() => Math.random() * 256)
     await service.createStream({ topic: 'one', stream, body })
   }
-  const partition = nodes.map(({ topics }) => topics.partition('one', 0)).find(replica => replica?.leading)!
-  const read = vi.spyOn(partition, 'read')
+  const partition = nodes.map(({ topics }) => topics.partition('one', 0)).find(replica => replica?.core.leading)!
+  const read = vi.spyOn(partition.core, 'read')
   const found: string[] = []
-  for (let end = partition.highWatermark; end > 0; ) {
+  for (let end = partition.core.highWatermark; end > 0; ) {
     read.mockClear()
     const page = await creationsBelow(partition, end, { prefix: '', creationsMax: 1_000, bytesMax: 4_096 })
     expect(read.mock.calls.length).toBeLessThanOrEqual(10)
@@ -126,15 +126,15 @@ test('reads little in one call, and gets through records of very different sizes
 
 test('passes over a damaged range only when it is given up', async () => {
   await createInTurn(['a', 'b', 'c', 'd'], 'one')
-  const partition = nodes.map(({ topics }) => topics.partition('one', 0)).find(replica => replica?.leading)!
-  const read = partition.read.bind(partition)
+  const partition = nodes.map(({ topics }) => topics.partition('one', 0)).find(replica => replica?.core.leading)!
+  const read = partition.core.read.bind(partition.core)
   const damage = new MillraceError('RANGE_DAMAGED', 'damaged', { details: { firstOffset: 2, nextOffset: 4 } })
-  vi.spyOn(partition, 'read').mockImplementation(offset =>
+  vi.spyOn(partition.core, 'read').mockImplementation(offset =>
     offset === 2 || offset === 3 ? Promise.reject(damage) : read(offset, 1),
   )
   const search = () =>
-    creationsBelow(partition, partition.highWatermark, { prefix: '', creationsMax: 10, bytesMax: 100_000 })
+    creationsBelow(partition, partition.core.highWatermark, { prefix: '', creationsMax: 10, bytesMax: 100_000 })
   await expect(search()).rejects.toBe(damage)
-  vi.spyOn(partition, 'isGivenUp').mockResolvedValue(true)
+  vi.spyOn(partition.losses, 'isGivenUp').mockResolvedValue(true)
   expect((await search()).creations.map(({ name }) => name)).toEqual(['d', 'c', 'a'])
 })

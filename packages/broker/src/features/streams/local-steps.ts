@@ -26,7 +26,7 @@ export async function runLocally(
   step: StreamStep,
 ): Promise<StepAnswer> {
   const startedMs = performance.now()
-  const answer = await partition.runStreamStep(name, step)
+  const answer = await partition.streams.run(name, step)
   const { stored } = answer
   if (stored === 0) return answer
   counters.appendSeconds.observe((performance.now() - startedMs) / 1_000)
@@ -80,7 +80,7 @@ async function runStep(context: BrokerContext, message: StepMessage): Promise<St
   const index = message.step.case === 'renew' ? message.step.value.partition : partitionOfStream(topic, message.stream)
   checkPartition(topic, index)
   const partition = await localPartition(context, topic, index)
-  if (partition?.leading) return runLocally(context, partition, message.stream, stepOf(message))
-  const leadership = { leaderNode: partition?.leaderNode ?? 0, term: partition?.term ?? 0 }
-  throw partition?.halt?.error ?? notLeader(context.directory, { what: `${topic.name}/${index}`, ...leadership })
+  if (partition?.core.leading) return runLocally(context, partition, message.stream, stepOf(message))
+  const leadership = { leaderNode: partition?.core.leaderNode ?? 0, term: partition?.core.term ?? 0 }
+  throw partition?.core.halt?.error ?? notLeader(context.directory, { what: `${topic.name}/${index}`, ...leadership })
 }

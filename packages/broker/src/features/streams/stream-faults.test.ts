@@ -69,8 +69,8 @@ test('an append whose answer was lost is not called "not stored" when its produc
   const chat = await on(1, 'chats', 'fenced')
   await chat.create()
   const partition = nodes[0]!.topics.partition('chats', 0)!
-  const run = partition.runStreamStep.bind(partition)
-  vi.spyOn(partition, 'runStreamStep').mockImplementationOnce(async (name, step) => {
+  const run = partition.streams.run.bind(partition.streams)
+  vi.spyOn(partition.streams, 'run').mockImplementationOnce(async (name, step) => {
     await run(name, step)
     await chat.append('new', { producer: { id: 'p', epoch: 1, sequence: 0 } })
     throw new MillraceError('LEADERSHIP_LOST', 'the answer is lost')
@@ -83,7 +83,7 @@ test('a refusal that shows that the lost attempt stored nothing stays certain', 
   const chat = await on(1, 'chats', 'closed')
   await chat.create({ isClosed: true })
   const lost = new MillraceError('LEADERSHIP_LOST', 'the answer is lost')
-  vi.spyOn(nodes[0]!.topics.partition('chats', 0)!, 'runStreamStep').mockRejectedValueOnce(lost)
+  vi.spyOn(nodes[0]!.topics.partition('chats', 0)!.streams, 'run').mockRejectedValueOnce(lost)
   const appended = chat.append('late', { producer: { id: 'p', epoch: 0, sequence: 0 } })
   await expect(appended).rejects.toMatchObject({ code: 'STREAM_CLOSED', outcome: 'not_stored' })
 })

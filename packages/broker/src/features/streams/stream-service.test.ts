@@ -66,8 +66,8 @@ test('the answer to a write is never held back or refused as that of a read', ()
 test('a search for the last items continues after a step that ends early, and sends keep-alives', async () => {
   for (const text of 'bcde') await append({ body: Buffer.from(text) })
   const partition = node.topics.partition('chats', 0)!
-  const runStep = partition.runStreamStep.bind(partition)
-  vi.spyOn(partition, 'runStreamStep').mockImplementation((name, step) =>
+  const runStep = partition.streams.run.bind(partition.streams)
+  vi.spyOn(partition.streams, 'run').mockImplementation((name, step) =>
     runStep(name, step.type === 'back' ? { ...step, items: 1 } : step),
   )
   const pages = []

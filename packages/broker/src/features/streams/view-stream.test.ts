@@ -47,6 +47,6 @@ test('begins again when another stream has the name, and cuts long chunks', asyn
 
 test('shows what retention has left', async () => {
   expect(await view()).toMatchObject({ hasGap: false })
-  await node.topics.partition('chats', 0)!.startLogAt(2)
+  await node.topics.partition('chats', 0)!.core.startLogAt(2)
   expect(await view()).toMatchObject({ texts: ['2', '3'], hasGap: true })
 })

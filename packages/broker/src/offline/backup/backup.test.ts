@@ -118,7 +118,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
     expect(topics.map(({ name }) => name)).toEqual(['audit'])
     expect((await recordFrames(restored[1]!, 'audit', 0)).length).toBeGreaterThan(0)
     await createTopicAgain(url)
-    await expect.poll(() => restored[1]!.context.topics.partition('orders', 1)?.highWatermark).toBe(0)
+    await expect.poll(() => restored[1]!.context.topics.partition('orders', 1)?.core.highWatermark).toBe(0)
   })
 
   async function createTopicAgain(url: string): Promise<void> {

@@ -127,7 +127,7 @@ test.for(['moved', 'moved and left the log'])(
       await remind(url, 'first')
       if (fate === 'moved') return
       const host = cluster.nodes[0]!.context.topics
-      await host.partition('mails', 1)!.startLogAt(1)
+      await host.partition('mails', 1)!.core.startLogAt(1)
       await expect.poll(() => host.retention().recordsTrimmed).toBe(1)
     }
     const out = join(temporaryFolder(), 'backup')

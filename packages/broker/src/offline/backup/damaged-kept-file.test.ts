@@ -23,7 +23,7 @@ test('a kept file without an intact copy is a problem of the node, until a trim 
   const message = expect.stringContaining('people/0: a kept file with offsets 0 to 3 is damaged')
   expect(nodeProblems(context)).toEqual([{ code: 'RECORDS_DAMAGED', message }])
 
-  await context.topics.partition('people', 0)!.startLogAt(1)
+  await context.topics.partition('people', 0)!.core.startLogAt(1)
   await expect.poll(() => nodeProblems(context)).toEqual([])
   const { groups } = await createBackup({ urls: [url], out: join(temporaryFolder(), 'backup') })
   expect(groups[1]?.kept).toMatchObject({ start: 1, end: 4, records: 2 })
@@ -40,7 +40,7 @@ test('a read of a damaged kept file is answered from the one replica that has it
   for (const key of 'abc')
     await fetch(`${url}/v1/topics/people/records?key=${key}`, { method: 'POST', body: key.repeat(20_000) })
   await purgeKey(url, 'people', 'c')
-  const leader = nodes.findIndex(({ context }) => context.topics.partition('people', 0)!.leading)
+  const leader = nodes.findIndex(({ context }) => context.topics.partition('people', 0)!.core.leading)
   const [path = '', other = ''] = [leader, (leader + 1) % 3].map(
     at => globSync(join(cluster.configs[at]!.dataDir, 'kept/1/*.kept'))[0],
   )

@@ -24,7 +24,7 @@ test('serves records before and after the range, and accepts appends', {
   const append = async (value: string) => (await fetch(records, { method: 'POST', body: value })).status
   for (let i = 0; i < RECORDS; i++) await expect.poll(() => append(`value ${i}.`), { timeout: 20_000 }).toBe(200)
   // Node 1 has all of it before its cluster is lost.
-  await expect.poll(() => cluster.nodes[0]!.context.topics.partition('orders', 0)?.highWatermark).toBe(RECORDS)
+  await expect.poll(() => cluster.nodes[0]!.context.topics.partition('orders', 0)?.core.highWatermark).toBe(RECORDS)
   await cluster.close()
 
   const folder = join(config.dataDir, 'log/groups/1')

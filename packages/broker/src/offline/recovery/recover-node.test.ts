@@ -262,7 +262,7 @@ test('a log that has lost durable entries is reported, and continues from its en
   const url = `${node.url}/v1/topics/orders/records?partition=0`
   const next = await fetch(url, { method: 'POST', body: 'on' })
   expect(await next.json()).toMatchObject({ records: [{ offset: end }] })
-  expect(node.context.topics.partition('orders', 0)!.highWatermark).toBe(end + 1)
+  expect(node.context.topics.partition('orders', 0)!.core.highWatermark).toBe(end + 1)
 })
 
 test('removes snapshots of lost entries before new entries are written', { tags: ['slow'] }, async () => {

@@ -191,7 +191,7 @@ describe('AppendStream', () => {
     nodes[0]!.stop.abort()
     expect((await failure(stopped.next())).detail).toMatchObject({ code: 'SHUTTING_DOWN' })
     release()
-    await expect.poll(() => nodes[0]!.topics.partition('demo', 0)!.highWatermark).toBe(1)
+    await expect.poll(() => nodes[0]!.topics.partition('demo', 0)!.core.highWatermark).toBe(1)
     requests.end()
     others.end()
   })
@@ -226,7 +226,7 @@ describe('Append', () => {
 
   test('waits until there is a leader', async () => {
     const { topics } = nodes[0]!
-    const leader = vi.spyOn(topics.partition('demo', 0)!, 'leading', 'get').mockReturnValue(false)
+    const leader = vi.spyOn(topics.partition('demo', 0)!.core, 'leading', 'get').mockReturnValue(false)
     const asks = vi.spyOn(topics, 'leaderOf').mockReturnValue(0)
     const body = { case: 'recordSet' as const, value: set('a').bytes }
     const append = log[0]!.append({ topic: 'demo', partition: 0, body })
@@ -336,7 +336,9 @@ describe('Read', () => {
   })
 
   test('a replica without a leader for a long time refuses reads, and ends live ones', async () => {
-    const leaderless = vi.spyOn(nodes[1]!.topics.partition('demo', 0)!, 'leaderlessMs', 'get').mockReturnValue(29_999)
+    const leaderless = vi
+      .spyOn(nodes[1]!.topics.partition('demo', 0)!.core, 'leaderlessMs', 'get')
+      .mockReturnValue(29_999)
     const live = log[1]!.read({ topic: 'demo', partition: 0, anyReplica: true, live: true })[Symbol.asyncIterator]()
     await live.next()
     leaderless.mockReturnValue(30_000)

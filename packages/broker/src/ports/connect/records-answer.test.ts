@@ -80,7 +80,8 @@ test('an answer whose records are removed while it is written does not pass for 
 })
 
 test('a search for whole values answers with a part of them, and goes on with the rest', async () => {
-  const isThere = (partition: number): boolean => nodes[0]!.topics.partition('scans', partition)?.highWatermark === 5
+  const isThere = (partition: number): boolean =>
+    nodes[0]!.topics.partition('scans', partition)?.core.highWatermark === 5
   await vi.waitUntil(() => [0, 1, 2].every(isThere), { interval: 5 })
   const found: number[] = []
   let ranges: OffsetRange[] = []

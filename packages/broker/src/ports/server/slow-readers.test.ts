@@ -115,8 +115,8 @@ test('a read of many partitions has the same buffer as a read of one', { tags: [
   for (let partition = 0; partition < partitions; partition++) {
     expect((await fetch(`${url}?partition=${partition}`, { method: 'POST', body })).status).toBe(200)
     const replica = nodes[0]!.topics.partition('wide', partition)!
-    const read = replica.read.bind(replica)
-    vi.spyOn(replica, 'read').mockImplementation((...args) => {
+    const read = replica.core.read.bind(replica.core)
+    vi.spyOn(replica.core, 'read').mockImplementation((...args) => {
       batches++
       return read(...args)
     })

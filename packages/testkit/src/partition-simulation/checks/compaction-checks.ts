@@ -35,17 +35,17 @@ export class CompactionChecks {
   /** Reads a whole replica. @returns the offsets of its records. @throws MillraceError */
   async scan({ replica }: SimReplica): Promise<readonly number[]> {
     const { records } = this.#partition
-    const { logStartOffset, highWatermark } = replica
-    const { manifest } = replica.kept
+    const { logStartOffset, highWatermark } = replica.core
+    const { manifest } = replica.core.kept
     const served: StoredRecord[] = []
     for (let offset = logStartOffset; offset < highWatermark; ) {
-      for (const frame of (await replica.read(offset, this.#cluster.world.random.pick([1, 2_000]))).frames) {
+      for (const frame of (await replica.core.read(offset, this.#cluster.world.random.pick([1, 2_000]))).frames) {
         const stored = new FrameRecords(frame)
         for (; offset < Math.min(stored.end, highWatermark); offset++)
           if (this.#checkOffset(stored, records[offset]!)) served.push(records[offset]!)
       }
     }
-    if (manifest === replica.kept.manifest) {
+    if (manifest === replica.core.kept.manifest) {
       const [found, expected] = [valuesOf(served), valuesOf(records.slice(logStartOffset, highWatermark))]
       invariant(found === expected, 'a replica shows the newest value of each key', () => `${found} for ${expected}`)
     }
@@ -55,8 +55,8 @@ export class CompactionChecks {
   /** @returns the offset of the key's newest record, or −1. @throws MillraceError */
   async latest({ replica }: SimReplica, key: string): Promise<number> {
     const { records } = this.#partition
-    const known = this.#history(key).findLast(record => record.offset < replica.highWatermark)
-    const { offset = -1 } = (await replica.latest(Buffer.from(key))) ?? {}
+    const known = this.#history(key).findLast(record => record.offset < replica.core.highWatermark)
+    const { offset = -1 } = (await replica.keys.latest(Buffer.from(key))) ?? {}
     const isRight =
       offset < 0
         ? known === undefined || this.#mayBeForgotten(known)
@@ -68,8 +68,8 @@ export class CompactionChecks {
 
   /** @throws MillraceError */
   async readKey({ replica }: SimReplica, key: string): Promise<void> {
-    const { logStartOffset: from, highWatermark } = replica
-    const { records, nextOffset } = await replica.readKey(Buffer.from(key), from, 10_000)
+    const { logStartOffset: from, highWatermark } = replica.core
+    const { records, nextOffset } = await replica.keys.read(Buffer.from(key), from, 10_000)
     const found = new Set(records.map(({ offset }) => offset))
     for (const record of this.#partition.records.slice(from, nextOffset)) {
       const isRight = found.has(record.offset)
@@ -81,7 +81,10 @@ export class CompactionChecks {
 
   /** Reads all that a replica without a pending purge stores, also below its log start. */
   async purged({ replica, log, process, awaitsSnapshot }: SimReplica): Promise<void> {
-    const { kept, erasures, highWatermark, machine } = replica
+    const {
+      erasures,
+      core: { kept, highWatermark, machine },
+    } = replica
     const { records } = this.#partition
     if (erasures.pending !== undefined || awaitsSnapshot || process.id === FAULTY_DISK_NODE) return
     const { manifest } = kept
@@ -199,7 +202,7 @@ export class CompactionChecks {
     const { replicas, state } = this.#partition
     for (const [node, on] of replicas) {
       const { replica, log } = on
-      const { end } = replica.kept.manifest
+      const { end } = replica.core.kept.manifest
       const start = log.base.nextOffset
       if (!this.#foldedAtMs.has(end)) {
         this.#foldedAtMs.set(end, world.nowMs - WATCH_MS)

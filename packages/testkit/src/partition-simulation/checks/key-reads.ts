@@ -22,16 +22,16 @@ export class KeyReads {
   /** @throws MillraceError where the replica cannot say now */
   async latest(on: SimReplica, key: string): Promise<KeyRecord | undefined> {
     const { replica } = on
-    const { logStartOffset, highWatermark } = replica
-    const record = await replica.latest(Buffer.from(key)).catch(error => refused(on, error, false))
+    const { logStartOffset, highWatermark } = replica.core
+    const record = await replica.keys.latest(Buffer.from(key)).catch(error => refused(on, error, false))
     const detail = (): string =>
       `node ${on.process.id} names ${record?.offset ?? 'none'} for ${key}, whose records are ${this.#offsetsNow(on, key)}`
     this.#world.trace?.(detail())
     this.#world.count('look-ups')
-    const from = record === undefined ? replica.logStartOffset : record.offset + 1
+    const from = record === undefined ? replica.core.logStartOffset : record.offset + 1
     invariant(this.#log.between(key, from, highWatermark).length === 0, 'a look-up finds the newest record', detail)
     if (record === undefined) return undefined
-    const isVisible = record.offset >= logStartOffset && record.offset < replica.highWatermark
+    const isVisible = record.offset >= logStartOffset && record.offset < replica.core.highWatermark
     invariant(isVisible && isAsStored(on, key, record), 'a read by key returns records of that key', detail)
     return record
   }
@@ -39,10 +39,10 @@ export class KeyReads {
   /** @throws MillraceError where the replica cannot say now; OFFSET_OUT_OF_RANGE */
   async read(on: SimReplica, key: string, from: number, bytesMax: number): Promise<KeyReadResult> {
     const { replica } = on
-    const { highWatermark } = replica
-    const result = await replica
-      .readKey(Buffer.from(key), from, bytesMax)
-      .catch(error => refused(on, error, from < replica.logStartOffset || from > highWatermark))
+    const { highWatermark } = replica.core
+    const result = await replica.keys
+      .read(Buffer.from(key), from, bytesMax)
+      .catch(error => refused(on, error, from < replica.core.logStartOffset || from > highWatermark))
     const { records, nextOffset } = result
     const detail = (): string =>
       `node ${on.process.id} returns ${offsetsOf(records)} for ${key} from ${from} to ${nextOffset} of ${result.highWatermark}, whose records are ${this.#offsetsNow(on, key)}`
@@ -52,13 +52,20 @@ export class KeyReads {
     invariant(areOfKey, 'a read by key returns records of that key', detail)
     const isComplete = offsetsOf(records) === offsetsOf(this.#log.between(key, from, nextOffset))
     invariant(isComplete, 'a read by key returns each record once', detail)
-    const isApplied = result.highWatermark >= highWatermark && result.highWatermark <= replica.highWatermark
+    const isApplied = result.highWatermark >= highWatermark && result.highWatermark <= replica.core.highWatermark
     invariant(isApplied && nextOffset <= result.highWatermark, 'a read by key ends at what is applied', detail)
     invariant(nextOffset > from || from === result.highWatermark, 'a read by key moves on', detail)
     return result
   }
 
-  #offsetsNow({ replica: { logStartOffset, highWatermark } }: SimReplica, key: string): string {
+  #offsetsNow(
+    {
+      replica: {
+        core: { logStartOffset, highWatermark },
+      },
+    }: SimReplica,
+    key: string,
+  ): string {
     return `${offsetsOf(this.#log.between(key, 0))} in a log from ${logStartOffset} to ${highWatermark}`
   }
 }

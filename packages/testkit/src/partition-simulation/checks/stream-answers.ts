@@ -20,11 +20,11 @@ export class StreamAnswers {
     const { partition } = on
     const first = partition.state.nextOffset
     const startedMs = START_MS + this.#world.nowMs
-    const { logStartOffset: firstKept } = on.replica
+    const { logStartOffset: firstKept } = on.replica.core
     const wasStored = call !== undefined && this.#log.at(name, first)?.data.find(({ message }) => message.call === call)
     const what = (): string => `${step.type} of ${name} on node ${on.process.id}, from offset ${first} on`
     try {
-      const answer = await on.replica.runStreamStep(name, step)
+      const answer = await on.replica.streams.run(name, step)
       const stream = this.#checkView(name, answer.stream!, first, step, what)
       invariant(answer.stream!.newest >= firstKept, 'a stream ends with its last record', what)
       this.#world.count(`stream ${step.type}s`)

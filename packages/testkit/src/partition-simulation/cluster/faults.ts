@@ -53,7 +53,7 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   'lost range': loseRange,
   'removed records': removeRecords,
   'removed old records': (cluster, partition) => {
-    const { logStartOffset, highWatermark } = partition.leader.replica
+    const { logStartOffset, highWatermark } = partition.leader.replica.core
     return removeRecords(cluster, partition, cluster.world.random.between(logStartOffset, highWatermark))
   },
   'wrong clock': setClocks,
@@ -156,7 +156,7 @@ async function loseRange(cluster: SimCluster, partition: SimPartition): Promise<
 
 /** An operator removes the records so far, or those below an offset, and retention has its next pass. */
 async function removeRecords(_: SimCluster, { leader }: SimPartition, below?: number): Promise<void> {
-  await leader.replica.startLogAt(below ?? leader.replica.highWatermark).catch(ignoreRefusal)
+  await leader.replica.core.startLogAt(below ?? leader.replica.core.highWatermark).catch(ignoreRefusal)
   await leader.process.features.retention.runPass()
 }
 

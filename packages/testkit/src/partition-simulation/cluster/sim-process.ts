@@ -8,7 +8,7 @@ import {
   type CatalogueState,
   ClusterLevel,
   ClusterTime,
-  type HostedReplica,
+  type HostedPartition,
   type KeptStore,
   type KeyStore,
   NodeFeatures,
@@ -90,7 +90,7 @@ export class SimProcess {
   readonly #catalogue: CatalogueState
   readonly #peers: Peers
   readonly #time: ClusterTime
-  #replicas: readonly HostedReplica[] = []
+  #replicas: readonly HostedPartition[] = []
 
   constructor(world: World, host: Host, peers: Peers) {
     this.id = host.id
@@ -131,7 +131,7 @@ export class SimProcess {
       retention: {
         timing: { retentionIntervalMs: world.random.between(2_000, 4_000) },
         peerSkewsMs: async () => peers.skewsMs(host),
-        groups: () => this.#replicas.map(({ group }) => group),
+        groups: () => this.#replicas.map(({ core: { group } }) => group),
       },
       log,
     })
@@ -153,7 +153,7 @@ export class SimProcess {
     return timeMs
   }
 
-  open({ topic, number }: SimPartition, machine: PartitionMachine, handle: GroupHandle): HostedReplica {
+  open({ topic, number }: SimPartition, machine: PartitionMachine, handle: GroupHandle): HostedPartition {
     const replica = this.features.newReplica({ topic, partition: number }, machine, handle)
     this.#replicas = [...this.#replicas, replica]
     return replica
@@ -163,8 +163,9 @@ export class SimProcess {
   followCatalogue(): void {
     const { plans } = new WantedReplicas(this.#catalogue, this.id, '')
     for (const replica of this.#replicas)
-      if (!plans.has(replica.group)) replica.close(new MillraceError('UNKNOWN_TOPIC', `${replica.topic} was deleted`))
-    this.#replicas = this.#replicas.filter(({ group }) => plans.has(group))
+      if (!plans.has(replica.core.group))
+        replica.core.close(new MillraceError('UNKNOWN_TOPIC', `${replica.topic} was deleted`))
+    this.#replicas = this.#replicas.filter(({ core: { group } }) => plans.has(group))
     this.features.catalogueChanged()
   }
 
@@ -178,7 +179,7 @@ export class SimProcess {
     const peers = this.#peers
     return {
       append: (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch)),
-      findIds: (_, question) => peers.callLeader(question.partition, to => to.replica.findIds(question)),
+      findIds: (_, question) => peers.callLeader(question.partition, to => to.replica.ids.find(question)),
       // The workloads keep each key with conditions in one partition.
       findKeys: (_, [partition = 0]) => peers.callLeader(partition, async () => []),
       findUnfinished: (_, question) =>

@@ -1,5 +1,5 @@
 /**
- * One replica of a partition, from the start of its node to its crash: the product's `HostedReplica` over a real log, and
+ * One replica of a partition, from the start of its node to its crash: the product's `HostedPartition` over a real log, and
  * the `GroupHandle` that stands for raft-node.
  */
 import type { GroupLog } from '@millrace/log-store'
@@ -8,7 +8,7 @@ import type { GroupHandle, GroupObserver, GroupStatus, ProposalWaiter, ProposeRe
 import { type Frame, type FrameBody, MillraceError } from '@millrace/record'
 import type {
   ConsumerHost,
-  HostedReplica,
+  HostedPartition,
   MemoryStateStore,
   PartitionMachine,
   ResultsHost,
@@ -37,7 +37,7 @@ export class SimReplica implements GroupHandle {
   readonly partition: SimPartition
   readonly process: SimProcess
   readonly machine: PartitionMachine
-  readonly replica: HostedReplica
+  readonly replica: HostedPartition
   /** What it has proposed in its last term as a leader. */
   readonly uncommitted: Frame[] = []
   term: number = BIRTH.term
@@ -209,7 +209,8 @@ export class SimReplica implements GroupHandle {
     const { log } = this
     if (index <= log.base.index) return log.base.index
     // Compaction must not rely on a checkpoint that raft-node would skip.
-    const isCovered = this.replica.kept.isActive && index <= (this.#stateStore.load(this.group)?.applied.index ?? 0)
+    const isCovered =
+      this.replica.core.kept.isActive && index <= (this.#stateStore.load(this.group)?.applied.index ?? 0)
     if (!isCovered) await this.checkpoint().catch(error => this.#world.fail(error))
     const [frame] = log.readCached(index, index + 1, 1) ?? []
     if (frame !== undefined) await log.trimPrefix({ ...BIRTH, ...positionAfter(frame) })

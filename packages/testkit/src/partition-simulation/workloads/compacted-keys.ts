@@ -117,7 +117,7 @@ export class CompactedKeys implements Workload {
     if (!isCurrent || commit !== partition.commit) return
     checks.checkCompacted(offsets)
     const isPurged = on.replica.erasures.pending === undefined && machine.erasures.size === 0
-    const { logStartOffset, highWatermark } = on.replica
+    const { logStartOffset, highWatermark } = on.replica.core
     const count = recordCount({ logStartOffset, highWatermark, compaction: process.features.compaction.status(group) })
     if (!this.#cluster.world.hasFaults && isPurged && count === offsets.length) this.#checkedNodes.add(process.id)
   }

@@ -195,7 +195,7 @@ export class Counters implements Workload {
   }
 
   async #attempt(to: SimReplica, writes: readonly KeyWrite[], batch: AppendBatch): Promise<Appended> {
-    const { logStartOffset } = to.replica
+    const { logStartOffset } = to.replica.core
     for (const write of writes) write.openAttempts++
     try {
       const place = await appendTo(to.replica, batch)

@@ -1,6 +1,6 @@
 /** Reads the records of a hand-out as the broker's `handedOutParts` does, which the simulation does not run. */
 import { FrameRecords } from '@millrace/record'
-import type { HostedReplica } from '@millrace/topics/partitions'
+import type { HostedPartition } from '@millrace/topics/partitions'
 
 const READ_BYTES = 2_000
 
@@ -12,16 +12,16 @@ export interface MissingRecords {
 }
 
 /** @param offsets in ascending order. @throws MillraceError if the replica cannot be read now */
-export async function missingRecords(replica: HostedReplica, offsets: readonly number[]): Promise<MissingRecords> {
-  const trimmed = offsets.filter(offset => offset < replica.logStartOffset)
+export async function missingRecords(replica: HostedPartition, offsets: readonly number[]): Promise<MissingRecords> {
+  const trimmed = offsets.filter(offset => offset < replica.core.logStartOffset)
   const removed: number[] = []
   let frames: readonly FrameRecords[] = []
   for (const offset of offsets.slice(trimmed.length)) {
     while (offset >= (frames.at(-1)?.end ?? 0)) {
-      const { compactedBelow } = replica
-      const read = await replica.read(offset, READ_BYTES)
+      const { compactedBelow } = replica.core
+      const read = await replica.core.read(offset, READ_BYTES)
       // A fold that ends during the read may have removed more records.
-      if (compactedBelow === replica.compactedBelow) frames = read.frames.map(frame => new FrameRecords(frame))
+      if (compactedBelow === replica.core.compactedBelow) frames = read.frames.map(frame => new FrameRecords(frame))
     }
     const records = frames.find(({ end }) => offset < end)!
     const i = records.indexOf(offset)

@@ -55,7 +55,7 @@ export class KeyReaders implements Workload {
     const [scan] = this.#openScans
     if (scan !== undefined) return `${scan} cannot be read`
     const behind = this.#live.find(({ key, position, on }) => {
-      return this.#log.between(key, Math.max(position, on.replica.logStartOffset)).length > 0
+      return this.#log.between(key, Math.max(position, on.replica.core.logStartOffset)).length > 0
     })
     return behind && `a live reader of ${behind.key} is at ${behind.position} on node ${behind.on.process.id}`
   }
@@ -68,7 +68,7 @@ export class KeyReaders implements Workload {
     const { random } = this.#cluster.world
     const key = random.pick(this.#keys)
     const on = random.pick(this.#replicasOf(key))
-    const { logStartOffset, highWatermark } = on.replica
+    const { logStartOffset, highWatermark } = on.replica.core
     const from = random.chance(0.5) ? logStartOffset : random.between(logStartOffset, highWatermark)
     await (random.chance(0.5) ? this.#reads.latest(on, key) : this.#reads.read(on, key, from, random.pick(BYTES_MAX)))
   }
@@ -93,7 +93,7 @@ export class KeyReaders implements Workload {
       reader.asleep = undefined
       await world.sleep(1 + world.random.int(RETRY_MS))
       reader.on = world.random.pick(this.#replicasOf(reader.key))
-      reader.position = Math.max(reader.position, reader.on.replica.logStartOffset)
+      reader.position = Math.max(reader.position, reader.on.replica.core.logStartOffset)
     }
   }
 
@@ -103,7 +103,7 @@ export class KeyReaders implements Workload {
     const { key, on } = reader
     while (on.process.isUp) {
       const woken = Promise.withResolvers<void>()
-      const wait = on.replica.waitForKey(Buffer.from(key), woken.resolve)
+      const wait = on.replica.keys.wait(Buffer.from(key), woken.resolve)
       try {
         for (let isBehind = true; isBehind; ) {
           const result = await this.#reads.read(on, key, reader.position, world.random.pick(BYTES_MAX))
@@ -124,7 +124,11 @@ export class KeyReaders implements Workload {
   #checkSleepers(): void {
     for (const { key, on, position, asleep } of this.#live) {
       if (asleep === undefined || !on.process.isUp) continue
-      const missed = this.#log.between(key, Math.max(position, on.replica.logStartOffset), on.replica.highWatermark)
+      const missed = this.#log.between(
+        key,
+        Math.max(position, on.replica.core.logStartOffset),
+        on.replica.core.highWatermark,
+      )
       invariant(missed.length === 0, 'a live reader is woken for each record of its key', () => {
         return `one of ${key} sleeps at ${position} on node ${on.process.id}, which has applied ${offsetsOf(missed)}`
       })
@@ -148,7 +152,7 @@ export class KeyReaders implements Workload {
     for (;;) {
       try {
         await this.#reads.latest(on, key)
-        for (let from = on.replica.logStartOffset; from < on.replica.highWatermark; )
+        for (let from = on.replica.core.logStartOffset; from < on.replica.core.highWatermark; )
           from = (await this.#reads.read(on, key, from, BYTES_MAX.at(-1)!)).nextOffset
         return
       } catch (error) {

@@ -89,7 +89,7 @@ export class LeasedStreams implements Workload {
   /** @returns undefined if the step has failed */
   #run(step: StreamStep): Promise<StepAnswer | undefined> {
     return this.#cluster
-      .call(0, on => on.replica.runStreamStep(NAME, step))
+      .call(0, on => on.replica.streams.run(NAME, step))
       .catch((error: unknown) => {
         if (!(error instanceof MillraceError)) throw error
         return undefined

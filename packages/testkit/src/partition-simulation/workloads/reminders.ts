@@ -96,7 +96,7 @@ export class Reminders implements Workload {
       this.#cluster.call(this.#homeOf(reminder), async to => {
         // Waiting records are copied for a trim while the cancellation is under way.
         const meetsTrim = world.random.chance(0.2)
-        if (meetsTrim) await to.replica.startLogAt(to.replica.highWatermark)
+        if (meetsTrim) await to.replica.core.startLogAt(to.replica.core.highWatermark)
         const cancelled = to.schedules.cancel(hash)
         if (meetsTrim) void to.process.features.retention.runPass()
         answered(await cancelled)

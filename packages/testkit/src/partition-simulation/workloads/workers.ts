@@ -223,7 +223,7 @@ export class Workers implements Workload {
     if (world.random.chance(0.5)) this.#takeBack(partition, member)
     await world.sleep(world.random.int(10))
     const offset = (this.#checks[partition.number]!.state?.cursor ?? 0) + world.random.int(4)
-    this.#operate(partition, ({ replica }) => replica.startLogAt(Math.min(replica.highWatermark, offset)))
+    this.#operate(partition, ({ replica }) => replica.core.startLogAt(Math.min(replica.core.highWatermark, offset)))
   }
 
   /** Partitions are moved one by one. */

@@ -5,15 +5,16 @@ import { RateLimit } from '@millrace/raft-node'
 import { FrameKind, MillraceError, Semaphore } from '@millrace/record'
 import type { KeptBackup } from '../../backup/group-backup.ts'
 import type { TopicInfo } from '../../base/topic-config.ts'
+import type { SnapshotGuard } from '../../checkpoints/checkpointed-machine.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
 import type { ClusterTime } from '../../time/cluster-time.ts'
-import type { HostedReplica } from '../hosted-replica.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
 import type { KeptRequest } from './files/kept-store.ts'
 import { LocalFoldEngine } from './fold/fold-engine.ts'
 import { ThreadFoldEngine } from './fold/fold-thread.ts'
 import { isPurgeDue, nextFold } from './fold-decision.ts'
 import { type FoldRule, foldMessage } from './fold-state.ts'
+import type { CompactedReplica } from './replica/compacted-replica.ts'
 import { Compactor, type CompactorOptions } from './replica/compactor.ts'
 import { Scrubber } from './scrubber.ts'
 
@@ -38,12 +39,22 @@ export interface CompactionOptions
    * by key.
    */
   readonly seed: HashSeed
-  readonly topicOf: (replica: HostedReplica) => TopicInfo | undefined
   /** Calls `done` once the local catalogue replica has caught up. */
   readonly whenCatalogueCurrent: (done: () => void) => void
+}
+
+/** The other parts of a partition that its compaction uses. */
+export interface CompactionParts {
+  /** Undefined if the topic was deleted. */
+  readonly topic: () => TopicInfo | undefined
   /** The erasing tombstones that a fold must keep, because a consumer group has not read them. */
-  readonly unreadTombstones: (replica: HostedReplica, nowMs: number) => readonly { readonly offset: number }[]
-  readonly trimLog: (replica: HostedReplica) => void
+  readonly unreadTombstones: (nowMs: number) => readonly { readonly offset: number }[]
+  readonly trimLog: () => void
+}
+
+interface OpenReplica extends CompactionParts {
+  readonly replica: CompactedReplica
+  readonly compactor: Compactor
 }
 
 /** The kept files of one replica. */
@@ -71,8 +82,8 @@ const THREAD_BYTES_MIN = 4 * 1_048_576
 export class Compaction {
   readonly counters: CompactorOptions['counters'] = { folds: 0, bytesWritten: 0 }
   readonly #options: CompactionOptions
-  readonly #replicas = new Map<number, { readonly replica: HostedReplica; readonly compactor: Compactor }>()
-  readonly #proposing = new WeakSet<HostedReplica>()
+  readonly #replicas = new Map<number, OpenReplica>()
+  readonly #proposing = new WeakSet<OpenReplica>()
   readonly #folds = new Semaphore(1)
   readonly #fetches = new Semaphore(FETCHES_MAX)
   readonly #fetchRate: RateLimit
@@ -89,10 +100,10 @@ export class Compaction {
   start(): void {
     this.#timer = this.#options.clock.setTimer(this.#options.intervalMs, () => {
       this.start()
-      for (const { replica, compactor } of this.#replicas.values()) {
-        compactor.poll()
-        this.#scrubber.offer(replica, compactor)
-        this.#proposeIfDue(replica)
+      for (const open of this.#replicas.values()) {
+        open.compactor.poll()
+        this.#scrubber.offer(open.replica, open.compactor)
+        this.#proposeIfDue(open)
       }
     })
   }
@@ -103,11 +114,12 @@ export class Compaction {
     await Promise.all(Array.from(this.#replicas.values(), ({ compactor }) => compactor.close()))
   }
 
-  open(replica: HostedReplica): void {
-    const { foldThread, trimLog } = this.#options
+  /** @returns the guard that delays a snapshot until the kept files before it have arrived */
+  open(replica: CompactedReplica, parts: CompactionParts): SnapshotGuard {
+    const { foldThread } = this.#options
     const compactor = new Compactor(replica, {
       ...this.#options,
-      nodes: () => this.#otherNodes(replica),
+      nodes: () => this.#otherNodes(replica, parts.topic()),
       newEngine: plan =>
         foldThread === undefined || replica.logBytes < THREAD_BYTES_MIN
           ? new LocalFoldEngine(plan)
@@ -115,10 +127,11 @@ export class Compaction {
       folds: this.#folds,
       fetches: this.#fetches,
       fetchRate: this.#fetchRate,
-      trimLog: () => trimLog(replica),
+      trimLog: parts.trimLog,
       counters: this.counters,
     })
-    this.#replicas.set(replica.group, { replica, compactor })
+    this.#replicas.set(replica.group, { ...parts, replica, compactor })
+    return compactor
   }
 
   async drop(group: number): Promise<void> {
@@ -163,28 +176,33 @@ export class Compaction {
    * Proposes a fold if one is still due after catching up with the catalogue, where compaction may have been turned
    * off.
    */
-  #proposeIfDue(replica: HostedReplica): void {
-    if (this.#proposing.has(replica) || this.#decide(replica) === undefined) return
-    this.#proposing.add(replica)
-    this.#options.whenCatalogueCurrent(() => void this.#propose(replica))
+  #proposeIfDue(open: OpenReplica): void {
+    if (this.#proposing.has(open) || this.#decide(open) === undefined) return
+    this.#proposing.add(open)
+    this.#options.whenCatalogueCurrent(() => void this.#propose(open))
   }
 
-  async #propose(replica: HostedReplica): Promise<void> {
+  async #propose(open: OpenReplica): Promise<void> {
     try {
-      const next = this.#decide(replica)
-      if (next !== undefined) await proposeCommand(replica, { case: 'fold', value: foldMessage(next.rule) }, next.kind)
+      const next = this.#decide(open)
+      if (next !== undefined)
+        await proposeCommand(open.replica, { case: 'fold', value: foldMessage(next.rule) }, next.kind)
     } catch (error) {
       // Raft has refused or lost the entry. The next interval decides again.
       if (!(error instanceof MillraceError)) throw error
     } finally {
-      this.#proposing.delete(replica)
+      this.#proposing.delete(open)
     }
   }
 
-  #decide(replica: HostedReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
-    const { topicOf, time, seed } = this.#options
+  #decide({
+    replica,
+    topic,
+    unreadTombstones,
+  }: OpenReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
+    const { time, seed } = this.#options
     const { erasures } = replica.machine
-    const config = replica.leading ? topicOf(replica)?.config : undefined
+    const config = replica.leading ? topic()?.config : undefined
     if (config === undefined || !replica.usable) return undefined
     const { machine, kept, handle, highWatermark, level } = replica
     const [first] = kept.manifest.files
@@ -203,7 +221,7 @@ export class Compaction {
       logStartOffset,
       highWatermark,
       erasures,
-      unreadTombstones: (nowMs: number) => this.#options.unreadTombstones(replica, nowMs),
+      unreadTombstones,
       isFirstFileDamaged,
     }
     if (isPurgeDue(partition, config, time.wallMs()))
@@ -216,8 +234,8 @@ export class Compaction {
    * The other nodes that may hold the partition. Combines the Raft configuration, which a new replica lacks, with the
    * catalogue, which omits replicas that are leaving.
    */
-  #otherNodes(replica: HostedReplica): readonly number[] {
-    const desired = this.#options.topicOf(replica)?.partitions[replica.partition]?.replicas ?? []
+  #otherNodes(replica: CompactedReplica, topic: TopicInfo | undefined): readonly number[] {
+    const desired = topic?.partitions[replica.partition]?.replicas ?? []
     const placed = [...replica.handle.status().configuration.places, ...desired].map(({ node }) => node)
     return [...new Set([replica.leaderNode, ...placed])].filter(node => node !== 0 && node !== this.#options.nodeId)
   }

@@ -1,8 +1,8 @@
 /** Verifies each kept file of a node once a day, so that damage is found while other replicas can still repair it. */
 
 import type { Clock, NodeEvent } from '@millrace/raft-node'
-import type { PartitionReplica } from '../partition-replica.ts'
 import { fileName, type KeptFile } from './files/manifest.ts'
+import type { CompactedReplica } from './replica/compacted-replica.ts'
 import type { Compactor } from './replica/compactor.ts'
 
 const ROUND_MS = 86_400_000
@@ -27,7 +27,7 @@ export class Scrubber {
   }
 
   /** Starts to check one file of the replica, if one is due and the rate allows it. */
-  offer(replica: PartitionReplica, compactor: Compactor): void {
+  offer(replica: CompactedReplica, compactor: Compactor): void {
     const { files } = replica.kept.manifest
     if (files.length === 0 || this.#bytesPerSecondMax === 0) return
     const nowMs = this.#clock.monotonicMs()
@@ -39,7 +39,7 @@ export class Scrubber {
     void this.#check(replica, compactor, due)
   }
 
-  async #check(replica: PartitionReplica, compactor: Compactor, file: KeptFile): Promise<void> {
+  async #check(replica: CompactedReplica, compactor: Compactor, file: KeptFile): Promise<void> {
     this.#idleUntilMs = Number.POSITIVE_INFINITY
     try {
       if (!(await compactor.isIntact(file))) replica.kept.damaged.add(file)

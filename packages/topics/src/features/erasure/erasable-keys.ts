@@ -7,17 +7,7 @@ import { ERASABLE_PAGE } from '@millrace/proto'
 import { type Frame, FrameRecords, MillraceError, recordSetIndex } from '@millrace/record'
 import { isErasure } from '../../partition/frame-marks.ts'
 import { readableIndex } from '../compaction/files/readable-index.ts'
-import type { PartitionGroups } from '../groups/leader/partition-groups.ts'
-import type { PartitionReplica } from '../partition-replica.ts'
-import type { ResultsHost } from '../results/leader/results-host.ts'
-import type { ScheduleHost } from '../schedules/leader/schedule-host.ts'
-
-/** A replica with the hosts that an erasure concerns. */
-export type ErasedReplica = PartitionReplica & {
-  readonly groups: PartitionGroups
-  readonly schedules: ScheduleHost
-  readonly results: ResultsHost
-}
+import type { ErasedPartition } from './erased-partition.ts'
 
 /** Where the search of one source continues. The protobuf message `ErasableCursor` documents the fields. */
 export interface SearchPosition {
@@ -32,7 +22,11 @@ export interface ErasableKeys {
   readonly next: SearchPosition | undefined
 }
 
-type Search = (replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition) => ErasableKeys | Promise<ErasableKeys>
+type Search = (
+  partition: ErasedPartition,
+  prefix: Uint8Array,
+  from: SearchPosition,
+) => ErasableKeys | Promise<ErasableKeys>
 
 /**
  * The places of keys. A topic's logs are searched last, so that a record which is released during the search is found in
@@ -45,7 +39,7 @@ const READ_BYTES = 262_144
 const STEP_BYTES = 8 * 1_048_576
 
 /** The keys of the last records of the waiting flows. They are views of the replica's state. */
-export function flowKeys({ machine }: ErasedReplica): readonly Uint8Array[] {
+export function flowKeys({ core: { machine } }: ErasedPartition): readonly Uint8Array[] {
   return Array.from(machine.results.tables.flows.waiting).flatMap(([, { recordSet }]) => {
     try {
       return recordSetIndex(recordSet).key(0) ?? []
@@ -82,9 +76,9 @@ class Page {
   }
 }
 
-function inFlows(replica: ErasedReplica, prefix: Uint8Array, { afterKey }: SearchPosition): ErasableKeys {
+function inFlows(partition: ErasedPartition, prefix: Uint8Array, { afterKey }: SearchPosition): ErasableKeys {
   const page = new Page()
-  const wanted = flowKeys(replica).filter(
+  const wanted = flowKeys(partition).filter(
     key => startsWith(key, prefix) && (afterKey === undefined || Buffer.compare(key, afterKey) > 0),
   )
   for (const key of wanted.sort(Buffer.compare)) {
@@ -94,11 +88,15 @@ function inFlows(replica: ErasedReplica, prefix: Uint8Array, { afterKey }: Searc
   return { keys: page.keys, next: undefined }
 }
 
-async function inSchedules(replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
-  if (replica.scheduled === 0) return { keys: [], next: undefined }
+async function inSchedules(
+  partition: ErasedPartition,
+  prefix: Uint8Array,
+  from: SearchPosition,
+): Promise<ErasableKeys> {
+  if (partition.schedules.size === 0) return { keys: [], next: undefined }
   const page = new Page()
   const hasKey = (key: Uint8Array): boolean => startsWith(key, prefix)
-  const { found, next } = await replica.schedules.findMatching({ hasKey }, from.position ?? 0)
+  const { found, next } = await partition.schedules.findMatching({ hasKey }, from.position ?? 0)
   for (const { number, data } of found) {
     page.add(data.key!)
     if (page.isFull) return { keys: page.keys, next: { position: number } }
@@ -106,15 +104,15 @@ async function inSchedules(replica: ErasedReplica, prefix: Uint8Array, from: Sea
   return { keys: page.keys, next: next === undefined ? undefined : { position: next } }
 }
 
-async function inLog(replica: ErasedReplica, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
+async function inLog(partition: ErasedPartition, prefix: Uint8Array, from: SearchPosition): Promise<ErasableKeys> {
   const page = new Page()
-  const end = Math.min(from.end ?? Number.POSITIVE_INFINITY, replica.highWatermark)
+  const end = Math.min(from.end ?? Number.POSITIVE_INFINITY, partition.core.highWatermark)
   let { position = 0 } = from
   for (let bytes = 0; bytes < STEP_BYTES && !page.isFull; ) {
-    position = Math.max(position, replica.logStartOffset)
+    position = Math.max(position, partition.core.logStartOffset)
     if (position >= end) break
-    const { frames, nextOffset } = await readOrSkip(replica, position, READ_BYTES)
-    position = addFrom(replica, frames, prefix, position, page) ?? nextOffset
+    const { frames, nextOffset } = await readOrSkip(partition, position, READ_BYTES)
+    position = addFrom(partition, frames, prefix, position, page) ?? nextOffset
     bytes += frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
   }
   return { keys: page.keys, next: position < end ? { position, end } : undefined }
@@ -122,7 +120,7 @@ async function inLog(replica: ErasedReplica, prefix: Uint8Array, from: SearchPos
 
 /** @returns the offset at which the search continues, if the page has become full */
 function addFrom(
-  { machine }: ErasedReplica,
+  { core: { machine } }: ErasedPartition,
   frames: readonly Frame[],
   prefix: Uint8Array,
   from: number,
@@ -144,15 +142,15 @@ function addFrom(
 
 /** Reads the log. Skips what retention removes during the read, and a damaged range whose loss was accepted. */
 export async function readOrSkip(
-  replica: ErasedReplica,
+  partition: ErasedPartition,
   offset: number,
   bytesMax: number,
 ): Promise<{ readonly frames: readonly Frame[]; readonly nextOffset: number }> {
   try {
-    return await replica.read(offset, bytesMax)
+    return await partition.core.read(offset, bytesMax)
   } catch (error) {
-    if (offset < replica.logStartOffset) return { frames: [], nextOffset: replica.logStartOffset }
-    if (error instanceof MillraceError && error.code === 'RANGE_DAMAGED' && (await replica.isGivenUp(offset)))
+    if (offset < partition.core.logStartOffset) return { frames: [], nextOffset: partition.core.logStartOffset }
+    if (error instanceof MillraceError && error.code === 'RANGE_DAMAGED' && (await partition.losses.isGivenUp(offset)))
       return { frames: [], nextOffset: Number(error.details.nextOffset) }
     throw error
   }

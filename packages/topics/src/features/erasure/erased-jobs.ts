@@ -5,7 +5,8 @@
 
 import { FrameRecords, keyHash, MillraceError } from '@millrace/record'
 import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
-import { type ErasedReplica, readOrSkip } from './erasable-keys.ts'
+import { readOrSkip } from './erasable-keys.ts'
+import type { ErasedPartition } from './erased-partition.ts'
 
 /** The key lock of each open record, by offset. */
 type OpenJobs = ReadonlyMap<number, number>
@@ -13,15 +14,15 @@ type OpenJobs = ReadonlyMap<number, number>
 const READ_BYTES = 65_536
 
 /** Cancels the open jobs of keys whose tombstones are stored. @throws MillraceError from reads and proposals */
-export async function cancelJobsOf(replica: ErasedReplica, keys: readonly Uint8Array[]): Promise<void> {
+export async function cancelJobsOf(partition: ErasedPartition, keys: readonly Uint8Array[]): Promise<void> {
   if (keys.length === 0) return
   const locks = new Set(keys.map(lockOf))
-  for (const [group, jobs] of openJobs(replica)) {
+  for (const [group, jobs] of openJobs(partition)) {
     const offsets = [...jobs].flatMap(([offset, lock]) => (group.order !== 'key' || locks.has(lock) ? offset : []))
     const gone: number[] = []
-    for await (const [offset, key] of keysAt(replica, offsets))
-      if (key === undefined || offset < replica.machine.erasures.erasedBelow(key)) gone.push(offset)
-    await cancel(replica, group, gone)
+    for await (const [offset, key] of keysAt(partition, offsets))
+      if (key === undefined || offset < partition.core.machine.erasures.erasedBelow(key)) gone.push(offset)
+    await cancel(partition, group, gone)
   }
 }
 
@@ -31,18 +32,18 @@ export async function cancelJobsOf(replica: ErasedReplica, keys: readonly Uint8A
  *
  * @returns the time of the oldest erasure that may have left one of the jobs; Infinity if there is none
  */
-export async function cancelLeftJobs(replica: ErasedReplica): Promise<number> {
-  const { erasures } = replica.machine
+export async function cancelLeftJobs(partition: ErasedPartition): Promise<number> {
+  const { erasures } = partition.core.machine
   let lowest = Number.POSITIVE_INFINITY
-  for (const [group, jobs] of openJobs(replica)) {
+  for (const [group, jobs] of openJobs(partition)) {
     const erased: number[] = []
     const gaps: number[] = []
-    for await (const [offset, key] of keysAt(replica, [...jobs.keys()])) {
+    for await (const [offset, key] of keysAt(partition, [...jobs.keys()])) {
       if (key === undefined) gaps.push(offset)
       else if (offset < erasures.erasedBelow(key)) erased.push(offset)
     }
-    const left = [...erased, ...(await withoutCompacted(replica, group, jobs, gaps))]
-    await cancel(replica, group, left)
+    const left = [...erased, ...(await withoutCompacted(partition, group, jobs, gaps))]
+    await cancel(partition, group, left)
     lowest = left.reduce((least, offset) => Math.min(least, offset), lowest)
   }
   return erasures.tombstones.reduce(
@@ -56,17 +57,17 @@ export async function cancelLeftJobs(replica: ErasedReplica): Promise<number> {
  * tombstone has expired. A job without that proof is spared only while a member holds it.
  */
 async function withoutCompacted(
-  replica: ErasedReplica,
+  partition: ErasedPartition,
   group: ConsumerGroupInfo,
   jobs: OpenJobs,
   gaps: readonly number[],
 ): Promise<readonly number[]> {
-  const { erasures, fold, consumers } = replica.machine
+  const { erasures, fold, consumers } = partition.core.machine
   const [lowest] = gaps
   if (lowest === undefined || lowest >= fold.latestBelow) return gaps
   const later = erasures.tombstones.flatMap(({ offset }) => (offset > lowest ? Number(offset) : []))
   const erasedBelow = new Map<number, number>()
-  for await (const [offset, key] of keysAt(replica, later)) if (key != null) erasedBelow.set(lockOf(key), offset)
+  for await (const [offset, key] of keysAt(partition, later)) if (key != null) erasedBelow.set(lockOf(key), offset)
   const unprovenBelow = Math.max(fold.erasuresBelow, group.order === 'key' ? 0 : erasures.endOffset)
   return gaps.filter(
     offset =>
@@ -77,20 +78,23 @@ async function withoutCompacted(
 }
 
 /** The open records that an erasure or a fold may have removed. */
-function openJobs({ groups, machine, compactedBelow }: ErasedReplica): ReadonlyMap<ConsumerGroupInfo, OpenJobs> {
+function openJobs({
+  groups,
+  core: { machine, compactedBelow },
+}: ErasedPartition): ReadonlyMap<ConsumerGroupInfo, OpenJobs> {
   return groups.openRecords(Math.max(compactedBelow, machine.erasures.endOffset))
 }
 
 /** Yields the key at each offset that the log still covers, in ascending order; undefined for a gap. */
 async function* keysAt(
-  replica: ErasedReplica,
+  partition: ErasedPartition,
   offsets: readonly number[],
 ): AsyncGenerator<readonly [offset: number, key: Uint8Array | null | undefined]> {
   let frames: readonly FrameRecords[] = []
   let readBelow = 0
   for (const offset of offsets.toSorted((a, b) => a - b)) {
     if (offset >= readBelow) {
-      const read = await readOrSkip(replica, offset, READ_BYTES)
+      const read = await readOrSkip(partition, offset, READ_BYTES)
       frames = read.frames.map(frame => new FrameRecords(frame))
       readBelow = read.nextOffset
     }
@@ -101,7 +105,11 @@ async function* keysAt(
   }
 }
 
-async function cancel({ groups }: ErasedReplica, group: ConsumerGroupInfo, offsets: readonly number[]): Promise<void> {
+async function cancel(
+  { groups }: ErasedPartition,
+  group: ConsumerGroupInfo,
+  offsets: readonly number[],
+): Promise<void> {
   if (offsets.length === 0) return
   await groups.host.cancelAll(group, offsets).catch((error: unknown) => {
     if (!(error instanceof MillraceError && error.code === 'GROUP_DELETED')) throw error

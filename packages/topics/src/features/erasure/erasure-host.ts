@@ -15,16 +15,10 @@ import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
 import { firstOffset } from '../groups/leader/first-offset.ts'
 import type { CancelledPortion } from '../schedules/leader/schedule-search.ts'
-import {
-  type ErasableKeys,
-  type ErasedReplica,
-  flowKeys,
-  KEY_SOURCES,
-  nameOf,
-  type SearchPosition,
-} from './erasable-keys.ts'
+import { type ErasableKeys, flowKeys, KEY_SOURCES, nameOf, type SearchPosition } from './erasable-keys.ts'
 import { cancelJobsOf, cancelLeftJobs } from './erased-jobs.ts'
-import { ordinaryTombstone } from './erasing-tombstone.ts'
+import type { ErasedPartition } from './erased-partition.ts'
+import { appendErasure, ordinaryTombstone } from './erasing-tombstone.ts'
 import type { ErasureState } from './erasure-state.ts'
 import { firstUnread, type TombstoneReader, type UnreadTombstone } from './unread-tombstones.ts'
 
@@ -65,7 +59,7 @@ export interface PendingPurge {
 }
 
 export class ErasureHost {
-  readonly #replica: ErasedReplica
+  readonly #partition: ErasedPartition
   readonly #pendingPurge: ErasureHostOptions['pendingPurge']
   readonly #consumedTopic: ErasureHostOptions['consumedTopic']
   /** When the newest urgent erasure that this host has stored was requested. */
@@ -74,14 +68,14 @@ export class ErasureHost {
   #searchedTerm: number | undefined
   #runningStores = 0
 
-  constructor(replica: ErasedReplica, { pendingPurge, consumedTopic }: ErasureHostOptions) {
+  constructor(partition: ErasedPartition, { pendingPurge, consumedTopic }: ErasureHostOptions) {
     this.#pendingPurge = pendingPurge
     this.#consumedTopic = consumedTopic
-    this.#replica = replica
+    this.#partition = partition
   }
 
   get state(): Pick<ErasureState, 'endOffset' | 'erasedBelow' | 'find' | 'isRemoved'> {
-    return this.#replica.machine.erasures
+    return this.#partition.core.machine.erasures
   }
 
   get pending(): PendingPurge | undefined {
@@ -90,7 +84,7 @@ export class ErasureHost {
 
   /** For each consumer group that is behind, the first erasing tombstone that waits for it. */
   unread(nowMs: number): readonly UnreadTombstone[] {
-    const { erasures } = this.#replica.machine
+    const { erasures } = this.#partition.core.machine
     const topic = erasures.size === 0 ? undefined : this.#consumedTopic()
     if (topic === undefined) return []
     return topic.groups.flatMap(
@@ -109,7 +103,9 @@ export class ErasureHost {
   /** The offsets of the erasing tombstones that the consumer group has yet to handle in this partition. */
   unreadBy(group: ConsumerGroupInfo): readonly number[] {
     const { isSettled } = this.#readerOf(group)
-    return this.#replica.machine.erasures.tombstones.map(({ offset }) => Number(offset)).filter(at => !isSettled(at))
+    return this.#partition.core.machine.erasures.tombstones
+      .map(({ offset }) => Number(offset))
+      .filter(at => !isSettled(at))
   }
 
   /**
@@ -117,7 +113,7 @@ export class ErasureHost {
    * given topic. Otherwise undefined.
    */
   copiesSinceMs(topicId: number): number | undefined {
-    const { handle, machine } = this.#replica
+    const { handle, machine } = this.#partition.core
     const { delivered, queues } = machine.results.tables.outbox
     const { timestamp } = handle.log.storedBase ?? handle.log.base
     const targets = [...delivered.all].flatMap(([target, last]) => (last.timestamp < timestamp ? [] : target))
@@ -130,8 +126,8 @@ export class ErasureHost {
    * @throws MillraceError from reads
    */
   async list(prefix: Uint8Array, source: number, from: SearchPosition): Promise<ErasableKeys> {
-    await confirmLeader(this.#replica.handle, this.#replica.name)
-    return await KEY_SOURCES[source]!(this.#replica, prefix, from)
+    await this.#confirmLeader()
+    return await KEY_SOURCES[source]!(this.#partition, prefix, from)
   }
 
   /**
@@ -141,7 +137,7 @@ export class ErasureHost {
    * @returns for each key, whether the partition has a record of it that is not erased
    */
   async announce(keys: readonly Uint8Array[], timeMs: number): Promise<readonly boolean[]> {
-    await confirmLeader(this.#replica.handle, this.#replica.name)
+    await this.#confirmLeader()
     await this.#requestPurge(timeMs, false)
     return this.#haveData(keys, await this.#newestOffsets(keys))
   }
@@ -152,11 +148,13 @@ export class ErasureHost {
    * report the key as erased while its records still wait. Throws like {@link prepare}.
    */
   async appendPlaceholders(keys: readonly Uint8Array[], signal?: AbortSignal): Promise<void> {
-    const replica = this.#replica
-    await confirmLeader(replica.handle, replica.name)
+    const partition = this.#partition
+    await this.#confirmLeader()
     assertWanted(signal)
     const append = (key: Uint8Array): Promise<unknown> =>
-      new Promise((stored, failed) => replica.append(ordinaryTombstone(key, Math.floor(wallMs())), { stored, failed }))
+      new Promise((stored, failed) =>
+        partition.append(ordinaryTombstone(key, Math.floor(wallMs())), { stored, failed }),
+      )
     await Promise.all(keys.map(append))
   }
 
@@ -167,20 +165,20 @@ export class ErasureHost {
    * @throws MillraceError from proposals and reads by key
    */
   async prepare(keys: readonly Uint8Array[], holdsSchedules: boolean, signal?: AbortSignal): Promise<Prepared> {
-    const replica = this.#replica
-    await confirmLeader(replica.handle, replica.name)
+    const partition = this.#partition
+    await this.#confirmLeader()
     const names = new Set(keys.map(nameOf))
     const hasKey = (key: Uint8Array): boolean => names.has(nameOf(key))
     let cancelled = 0
-    if (holdsSchedules && replica.scheduled > 0)
+    if (holdsSchedules && partition.schedules.size > 0)
       for (let after: number | undefined = 0; after !== undefined; assertWanted(signal)) {
-        const portion: CancelledPortion = await replica.schedules.cancelMatching({ hasKey }, after)
+        const portion: CancelledPortion = await partition.schedules.cancelMatching({ hasKey }, after)
         cancelled += portion.cancelled
         after = portion.next
       }
-    const waiting = new Set(flowKeys(replica).map(nameOf))
+    const waiting = new Set(flowKeys(partition).map(nameOf))
     const withFlows = keys.filter(key => waiting.has(nameOf(key)))
-    for (const key of withFlows) await replica.results.flows.cancelKey(key)
+    for (const key of withFlows) await partition.results.flows.cancelKey(key)
     const newest = await this.#newestOffsets(keys)
     const hasData = this.#haveData(keys, newest).includes(true)
     return {
@@ -208,23 +206,28 @@ export class ErasureHost {
     }
   }
 
+  #confirmLeader(): Promise<number> {
+    const { handle, name } = this.#partition.core
+    return confirmLeader(handle, name)
+  }
+
   async #store(erasure: Erasure, needsTombstone: readonly boolean[]): Promise<void> {
     const { keys, timeMs, isUrgent, isBatch = false, signal } = erasure
-    const replica = this.#replica
-    await confirmLeader(replica.handle, replica.name)
+    const partition = this.#partition
+    await this.#confirmLeader()
     const erased: Uint8Array[] = []
     for (const [i, key] of keys.entries()) {
       // Check again whether the partition has records of the key: a scheduled one may have been released since the
       // erasure was prepared.
-      if (needsTombstone[i] || (await replica.latest(key)) !== undefined) erased.push(key)
+      if (needsTombstone[i] || (await partition.keys.latest(key)) !== undefined) erased.push(key)
     }
     assertWanted(signal)
-    const appends = erased.map(key => replica.appendErasure(key, timeMs))
+    const appends = erased.map(key => appendErasure(partition, key, timeMs))
     // A store must not fail while a tombstone is in flight, or the next search for left jobs could precede it.
     await Promise.allSettled(appends)
     await Promise.all(appends)
     await invariants?.pause('an erasure has stored its tombstones')
-    await cancelJobsOf(replica, keys)
+    await cancelJobsOf(partition, keys)
     const leftSinceMs = isBatch ? await this.#cancelLeftJobs(keys.length === 0) : timeMs
     if (isUrgent) this.#urgentMs = Math.max(this.#urgentMs, timeMs)
     // The failure reasons of left jobs belong to their earlier erasure, which must be pending until they are purged. An
@@ -240,29 +243,30 @@ export class ErasureHost {
    * @param isForced searches in any case, which reaches the jobs that the last search spared because a member held them
    */
   async #cancelLeftJobs(isForced: boolean): Promise<number> {
-    const { term } = this.#replica.handle
+    const { term } = this.#partition.core.handle
     if (!isForced && this.#searchedTerm === term && this.#runningStores === 1) return Number.POSITIVE_INFINITY
     this.#searchedTerm = term
-    return await cancelLeftJobs(this.#replica)
+    return await cancelLeftJobs(this.#partition)
   }
 
   #requestPurge(timeMs: number, isUrgent: boolean): Promise<void> {
-    return proposeCommand(this.#replica, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
+    return proposeCommand(this.#partition.core, { case: 'requestPurge', value: { time: BigInt(timeMs), isUrgent } })
   }
 
   #readerOf(group: ConsumerGroupInfo): TombstoneReader {
     const { name, id } = group
-    const { machine } = this.#replica
+    const { machine } = this.#partition.core
     const state = machine.consumers.get(id)
     // A group without state has never started here, and will begin at its first offset.
-    const firstUnsettled = state?.firstUnsettled ?? Math.max(firstOffset(group, this.#replica), machine.logStartOffset)
+    const firstUnsettled =
+      state?.firstUnsettled ?? Math.max(firstOffset(group, this.#partition.core), machine.logStartOffset)
     return { name, firstUnsettled, isSettled: offset => state?.isSettled(offset) ?? offset < firstUnsettled }
   }
 
   /** Looks the keys up in turn, since each look-up may hold a whole batch in memory. */
   async #newestOffsets(keys: readonly Uint8Array[]): Promise<readonly (number | undefined)[]> {
     const offsets: (number | undefined)[] = []
-    for (const key of keys) offsets.push((await this.#replica.latest(key))?.offset)
+    for (const key of keys) offsets.push((await this.#partition.keys.latest(key))?.offset)
     return offsets
   }
 

@@ -9,9 +9,18 @@ import type { LogStore, SnapshotStores } from '@millrace/log-store'
 import type { PurgeRow } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { StateStore } from '../../checkpoints/state-store.ts'
+import type { CoreMachine } from '../../partition/core-machine.ts'
+import type { CoreReplica } from '../../partition/core-replica.ts'
 import type { CompactionStatus } from '../compaction/compaction.ts'
-import type { HostedReplica } from '../hosted-replica.ts'
+import type { KeptView } from '../compaction/replica/kept-view.ts'
 import type { PendingPurge } from './erasure-host.ts'
+import type { ErasureState } from './erasure-state.ts'
+
+/** What a purge needs of a replica. */
+export interface PurgedReplica extends Pick<CoreReplica, 'group' | 'name' | 'handle' | 'usable' | 'readRefusal'> {
+  readonly machine: Pick<CoreMachine, 'snapshots' | 'checkpoint'> & { readonly erasures: ErasureState }
+  readonly kept: Pick<KeptView, 'settled'>
+}
 
 export interface PurgedStores {
   readonly logStore: Pick<LogStore, 'purge' | 'trashedGroups'>
@@ -19,13 +28,13 @@ export interface PurgedStores {
   readonly snapshots: Pick<SnapshotStores, 'purge'>
 }
 
-export interface PurgerOptions extends PurgedStores {
+export interface PurgerOptions<P> extends PurgedStores {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
-  readonly replicas: () => readonly HostedReplica[]
+  readonly replicas: () => readonly P[]
   /** The groups that have a log on this node, whether or not their replicas run. */
   readonly groups: () => Iterable<number>
-  readonly foldStatus: (replica: HostedReplica) => CompactionStatus | undefined
-  readonly trimLog: (replica: HostedReplica) => void
+  readonly foldStatus: (replica: PurgedReplica) => CompactionStatus | undefined
+  readonly trimLog: (partition: P) => void
   readonly log: (event: NodeEvent) => void
 }
 
@@ -34,16 +43,16 @@ const RETRY_MS = 10_000
 /** Minimum interval between state store purges for dropped replicas. */
 const DROP_PURGE_MS = 300_000
 
-export class Purger {
-  readonly #options: PurgerOptions
+export class Purger<P extends { readonly core: PurgedReplica }> {
+  readonly #options: PurgerOptions<P>
   #isStopped = false
   #nextDropPurgeMs = Number.NEGATIVE_INFINITY
   /** The entry of the last purge that each replica has finished. */
-  readonly #finished = new WeakMap<HostedReplica, bigint>()
-  readonly #failures = new WeakMap<HostedReplica, { readonly message: string; readonly retryAtMs: number }>()
+  readonly #finished = new WeakMap<PurgedReplica, bigint>()
+  readonly #failures = new WeakMap<PurgedReplica, { readonly message: string; readonly retryAtMs: number }>()
   #timer: { cancel(): void } | undefined
 
-  constructor(options: PurgerOptions) {
+  constructor(options: PurgerOptions<P>) {
     this.#options = options
   }
 
@@ -67,7 +76,7 @@ export class Purger {
   }
 
   /** Undefined if the replica has purged all erasures that it has applied. */
-  pending(replica: HostedReplica): PendingPurge | undefined {
+  pending(replica: PurgedReplica): PendingPurge | undefined {
     const { waiting } = replica.machine.erasures.purge
     const unfinished = this.#unfinished(replica)
     const [oldest] = unfinished
@@ -89,20 +98,20 @@ export class Purger {
     })
   }
 
-  #unfinished(replica: HostedReplica): readonly PurgeRow[] {
+  #unfinished(replica: PurgedReplica): readonly PurgeRow[] {
     return replica.machine.erasures.recentPurges.filter(({ index }) => index > (this.#finished.get(replica) ?? 0n))
   }
 
   async #round(): Promise<void> {
     const { replicas, trimLog, clock } = this.#options
     const due = replicas().filter(
-      replica =>
+      ({ core: replica }) =>
         this.#unfinished(replica).length > 0 &&
         replica.readRefusal === undefined &&
         (this.#failures.get(replica)?.retryAtMs ?? 0) <= clock.monotonicMs(),
     )
-    for (const replica of due) trimLog(replica)
-    await Promise.all(due.map(replica => this.#finish(replica)))
+    for (const partition of due) trimLog(partition)
+    await Promise.all(due.map(({ core }) => this.#finish(core)))
     if (!this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs) await this.#purgeDropped()
   }
 
@@ -118,7 +127,7 @@ export class Purger {
     }
   }
 
-  #obstacle(replica: HostedReplica, { index, offset, purgedBelow }: PurgeRow): string | undefined {
+  #obstacle(replica: PurgedReplica, { index, offset, purgedBelow }: PurgeRow): string | undefined {
     const { kept, handle } = replica
     if (kept.settled.end < offset || kept.settled.purgedBelow < purgedBelow) {
       const fold = this.#options.foldStatus(replica)
@@ -131,7 +140,7 @@ export class Purger {
     return 'the log is not trimmed yet'
   }
 
-  async #finish(replica: HostedReplica): Promise<void> {
+  async #finish(replica: PurgedReplica): Promise<void> {
     const { logStore, stateStore, snapshots } = this.#options
     const { machine, group } = replica
     const index = this.#unfinished(replica).findLast(purge => this.#obstacle(replica, purge) === undefined)?.index
@@ -155,7 +164,7 @@ export class Purger {
     }
   }
 
-  #failed(replica: HostedReplica, message: string): void {
+  #failed(replica: PurgedReplica, message: string): void {
     const { clock, log } = this.#options
     if (this.#failures.get(replica)?.message !== message)
       log({

@@ -39,14 +39,14 @@ test('a batch is refused whole, and names the conditions that do not hold', asyn
   await at.stored('a b c')
   const conditions = [0, 1, 2].map(record => ({ record, count: 1, after: record === 1 ? 1 : -1 }))
   expect(await at.stored(keyed('a b c', { conditions }))).toMatchObject([refused({ records: '0,2', offsets: '0,2' })])
-  expect(at.replica.highWatermark).toBe(3)
+  expect(at.replica.core.highWatermark).toBe(3)
 })
 
 test('what retention has removed stops no writer', async () => {
   const at = await KeyedPartition.create()
   await at.stored('a b b')
   at.group.autoCommit = true
-  await at.replica.startLogAt(3)
+  await at.replica.core.startLogAt(3)
   expect(await at.stored(after(-1, 'a'), after(1, 'b'))).toMatchObject([{ baseOffset: 3 }, { baseOffset: 4 }])
 })
 

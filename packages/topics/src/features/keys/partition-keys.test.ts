@@ -45,10 +45,10 @@ test('records below the log start are gone', async () => {
   useSmallKeyTables()
   const at = await withTenBatches()
   at.group.autoCommit = true
-  await at.replica.startLogAt(25)
+  await at.replica.core.startLogAt(25)
   expect([await at.latest('k7'), await at.latest('k8'), await at.history('a')]).toEqual([undefined, 25, [27]])
   await expect(at.history('a', 24)).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
-  await at.replica.trimLog()
+  await at.replica.core.trimLog()
   await at.pass(0)
   expect([...(await at.store.list(5)).keys()]).toEqual(['24-30.keys'])
 })
@@ -56,7 +56,7 @@ test('records below the log start are gone', async () => {
 test('a reader is woken by a record of its key, or by a change of the leader, and by nothing else', async () => {
   const at = await KeyedPartition.create()
   const woken: string[] = []
-  const waits = ['a', 'b', 'c'].map(key => at.replica.waitForKey(bytesOf(key), () => woken.push(key)))
+  const waits = ['a', 'b', 'c'].map(key => at.replica.keys.wait(bytesOf(key), () => woken.push(key)))
   waits[2]!.cancel()
   await at.stored('a c d')
   expect([woken, waits[0]!.isOver, waits[1]!.isOver]).toEqual([['a'], true, false])
@@ -68,12 +68,12 @@ test('a reader is woken by a record of its key, or by a change of the leader, an
 test('the index can be turned off, which removes its tables, and on again', async () => {
   useSmallKeyTables()
   const at = await withTenBatches()
-  at.replica.indexKeys(false)
+  at.replica.keyIndex.want(false)
   const message = expect.stringContaining('millrace topics alter orders --keys')
   await expect(at.latest('a')).rejects.toMatchObject({ code: 'UNSUPPORTED', message })
   await at.stored('a')
   expect((await at.store.list(5)).size).toBe(0)
-  at.replica.indexKeys(true)
+  at.replica.keyIndex.want(true)
   expect(await at.history('a')).toEqual([...ALL_OF_A, 30])
 })
 
@@ -85,11 +85,11 @@ test.each([
   ['more than a step reads', keyed(`${LARGE} ${LARGE}`)],
 ])('an index that is built catches up, although each turn brings %s', async (_, load) => {
   const at = await KeyedPartition.create()
-  at.replica.indexKeys(false)
+  at.replica.keyIndex.want(false)
   await at.stored('a', LARGE, LARGE, LARGE)
-  at.replica.indexKeys(true)
+  at.replica.keyIndex.want(true)
   let found: number | undefined
-  const latest = at.replica.latest(bytesOf('a')).then(record => (found = record?.offset))
+  const latest = at.replica.keys.latest(bytesOf('a')).then(record => (found = record?.offset))
   const passing = at.pass(0)
   for (let turn = 0; turn < 20 && found === undefined; turn++) {
     at.append(load)
@@ -98,7 +98,7 @@ test.each([
   }
   expect(found).toBe(0)
   await Promise.all([latest, passing])
-  expect(await at.latest('99'.padEnd(1_000, 'x'))).toBe(load.count === 1 ? 300 : at.replica.highWatermark - 1)
+  expect(await at.latest('99'.padEnd(1_000, 'x'))).toBe(load.count === 1 ? 300 : at.replica.core.highWatermark - 1)
 })
 
 describe('a start', () => {
@@ -153,8 +153,8 @@ describe('trouble', () => {
     // So many that the replica has forgotten where the second record begins.
     for (let i = 0; i < TOPIC_LIMITS.readCursorsMax; i++) at.replica.machine.recordStarts.remember(100 + i, 100 + i)
     at.logStore.damage(5, index, index)
-    at.replica.indexKeys(false)
-    at.replica.indexKeys(true)
+    at.replica.keyIndex.want(false)
+    at.replica.keyIndex.want(true)
     await at.pass(0)
     expect([await at.latest('a', 1_000), at.warnings]).toEqual([1, []])
   })
@@ -180,9 +180,9 @@ describe('trouble', () => {
 
   test('damaged records stop the building, until their loss is accepted', async () => {
     const at = await withTenBatches()
-    at.replica.indexKeys(false)
+    at.replica.keyIndex.want(false)
     at.logStore.damage(5, 4, 4)
-    at.replica.indexKeys(true)
+    at.replica.keyIndex.want(true)
     const details = { firstOffset: 3, nextOffset: 6 }
     await at.pass(0)
     await expect(at.latest('a', 1_000)).rejects.toMatchObject({ code: 'RANGE_DAMAGED', details })
@@ -204,11 +204,11 @@ describe('trouble', () => {
 
   test('the building waits for the repair of a hole that extends beyond the abandoned records', async () => {
     const at = await withTenBatches()
-    at.replica.indexKeys(false)
+    at.replica.keyIndex.want(false)
     at.logStore.damage(5, 4, 5)
     at.group.append({ kind: FrameKind.lostRange, payload: encodeLostRange({ first: 5, last: 5, nextOffset: 9 }) })
     at.group.commitFrames(1)
-    at.replica.indexKeys(true)
+    at.replica.keyIndex.want(true)
     await at.pass(0)
     await expect(at.latest('k1', 1_000)).rejects.toMatchObject({ code: 'RANGE_DAMAGED' })
     const { log, committed } = at.group
@@ -219,11 +219,11 @@ describe('trouble', () => {
 
   test('a partial repair of abandoned records adds them to the index', async () => {
     const at = await withTenBatches()
-    at.replica.indexKeys(false)
+    at.replica.keyIndex.want(false)
     at.logStore.damage(5, 4, 5)
     at.group.append({ kind: FrameKind.lostRange, payload: encodeLostRange({ first: 4, last: 5, nextOffset: 9 }) })
     at.group.commitFrames(1)
-    at.replica.indexKeys(true)
+    at.replica.keyIndex.want(true)
     expect(await at.latest('k1')).toBeUndefined()
     const { log, committed } = at.group
     await log.patch([committed[2]!], positionAfter(committed[2]!))
@@ -235,7 +235,7 @@ test('the search for a stream asks the index once for each ordinary batch of its
   const at = await KeyedPartition.create()
   await at.stored('a a a a a a', 'a a a a a a')
   using newest = vi.spyOn(KeyIndex.prototype, 'newest')
-  const answer = at.replica.runStreamStep('a', { type: 'describe' })
+  const answer = at.replica.streams.run('a', { type: 'describe' })
   await Promise.all([expect(answer).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' }), at.pass(0)])
   expect(newest).toHaveBeenCalledTimes(3)
 })
@@ -243,10 +243,10 @@ test('the search for a stream asks the index once for each ordinary batch of its
 test('the build of a large index pauses while the disk is at its reserve', async () => {
   useSmallKeyTables()
   const at = await KeyedPartition.create()
-  at.replica.indexKeys(false)
+  at.replica.keyIndex.want(false)
   await at.stored(...Array.from({ length: 30 }, () => `a b ${'c'.repeat(30_000)}`))
   at.hasSpace = false
-  at.replica.indexKeys(true)
+  at.replica.keyIndex.want(true)
   await at.pass(1_000)
   await expect(at.latest('a', 1_000)).rejects.toThrow('the disk is at its reserve')
   at.hasSpace = true

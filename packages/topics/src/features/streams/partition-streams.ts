@@ -15,6 +15,9 @@ import { hasOpenLease } from './stream-state.ts'
 import { checkStep, type ReadStep, type StepAnswer, type StreamStep, type StreamView } from './stream-step.ts'
 
 export interface StreamPartition extends LedLog {
+  /** The error while the feature level or the topic allows no streams. */
+  refusal(): MillraceError | undefined
+  isShortOfMemory(): boolean
   term(): number
   /**
    * Admits a new stream lease.
@@ -40,12 +43,17 @@ export class PartitionStreams {
     return this.#leader?.size ?? 0
   }
 
-  forgetUnused(): void {
-    this.#leader?.forgetUnused()
-  }
-
+  /**
+   * Runs one stream operation, which sees everything acknowledged before the call. Leader only. The caller must have
+   * checked that the stream belongs to this partition.
+   *
+   * @throws MillraceError like an append and a read by key; stream errors, after which nothing is stored
+   */
   async run(name: string, step: StreamStep): Promise<StepAnswer> {
     const partition = this.#partition
+    const unsupported = partition.refusal()
+    if (unsupported !== undefined) throw unsupported
+    if (partition.isShortOfMemory()) this.#leader?.forgetUnused()
     checkStep(name, step)
     const leader = this.#currentLeader()
     if (step.type === 'renew') return await this.#renew(leader, decodeLeaseIds(step.ids))

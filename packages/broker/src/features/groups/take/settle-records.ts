@@ -119,7 +119,7 @@ async function settleFirstResults(
   for (const settlement of settlements.filter(hasResults)) {
     const checksum = await checksumOf(settlement.results)
     // Include the Raft term in the cache key: results submitted in an earlier term may never have been committed.
-    const key = [group.id, partition.term, canonicalReceipt(settlement)].join()
+    const key = [group.id, partition.core.term, canonicalReceipt(settlement)].join()
     jobs.push({ settlement, key, is: firstResults.compare(key, checksum) })
   }
   const { first = [], other = [] } = Object.groupBy(jobs, ({ is }) => is)

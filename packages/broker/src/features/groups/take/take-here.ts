@@ -129,7 +129,7 @@ class LocalTake {
     }
   }
 
-  #hasBacklog({ groups, highWatermark }: Partition): boolean {
+  #hasBacklog({ groups, core: { highWatermark } }: Partition): boolean {
     return (groups.host.state(this.#target.group.id)?.cursor ?? 0) < highWatermark
   }
 
@@ -142,8 +142,8 @@ class LocalTake {
     for (const { partition: number } of rotatedRandomly(partitions)) {
       if (this.#open.has(number) || this.#unreadable.has(number)) continue
       const partition = topics.partition(topic.name, number)
-      if (partition?.halt !== undefined) this.#unreadable.set(number, partition.halt.error)
-      if (!partition?.leading || !isWanted(partition)) continue
+      if (partition?.core.halt !== undefined) this.#unreadable.set(number, partition.core.halt.error)
+      if (!partition?.core.leading || !isWanted(partition)) continue
       const link = this.#linkTo(partition)
       try {
         link.host.join(group, link.channel, this.#request.leaseMs, [])

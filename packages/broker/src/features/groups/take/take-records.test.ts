@@ -33,7 +33,9 @@ test('records that cannot be read are free again at once, also in the partitions
   const host = { join, leave, state: () => undefined, committed: () => Promise.resolve() }
   replaceHosts(topics, 2, host)
   for (const partition of [0, 1])
-    vi.spyOn(topics.partition('jobs', partition)!, 'read').mockRejectedValue(new MillraceError('RANGE_DAMAGED', 'no'))
+    vi.spyOn(topics.partition('jobs', partition)!.core, 'read').mockRejectedValue(
+      new MillraceError('RANGE_DAMAGED', 'no'),
+    )
   await expect(takeRecords(context, request, callUntil(Number.POSITIVE_INFINITY))).rejects.toMatchObject({
     code: 'RANGE_DAMAGED',
   })

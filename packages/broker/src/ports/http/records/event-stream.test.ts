@@ -115,7 +115,7 @@ describe('a position that does not exist', () => {
   test('before the log start: the page gets an error event, then the remaining records', async () => {
     await append(0, 'a', 'b', 'c', 'd')
     await append(1, 'x')
-    await node.topics.partition('demo', 0)!.startLogAt(3)
+    await node.topics.partition('demo', 0)!.core.startLogAt(3)
     const page = await follow('?live=true', '0:1,1:0')
     await expect.poll(() => page.events.length).toBe(3)
     expect(page.events[0]).toMatchObject({

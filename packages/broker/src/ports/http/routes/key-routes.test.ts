@@ -92,7 +92,7 @@ test('an event stream moves its id while the key is quiet, and continues there o
   stop.abort()
   expect(valuesOf(text)).toEqual(['a'])
 
-  await nodes[0]!.cluster.leader('events', 1)!.startLogAt(2)
+  await nodes[0]!.cluster.leader('events', 1)!.core.startLogAt(2)
   await post('events/records?key=ada&partition=2', 'b')
   await post('events/records?key=bob&partition=0', 'x')
   const resume = (id: string) => send('events/records?key=ada', { headers: { ...EVENTS, 'last-event-id': id } }, 1)
@@ -105,8 +105,8 @@ test('an event stream moves its id while the key is quiet, and continues there o
 test('reads have the status 503 while the index is being built', async () => {
   const partition = nodes[0]!.cluster.leader('chats', 1)!
   onTestFinished(() => void vi.restoreAllMocks())
-  for (const method of ['readKey', 'latest'] as const)
-    vi.spyOn(partition, method).mockRejectedValue(new MillraceError('REPLICA_BEHIND', 'being built'))
+  for (const method of ['read', 'latest'] as const)
+    vi.spyOn(partition.keys, method).mockRejectedValue(new MillraceError('REPLICA_BEHIND', 'being built'))
   for (const route of ['records', 'latest']) expect((await send(`chats/${route}?key=a`)).status).toBe(503)
 })
 

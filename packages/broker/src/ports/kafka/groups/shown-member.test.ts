@@ -71,8 +71,8 @@ test('every node shows the members, and commits as done, also where the coordina
   const coordinator = nodes.find(({ topics }) => topics.catalogue.leading)!
   for (const name of ['a', 'b'])
     await coordinator.topics.create({ name, config: { partitions: 1 }, ifNotExists: false })
-  const topic = ['a', 'b'].find(name => coordinator.topics.partition(name, 0)?.leading !== true)!
-  const leader = nodes.find(({ topics }) => topics.partition(topic, 0)?.leading)!
+  const topic = ['a', 'b'].find(name => coordinator.topics.partition(name, 0)?.core.leading !== true)!
+  const leader = nodes.find(({ topics }) => topics.partition(topic, 0)?.core.leading)!
   await leader.context.call(GroupService.method.createGroup, { topic, group: 'g' })
   const info = { name: 'kafka', address: '', identity: '', joinedMs: 1 }
   // Both say that they have the partition, and one that does not exist.

@@ -85,9 +85,9 @@ test('a consumer that is behind gets what an answer has room for, without a wait
   await append(0, 5)
   const over = new AbortController()
   const partition = node.topics.partition('demo', 0)!
-  const read = partition.read.bind(partition)
+  const read = partition.core.read.bind(partition.core)
   let reads = 0
-  vi.spyOn(partition, 'read').mockImplementation((offset, bytesMax) => {
+  vi.spyOn(partition.core, 'read').mockImplementation((offset, bytesMax) => {
     if (++reads > 10) over.abort(new Error('the same records are read again and again'))
     return read(offset, bytesMax)
   })
@@ -130,7 +130,7 @@ test('records that are sent count as read, and those that did not fit do not', a
 
 test('only a confirmed leader calls an offset beyond its end out of range', async () => {
   for (const partition of [0, 1]) await append(partition, 1)
-  vi.spyOn(node.topics.partition('demo', 1)!, 'readBarrier').mockRejectedValue(new Error('deposed'))
+  vi.spyOn(node.topics.partition('demo', 1)!.core, 'readBarrier').mockRejectedValue(new Error('deposed'))
   expect(await fetched(1, 1, node.stop.signal, 2)).toEqual([
     [0, KafkaError.OFFSET_OUT_OF_RANGE],
     [0, KafkaError.NOT_LEADER_OR_FOLLOWER],

@@ -96,7 +96,7 @@ class Reads {
       const partition = await this.#named.partition(name, wanted.partition)
       // Confirm leadership first: a deposed leader lacks its successor's records, and OFFSET_OUT_OF_RANGE would reset
       // the client's offset.
-      if (wanted.fetchOffset > partition.highWatermark) await this.#confirm(partition)
+      if (wanted.fetchOffset > partition.core.highWatermark) await this.#confirm(partition)
       await startOffset(partition, { type: 'offset', offset: wanted.fetchOffset })
       const read = new PartitionFetch(wanted, partition)
       if (!this.#open.has(partition)) this.#open.set(partition, read)

@@ -80,12 +80,12 @@ async function findOffsets(
   const searches = [...queries.values()].filter(({ timestamp }) => timestamp >= 0).length
   let hasRoom: boolean | undefined
   const find = async (partition: Partition, timestamp: number): Promise<Found> => {
-    if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
-    if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
+    if (timestamp === END) return { offset: partition.core.highWatermark, timestamp: -1 }
+    if (timestamp === BEGINNING) return { offset: partition.core.logStartOffset, timestamp: -1 }
     hasRoom ??= (await budget?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: MEMORY_WAIT_MS, signal })) ?? true
     if (!hasRoom || signal.aborted)
       throw new MillraceError('THROTTLED', 'the caller has no memory budget left for a search')
-    return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, work)
+    return await firstSince(partition.core, timestamp, SEARCH_BYTES_MAX / searches, work)
   }
   for (const [partition, { timestamp, answer, confirmed }] of queries) {
     await confirmed

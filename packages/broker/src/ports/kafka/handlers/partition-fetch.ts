@@ -62,7 +62,7 @@ export class PartitionFetch {
 
   /** Bytes that the Fetch would still accept from this partition; 0 if no records are available. */
   get wantedBytes(): number {
-    const hasRecords = this.#partition !== undefined && this.#partition.highWatermark > this.#offset
+    const hasRecords = this.#partition !== undefined && this.#partition.core.highWatermark > this.#offset
     return hasRecords ? Math.max(1, this.#wanted.partitionMaxBytes - this.bytes) : 0
   }
 
@@ -99,10 +99,10 @@ export class PartitionFetch {
     if (partition === undefined || this.isOver) return 0
     const before = this.bytes
     try {
-      if (partition.highWatermark <= this.#offset) {
+      if (partition.core.highWatermark <= this.#offset) {
         // Report the error only if no records were read: clients discard records that come with an error.
-        this.isFull = before > 0 && partition.readRefusal !== undefined
-        if (before === 0 && partition.readRefusal !== undefined) throw partition.readRefusal
+        this.isFull = before > 0 && partition.core.readRefusal !== undefined
+        if (before === 0 && partition.core.readRefusal !== undefined) throw partition.core.readRefusal
         return 0
       }
       const budget = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
@@ -128,12 +128,12 @@ export class PartitionFetch {
     signal: AbortSignal,
   ): Promise<void> {
     const before = this.bytes
-    const end = partition.highWatermark
+    const end = partition.core.highWatermark
     const take = (batch: SentBatch): boolean => this.#add(batch, before + budget, isFirst)
     const known = skippedRanges.get(partition)
     if (known !== undefined && known.from <= this.#offset) this.#offset = Math.max(this.#offset, known.end)
     for (let bytes = Math.max(1, budget); this.#offset < end && !signal.aborted; bytes = READ_BYTES_MIN) {
-      const { frames, nextOffset } = await partition.read(this.#offset, bytes)
+      const { frames, nextOffset } = await partition.core.read(this.#offset, bytes)
       this.isFull = !(await batches.offer(frames, this.#offset, take))
       if (this.isFull) return
       this.#offset = nextOffset
@@ -156,13 +156,13 @@ export class PartitionFetch {
   answer(version: number): PartitionAnswer {
     const partition = this.#partition
     const isMoved = this.#error === KafkaError.NONE && !this.#isServed
-    const highWatermark = partition?.highWatermark ?? -1
+    const highWatermark = partition?.core.highWatermark ?? -1
     return {
       partitionIndex: this.#wanted.partition,
       errorCode: isMoved ? KafkaError.NOT_LEADER_OR_FOLLOWER : this.#error,
       highWatermark,
       lastStableOffset: highWatermark,
-      logStartOffset: partition?.logStartOffset ?? -1,
+      logStartOffset: partition?.core.logStartOffset ?? -1,
       abortedTransactions: [],
       records: this.#records(version),
     }

@@ -129,7 +129,7 @@ class Appends {
       if (this.#request.transactionalId !== null) throw NO_TRANSACTIONS
       if (records === null) throw NO_RECORDS
       const partition = await this.#topics.partition(topic, index)
-      if (partition.halt !== undefined) throw partition.halt.error
+      if (partition.core.halt !== undefined) throw partition.core.halt.error
       if (this.#throttled !== undefined) throw this.#throttled
       access.count(records.length)
       // Check the feature level even without a producer id: older nodes cannot read null header values or widely spread
@@ -172,7 +172,7 @@ class Appends {
     }
     appendCounted(this.#call.node.context, partition, batch, {
       stored: ({ baseOffset }) =>
-        end({ index, errorCode: KafkaError.NONE, baseOffset, logStartOffset: partition.logStartOffset }),
+        end({ index, errorCode: KafkaError.NONE, baseOffset, logStartOffset: partition.core.logStartOffset }),
       failed: error => end(this.#refusal(index, error)),
     })
   }

@@ -12,7 +12,7 @@ export interface Found {
   readonly timestamp: number
 }
 
-type Log = Pick<Partition, 'read' | 'offsetAtTime' | 'logBytes' | 'logStartOffset' | 'highWatermark'>
+type Log = Pick<Partition['core'], 'read' | 'offsetAtTime' | 'logBytes' | 'logStartOffset' | 'highWatermark'>
 
 /** Bytes that a timestamp search reads at a time. */
 export const SEARCH_PIECE_BYTES = 1_048_576

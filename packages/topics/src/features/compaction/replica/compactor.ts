@@ -10,23 +10,28 @@ import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
 import { FoldSchema } from '@millrace/proto'
 import { type Clock, isGivenUp, type NodeEvent, type RateLimit } from '@millrace/raft-node'
 import { abortable, invariants, type Semaphore } from '@millrace/record'
+import type { SnapshotGuard } from '../../../checkpoints/checkpointed-machine.ts'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
-import type { PartitionPeers } from '../../partition-peers.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange } from '../files/file-reader.ts'
-import { chunksOf, type KeptStore } from '../files/kept-store.ts'
+import { chunksOf, type KeptRequest, type KeptStore } from '../files/kept-store.ts'
 import { fileName, furthest, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
 import { type FoldEngine, type FoldPlan, freeingPart } from '../fold/fold-engine.ts'
 import { foldPass } from '../fold/fold-pass.ts'
 import { needsKeptFiles } from '../fold-state.ts'
+import type { CompactedReplica } from './compacted-replica.ts'
 import { type FetchIo, fetchFile, fetchFiles, NotFetched } from './file-fetch.ts'
 import { FileSource } from './file-source.ts'
+
+export interface KeptPeers {
+  /** Reads kept files from another node. Served by `Compaction.readKept`. */
+  readKept(node: number, request: KeptRequest): Promise<Uint8Array>
+}
 
 export interface CompactorOptions {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly store: KeptStore
-  readonly peers: Pick<PartitionPeers, 'readKept'>
+  readonly peers: KeptPeers
   /** The other nodes that may have a replica. */
   readonly nodes: () => readonly number[]
   readonly newEngine: (plan: FoldPlan) => FoldEngine
@@ -58,11 +63,11 @@ const TURN_MS = 5
 const SNAPSHOT_WAIT_MS = 5_000
 const SNAPSHOT_POLL_MS = 50
 
-export class Compactor {
+export class Compactor implements SnapshotGuard {
   readonly source: FileSource
   /** Why the last compaction task failed; undefined after a success. */
   problem: string | undefined
-  readonly #replica: PartitionReplica
+  readonly #replica: CompactedReplica
   readonly #options: CompactorOptions
   readonly #closing = new AbortController()
   #running: Promise<void> | undefined
@@ -74,12 +79,11 @@ export class Compactor {
   /** How far the last fold had to compact. A rule that compacts further ends the backoff, since it frees space. */
   #triedLatestBelow = Number.POSITIVE_INFINITY
 
-  constructor(replica: PartitionReplica, options: CompactorOptions) {
+  constructor(replica: CompactedReplica, options: CompactorOptions) {
     this.#replica = replica
     this.#options = options
     this.source = new FileSource(replica.kept, options.store, replica.group, options.clock)
     replica.kept.peers = { nodes: options.nodes, ask: (node, request) => options.peers.readKept(node, request) }
-    replica.machine.beforeSnapshot = (snapshot, stored) => this.#beforeSnapshot(snapshot, stored)
   }
 
   /** The fold's progress, for operators. Undefined if the replica has completed the newest fold. */
@@ -297,7 +301,7 @@ export class Compactor {
   }
 
   /** @throws Error to refuse the snapshot for now */
-  async #beforeSnapshot({ nextOffset }: SnapshotInfo, { entries }: StoredState): Promise<void> {
+  async beforeSnapshot({ nextOffset }: SnapshotInfo, { entries }: StoredState): Promise<void> {
     if (!needsKeptFiles(entries, nextOffset)) return
     for (let waitedMs = 0; this.#replica.kept.coveredBelow < nextOffset; waitedMs += SNAPSHOT_POLL_MS) {
       if (waitedMs >= SNAPSHOT_WAIT_MS) throw new Error('the replica is still copying the kept files that precede it')

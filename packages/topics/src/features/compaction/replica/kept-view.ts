@@ -6,20 +6,21 @@
 
 import type { GroupLog, SegmentExtent } from '@millrace/log-store'
 import { type Frame, firstWhere, MillraceError } from '@millrace/record'
+import type { CoreMachine } from '../../../partition/core-machine.ts'
 import type { KeptRecords } from '../../../partition/kept-records.ts'
 import type { KeptKeys } from '../../keys/kept-keys.ts'
 import type { KeyTable } from '../../keys/key-table.ts'
-import type { PartitionMachine } from '../../partition-machine.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
 import type { KeptStore } from '../files/kept-store.ts'
 import { fileName, type KeptFile, keptBytes, type Manifest, NO_FILES, neededLogEnd } from '../files/manifest.ts'
+import type { FoldRule } from '../fold-state.ts'
 import { type PeerFiles, readFromPeers } from './peer-files.ts'
 
 export interface KeptPartition {
   readonly topic: string
   readonly partition: number
-  readonly machine: PartitionMachine
+  readonly machine: Pick<CoreMachine, 'logStartOffset' | 'nextOffset' | 'isStateMissing'> & { readonly fold: FoldRule }
   readonly log: GroupLog
 }
 

@@ -29,11 +29,11 @@ const every = (step: number, count: number): number[] => Array.from({ length: co
 /** A partition with the offsets [0, end), of which only `kept` have records. */
 async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
   const at = await PartitionFixture.create()
-  vi.spyOn(at.replica.level, 'current', 'get').mockReturnValue(level)
+  vi.spyOn(at.replica.core.level, 'current', 'get').mockReturnValue(level)
   at.group.lead()
   at.group.append({ recordCount: end, payload: Uint8Array.of(1) })
   at.group.commitFrames(1)
-  const read = vi.spyOn(at.replica, 'read').mockImplementation(async first => {
+  const read = vi.spyOn(at.replica.core, 'read').mockImplementation(async first => {
     const from = firstWhere(0, kept.length, i => kept[i]! >= first)
     const offsets = kept.slice(from, from + FRAME_RECORDS)
     const nextOffset = kept[from + FRAME_RECORDS] ?? end
@@ -46,7 +46,8 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
   const handOuts: HandOut[] = []
   const credit = { left: ROOM }
   const lead = (fences: readonly number[] = []): ConsumerHost => {
-    const host = new ConsumerHost(at.replica, {
+    const host = new ConsumerHost(at.replica.core, {
+      catalogue: at.replica.catalogue,
       clock: { monotonicMs: () => 0, setTimer: () => ({ cancel: () => undefined }) },
       timeMs: () => 0,
       groupOf: () => GROUP,
@@ -58,6 +59,7 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
       done: () => undefined,
       log: event => expect.unreachable(event.message),
     })
+    at.listener = host
     const member = { member: MEMBER, credit, end: () => undefined }
     host.join(
       GROUP,

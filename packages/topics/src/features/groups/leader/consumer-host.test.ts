@@ -56,7 +56,8 @@ function newHost(): ConsumerHost {
     timers.add(timer)
     return { cancel: () => timers.delete(timer) }
   }
-  return new ConsumerHost(at.replica, {
+  const started = new ConsumerHost(at.replica.core, {
+    catalogue: at.replica.catalogue,
     clock: { monotonicMs: () => nowMs, setTimer },
     timeMs: () => nowMs,
     groupOf: () => info,
@@ -72,6 +73,8 @@ function newHost(): ConsumerHost {
     done: () => undefined,
     log: event => logged.push(event.message),
   })
+  at.listener = started
+  return started
 }
 
 /** Appends one record for each key; '-' stands for none. */
@@ -525,7 +528,7 @@ test('records that retention takes while they are being handed out are passed ov
   const one = new Member(1, 0)
   host.join(GROUP, one, 0, [])
   await settle()
-  void at.replica.startLogAt(2)
+  void at.replica.core.startLogAt(2)
   one.credit.left = 3
   host.wake(3)
   await settle()
@@ -587,7 +590,9 @@ test('records that are damaged on every replica hold the group back, which says 
   for (let i = 0; i < 300; i++) append(...Array.from({ length: 10 }, () => '-'))
   await settle()
   const details = { firstOffset: 0, nextOffset: 20 }
-  const read = vi.spyOn(at.replica, 'read').mockRejectedValue(new MillraceError('RANGE_DAMAGED', 'no', { details }))
+  const read = vi
+    .spyOn(at.replica.core, 'read')
+    .mockRejectedValue(new MillraceError('RANGE_DAMAGED', 'no', { details }))
   const one = new Member(1, 1)
   host.join(GROUP, one, 0, [])
   await settle()
@@ -695,7 +700,7 @@ test('another partition hears for which keys it has to wait', async () => {
   const [moved, other] = [keyOf(0, 1), keyOf(1, 3)]
   append(moved)
   await settle()
-  const [time] = (await at.replica.read(0, 1)).frames.map(({ header }) => header.timestamp)
+  const [time] = (await at.replica.core.read(0, 1)).frames.map(({ header }) => header.timestamp)
   const ask = async (times: number, ...keys: readonly string[]): Promise<KeyAnswer> => {
     const question = { partition: 0, from: 1, keys: keys.map(hash), times: keys.map(() => times) }
     const [{ lastFence, ...answered }] = await Promise.all([host.openKeys(GROUP, question), settle()])

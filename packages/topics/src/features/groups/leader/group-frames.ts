@@ -3,7 +3,7 @@
  * members' records. The second read usually finds the frames in the cache.
  */
 import type { Frame } from '@millrace/record'
-import type { PartitionReplica } from '../../partition-replica.ts'
+import type { GroupsReplica } from './groups-replica.ts'
 import { OpenedFrame, RecentFrames } from './recent-frames.ts'
 
 /** Bytes of frames that are read at a time. */
@@ -12,9 +12,9 @@ const READ_BYTES = 262_144
 const RECENT = new RecentFrames()
 
 export class GroupFrames {
-  readonly #replica: Pick<PartitionReplica, 'read' | 'compactedBelow'>
+  readonly #replica: Pick<GroupsReplica, 'read' | 'compactedBelow'>
 
-  constructor(replica: Pick<PartitionReplica, 'read' | 'compactedBelow'>) {
+  constructor(replica: Pick<GroupsReplica, 'read' | 'compactedBelow'>) {
     this.#replica = replica
   }
 

@@ -5,7 +5,7 @@ import { KafkaFetches } from './kafka-fetches.ts'
 test('a commit skips only records that were appended in this term and never fetched', async () => {
   const at = await PartitionFixture.create()
   at.group.lead()
-  const fetches = new KafkaFetches(at.replica)
+  const fetches = new KafkaFetches(at.replica.core)
   const skippedFrom = (offset: number) => fetches.mark({ offset, metadata: '', term: 1, generation: 1 }).skippedFrom
   for (const value of 'abc') at.append(batch(value))
   at.group.commit()

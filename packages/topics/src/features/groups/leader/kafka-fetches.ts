@@ -6,17 +6,17 @@
  * were fetched.
  */
 import { GroupCommitSchema } from '@millrace/proto'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import type { GroupCommit } from '../state/consumer-change.ts'
+import type { GroupsReplica } from './groups-replica.ts'
 
 export class KafkaFetches {
-  readonly #replica: PartitionReplica
+  readonly #replica: GroupsReplica
   /** The last term in which this replica has led. */
   #term = 0
   /** No Kafka client has fetched a record at or above this offset. */
   #endOffset = 0
 
-  constructor(replica: PartitionReplica) {
+  constructor(replica: GroupsReplica) {
     this.#replica = replica
     replica.handle.observe(() => this.#followTerm())
     this.#followTerm()

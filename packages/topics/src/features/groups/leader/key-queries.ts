@@ -1,9 +1,9 @@
 /** Queries the leaders of other partitions for older records of keys that have moved. Runs on a partition's leader. */
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import type { KeyAnswer, KeyQuery, MovedKeys } from '../dispatch/moved-keys.ts'
 import type { ActiveGroup } from './active-group.ts'
+import type { GroupsReplica } from './groups-replica.ts'
 import { recordTimes } from './record-times.ts'
 
 /** Interval for asking other partitions whether they hold older records of keys that are blocked here. */
@@ -22,12 +22,12 @@ export interface KeyQueriesOptions {
 }
 
 export class KeyQueries {
-  readonly #replica: PartitionReplica
+  readonly #replica: GroupsReplica
   readonly #options: KeyQueriesOptions
   readonly #wake: (group: ActiveGroup) => void
 
   /** @param wake called when blocked records of the group may have become available */
-  constructor(replica: PartitionReplica, options: KeyQueriesOptions, wake: (group: ActiveGroup) => void) {
+  constructor(replica: GroupsReplica, options: KeyQueriesOptions, wake: (group: ActiveGroup) => void) {
     this.#replica = replica
     this.#options = options
     this.#wake = wake

@@ -1,12 +1,15 @@
 /** The consumer groups of one replica: their progress, the records that they still need, and the host that runs them. */
+
 import type { CatalogueMachine } from '../../../catalogue/catalogue-machine.ts'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
+import type { ProposalListener } from '../../../partition/admission.ts'
+import type { AppendBatch } from '../../../partition/partition.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { fenceTimeMs } from '../state/partition-consumers.ts'
 import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
 import { GroupFrames } from './group-frames.ts'
+import type { GroupsReplica } from './groups-replica.ts'
 import { KafkaFetches } from './kafka-fetches.ts'
 import { openMax } from './open-max.ts'
 
@@ -41,15 +44,15 @@ export interface GroupProgress {
   readonly members: readonly number[]
 }
 
-export class PartitionGroups {
+export class PartitionGroups implements ProposalListener {
   readonly frames: GroupFrames
   readonly kafkaFetches: KafkaFetches
-  readonly #replica: PartitionReplica
+  readonly #replica: GroupsReplica
   readonly #catalogue: Pick<CatalogueMachine, 'state'>
   readonly #options: ConsumerHostOptions
   #host: ConsumerHost | undefined
 
-  constructor(replica: PartitionReplica, catalogue: Pick<CatalogueMachine, 'state'>, options: ConsumerHostOptions) {
+  constructor(replica: GroupsReplica, catalogue: Pick<CatalogueMachine, 'state'>, options: ConsumerHostOptions) {
     this.#replica = replica
     this.#catalogue = catalogue
     this.#options = options
@@ -68,6 +71,16 @@ export class PartitionGroups {
   /** The consumer host, if {@link host} has started it. */
   get startedHost(): ConsumerHost | undefined {
     return this.#host
+  }
+
+  recordsProposed(baseOffset: number, batch: AppendBatch): void {
+    this.#host?.recordsProposed(baseOffset, batch)
+  }
+
+  /** Bytes of the log's entries without records: those of consumer groups, and all commands. */
+  get logBytes(): number {
+    const { machine, logStartOffset, trimOffset } = this.#replica
+    return machine.consumers.logBytesFrom(Math.max(logStartOffset, trimOffset))
   }
 
   /** Number of consumer groups of the topic. */

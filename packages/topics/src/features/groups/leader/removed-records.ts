@@ -1,16 +1,16 @@
 /** Finds erased and compacted records that a consumer group has yet to hand out. */
 import { FrameRecords, MillraceError } from '@millrace/record'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
+import type { GroupsReplica } from './groups-replica.ts'
 
 const READ_BYTES = 262_144
 const READS_MAX = 16
 
 /** Reads on from the offset `from` while each read finds such records, for at most one entry. */
 export async function removedRecordsFrom(
-  replica: PartitionReplica,
+  replica: GroupsReplica,
   state: ConsumerGroupState,
   from: number,
 ): Promise<readonly number[]> {
@@ -32,7 +32,7 @@ export async function removedRecordsFrom(
 }
 
 /** A failed read only ends the search. The group meets the error when it reaches these records. */
-async function readIfPossible(replica: PartitionReplica, offset: number): Promise<readonly FrameRecords[]> {
+async function readIfPossible(replica: GroupsReplica, offset: number): Promise<readonly FrameRecords[]> {
   try {
     return (await replica.read(offset, READ_BYTES)).frames.map(frame => new FrameRecords(frame))
   } catch (error) {

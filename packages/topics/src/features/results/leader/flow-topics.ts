@@ -7,12 +7,12 @@ import { MillraceError } from '@millrace/record'
 import { wasDeleted } from './flow-home.ts'
 import type { ResultsTerm } from './results-term.ts'
 
-function deletedTopicsOf({ tables, options, replica }: ResultsTerm): FlowTopic[] {
+function deletedTopicsOf({ tables, options }: ResultsTerm): FlowTopic[] {
   const { state } = options.machine
   return [...tables.flowTopics.all.values()].filter(({ topic, topicId }) =>
     // Once the catalogue is current, an unknown topic id counts as deleted too: after a restore, a partition may refer
     // to a topic that the catalogue never had.
-    replica.knowsCatalogue ? state.topic(topic)?.info.id !== Number(topicId) : wasDeleted(state, topicId),
+    options.catalogue.isKnown ? state.topic(topic)?.info.id !== Number(topicId) : wasDeleted(state, topicId),
   )
 }
 
@@ -33,7 +33,7 @@ export function forgetDeletedTopics(term: ResultsTerm): void {
  */
 export function staleTopicsRefusal(term: ResultsTerm): MillraceError | undefined {
   if (term.tables.flowTopics.all.size === 0) return undefined
-  if (term.replica.knowsCatalogue && deletedTopicsOf(term).length === 0) return undefined
+  if (term.options.catalogue.isKnown && deletedTopicsOf(term).length === 0) return undefined
   forgetDeletedTopics(term)
   return term.catalogueRefusal
 }
@@ -42,7 +42,7 @@ export function staleTopicsRefusal(term: ResultsTerm): MillraceError | undefined
 export async function bindTopic(term: ResultsTerm, topic: string, topicId: bigint): Promise<void> {
   const isBound = (): boolean => term.tables.flowTopics.get(topic)?.topicId === topicId
   if (isBound()) return
-  if (term.replica.knowsCatalogue && term.options.machine.state.topic(topic)?.info.id === Number(topicId)) {
+  if (term.options.catalogue.isKnown && term.options.machine.state.topic(topic)?.info.id === Number(topicId)) {
     forgetDeletedTopics(term)
     await term.propose({ case: 'bindTopic', value: { topic, topicId } })
   }

@@ -37,7 +37,7 @@ export class JobCloser {
     const term = this.#term
     const { tables, replica, options } = term
     const { topic, topicId } = closed
-    if (!replica.knowsCatalogue) throw term.catalogueRefusal
+    if (!options.catalogue.isKnown) throw term.catalogueRefusal
     await bindTopic(term, topic, topicId)
     const { index } = replica.machine.applied
     const isStored = ({ id, untilTime }: ClosedFlow): boolean => {

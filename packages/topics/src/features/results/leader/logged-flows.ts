@@ -1,7 +1,7 @@
 /** Reads from the log which flow a record names, for records that the partition does not track as jobs. */
 import { type FlowName, FrameRecords, MillraceError } from '@millrace/record'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import { flowsIn } from '../state/flow-names.ts'
+import type { ResultsReplica } from './results-replica.ts'
 
 /** The flows of the records in [first, end). */
 interface BatchFlows {
@@ -14,11 +14,11 @@ interface BatchFlows {
 const CACHED_BATCHES = 8
 
 export class LoggedFlows {
-  readonly #replica: Pick<PartitionReplica, 'read'>
+  readonly #replica: Pick<ResultsReplica, 'read'>
   #cached: readonly BatchFlows[] = []
   #reading: Promise<unknown> | undefined
 
-  constructor(replica: Pick<PartitionReplica, 'read'>) {
+  constructor(replica: Pick<ResultsReplica, 'read'>) {
     this.#replica = replica
   }
 

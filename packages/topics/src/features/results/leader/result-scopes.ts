@@ -5,26 +5,28 @@
  * - A result that names a flow which encloses the job's own is marked as a child job of that flow.
  * - A late job has outlived its flow. Its results lose that flow's name, or they would join the next flow with the id.
  */
+
 import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import { type AddressedRecords, RecordSetSchema } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
+import type { TakeMemory } from '../../../base/memory-account.ts'
 import type { JobResults } from '../../groups/dispatch/job-results.ts'
 import type { JobScopes } from '../../groups/leader/job-scopes.ts'
-import type { PartitionPeers } from '../../partition-peers.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import { flowKey, flowOfKey, flowStartedBy, flowsIn, jobsByFlow } from '../state/flow-names.ts'
 import { flowBytes } from '../state/flow-table.ts'
 import type { JobsOfFlow } from '../state/jobs-of-flow.ts'
 import { FAN_OUT_LEVEL } from '../state/result-levels.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { LoggedFlows } from './logged-flows.ts'
+import type { ResultPeers, ResultsReplica } from './results-replica.ts'
 
 export interface ResultScopesOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   /** Wall-clock time, as in entry timestamps. */
   readonly timeMs: () => number
-  readonly peers: Pick<PartitionPeers, 'findOuterFlow'>
+  readonly peers: Pick<ResultPeers, 'findOuterFlow'>
+  readonly takeMemory: TakeMemory
   readonly log: (event: NodeEvent) => void
 }
 
@@ -35,13 +37,13 @@ type OuterFlows = Map<string, Promise<string | undefined>>
 const RETRY_MS = 250
 
 export class ResultScopes implements JobScopes {
-  readonly #replica: PartitionReplica
+  readonly #replica: ResultsReplica
   readonly #options: ResultScopesOptions
   readonly #logged: LoggedFlows
   /** The cache lives as long as the job's flow is tracked, so it never answers for a later flow with that id. */
   readonly #outerFlows = new WeakMap<JobsOfFlow, OuterFlows>()
 
-  constructor(replica: PartitionReplica, options: ResultScopesOptions) {
+  constructor(replica: ResultsReplica, options: ResultScopesOptions) {
     this.#replica = replica
     this.#options = options
     this.#logged = new LoggedFlows(replica)
@@ -58,7 +60,7 @@ export class ResultScopes implements JobScopes {
     if (bytes === 0) return undefined
     const mayUseReserve = this.#replica.machine.results.tables.jobs.flowOf(offset) !== undefined
     try {
-      this.#replica.takeMemory({ bytes, what: 'new flows', code: 'THROTTLED', mayUseReserve })()
+      this.#options.takeMemory({ bytes, what: 'new flows', code: 'THROTTLED', mayUseReserve })()
       return undefined
     } catch (error) {
       if (error instanceof MillraceError) return error

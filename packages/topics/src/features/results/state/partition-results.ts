@@ -5,6 +5,7 @@
  * An operator may abandon unreadable entries that changed this state. The leader then replicates its own state, and all
  * replicas adopt it. See docs/internals/results.md for the protocol.
  */
+
 import { create } from '@bufbuild/protobuf'
 import {
   type AddressedRecords,
@@ -19,6 +20,7 @@ import type { Row } from '../../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isErasure, isMarked, readMark } from '../../../partition/frame-marks.ts'
 import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
+import type { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { addResults } from './acknowledged-results.ts'
 import { DROPPED } from './callers.ts'
@@ -65,6 +67,16 @@ export class PartitionResults {
     this.tables = new ResultTables(entries.map(({ key, value }) => [Buffer.from(key.subarray(1)).toString(), value]))
     this.counted = new CountedJobs(groups.lastFence)
     this.#groups = groups
+  }
+
+  /** Whether the partition tracks jobs of flows. */
+  get hasFlowJobs(): boolean {
+    return this.tables.jobs.size > 0
+  }
+
+  /** The acknowledged jobs whose results are still in the outbox. */
+  get inTransit(): JobsInTransit {
+    return this.tables.outbox.inTransit
   }
 
   /**

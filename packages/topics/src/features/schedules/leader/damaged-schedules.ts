@@ -2,12 +2,12 @@
 import { LogDamaged } from '@millrace/log-store'
 import { isGivenUp } from '@millrace/raft-node'
 import { blockingDamage } from '../../../partition/log-errors.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import { RowState } from '../state/numbered-rows.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
 import type { ReadContents } from './schedule-reader.ts'
+import type { SchedulesReplica } from './schedules-replica.ts'
 
-type Replica = Pick<PartitionReplica, 'handle' | 'machine' | 'name'>
+type Replica = Pick<SchedulesReplica, 'handle' | 'machine' | 'name'>
 
 /**
  * The log damage under which each schedule table was last found to have no abandoned record. Without this cache, every

@@ -9,14 +9,14 @@ import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { crc32, LIMITS, MillraceError, RecordSetBuilder, recordSetNotes, storedPositions } from '@millrace/record'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { AppendBatch, Appended } from '../../../partition/partition.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 import { movedRecordId } from './moved-record-id.ts'
 import { readContents, type ScheduledContent } from './schedule-reader.ts'
+import type { SchedulesReplica } from './schedules-replica.ts'
 
 interface ForwarderOptions {
   readonly clock: Pick<Clock, 'setTimer'>
-  readonly appendTo: (replica: PartitionReplica, partition: number, batch: AppendBatch) => Promise<Appended>
+  readonly appendTo: (replica: SchedulesReplica, partition: number, batch: AppendBatch) => Promise<Appended>
   readonly log: (event: NodeEvent) => void
 }
 
@@ -25,13 +25,13 @@ type Propose = (command: NewPartitionCommand, hashes?: readonly Uint8Array[]) =>
 const RETRY_MS = 500
 
 export class RecordForwarder {
-  readonly #replica: PartitionReplica
+  readonly #replica: SchedulesReplica
   readonly #options: ForwarderOptions
   readonly #propose: Propose
   /** Partitions with a batch in flight or waiting for a retry. One batch at a time keeps the order of the records. */
   readonly #sending = new Set<number>()
 
-  constructor(replica: PartitionReplica, options: ForwarderOptions, propose: Propose) {
+  constructor(replica: SchedulesReplica, options: ForwarderOptions, propose: Propose) {
     this.#replica = replica
     this.#options = options
     this.#propose = propose

@@ -2,10 +2,10 @@
 
 import type { Clock } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
-import type { PartitionReplica } from '../../partition-replica.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
 import { assertReadable } from './damaged-schedules.ts'
 import { readContents, type ScheduledContent } from './schedule-reader.ts'
+import type { SchedulesReplica } from './schedules-replica.ts'
 
 export type ScheduleFilter = { readonly prefix: string } | { readonly hasKey: (key: Uint8Array) => boolean }
 
@@ -24,7 +24,7 @@ const ENTRIES_MAX = 256
  * @returns the matches without their values, in the order of the schedule table, and the next `after`
  */
 export async function findScheduled(
-  replica: Pick<PartitionReplica, 'handle' | 'machine' | 'name'>,
+  replica: Pick<SchedulesReplica, 'handle' | 'machine' | 'name'>,
   clock: Pick<Clock, 'setTimer'>,
   wanted: ScheduleFilter,
   after: number,

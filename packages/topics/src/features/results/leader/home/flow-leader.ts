@@ -79,7 +79,7 @@ export class FlowLeader {
     const term = this.#term
     const { id, after, recordSet, partition } = flow
     const outer = outerFlowOf(recordSet)
-    if (outer !== undefined) await term.replica.confirmCatalogue()
+    if (outer !== undefined) await term.options.catalogue.confirm()
     term.assertCurrent()
     this.#assertKey(id, recordSet)
     const known = this.#row(id)
@@ -104,13 +104,13 @@ export class FlowLeader {
    * @throws MillraceError SCHEDULE_FULL
    */
   takeMemory(growth: number, haveJobs: boolean): EndRequest {
-    const { tables, replica, name } = this.#term
+    const { tables, options, name } = this.#term
     // A flow's last record enters even a full outbox, so the bytes above the outbox limit count against the memory
     // limit for flows.
     const bytes = tables.flows.bytes + Math.max(0, tables.outbox.bytes - RESULT_LIMITS.outboxBytes)
     if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
       throw new MillraceError('SCHEDULE_FULL', `${name} has reached its memory limit for waiting flows`)
-    return replica.takeMemory({ bytes: growth, what: 'new flows', code: 'SCHEDULE_FULL', mayUseReserve: haveJobs })
+    return options.takeMemory({ bytes: growth, what: 'new flows', code: 'SCHEDULE_FULL', mayUseReserve: haveJobs })
   }
 
   /**

@@ -157,7 +157,7 @@ export class ReportReceiver {
    */
   #hasMemoryFor(flows: number): boolean {
     try {
-      this.#term.replica.takeMemory({
+      this.#term.options.takeMemory({
         bytes: flows * MEMORY_SIZES.jobSource,
         what: 'jobs of flows',
         code: 'SCHEDULE_FULL',
