@@ -44,9 +44,9 @@ export const DRAWN: readonly Mutant[] = [
     to: 'const offset = stored.offset(i - stored.indexFrom(from))',
   }),
   drawn('checkpoint-omits-ids', 'a replica that starts from its checkpoint has forgotten the ids of records', {
-    file: 'topics/features/schedules/state/partition-schedules.ts',
-    from: 'this.waiting.ruleRows, this.ids.rows].map(rows => rows.takeChanges())',
-    to: 'this.waiting.ruleRows].map(rows => rows.takeChanges())',
+    file: 'topics/features/ids/record-ids.ts',
+    from: 'return this.#known.rows.takeChanges()',
+    to: 'return { puts: [], deletes: [], retain() {} }',
   }),
   drawn('failed-commit-is-confirmed', 'a Kafka commit that has failed is answered without an error', {
     file: 'broker/ports/kafka/handlers/offset-commit.ts',

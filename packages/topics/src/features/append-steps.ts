@@ -156,8 +156,8 @@ function unconditional({ expect: _, ...batch }: AppendBatch): AppendBatch {
   return batch
 }
 
-function retryWithIds(stored: StoredBatch, { hashes, find }: Identified, { schedules }: PartitionMachine): Verdict {
-  const findAny: FindId = (id, hash) => find(id, hash) ?? schedules.ids.get(hash, Number.NEGATIVE_INFINITY)
+function retryWithIds(stored: StoredBatch, { hashes, find }: Identified, { ids }: PartitionMachine): Verdict {
+  const findAny: FindId = (id, hash) => find(id, hash) ?? ids.get(hash, Number.NEGATIVE_INFINITY)
   const answer = answerRetry(hashes, stored, findAny)
   if (answer !== undefined) return { type: 'stored', batch: answer }
   const message = 'the batch was stored, but the offsets of some records are unknown because their ids have expired'

@@ -10,14 +10,14 @@ import {
 } from '@millrace/record'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Contradiction } from '../base/contradiction.ts'
+import { recordHash } from '../base/record-hash.ts'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import { FakeGroup } from '../testing/fake-group.ts'
 import { newMachine, PRODUCER_A } from '../testing/partition-fixture.ts'
 import { encodeConsumersEntry } from './groups/state/consumer-entry-codec.ts'
 import { ConsumerGroupState } from './groups/state/consumer-group-state.ts'
+import { KnownIds } from './ids/known-ids.ts'
 import { PartitionMachine } from './partition-machine.ts'
-import { KnownIds } from './schedules/state/known-ids.ts'
-import { recordHash } from './schedules/state/record-hash.ts'
 
 const utf8 = new TextEncoder()
 
@@ -61,7 +61,7 @@ const release = (...numbers: readonly number[]): Frame => {
 }
 
 const isKnown = (id: string, at: PartitionMachine = machine): boolean =>
-  at.schedules.ids.get(recordHash(utf8.encode(id), null), 0) !== undefined
+  at.ids.get(recordHash(utf8.encode(id), null), 0) !== undefined
 
 const waiting = (at: PartitionMachine = machine): readonly number[] => at.schedules.waiting.rows.after(0, 99)
 

@@ -115,7 +115,7 @@ export class AppendChecks {
     if (isVoid || isAgreement) ids.clear()
     if (level < OWN_END_LEVEL || partition.lostRanges.length > 0 || records.every(({ id }) => id === undefined)) return
     const needed = [...ids.values()].filter(({ idEndMs }) => idEndMs > timestamp).length
-    const { size } = partition.state.schedules.ids
+    const { size } = partition.state.ids
     invariant(size <= needed, 'an id whose time is over makes room', () => `${size} are kept, ${needed} count`)
   }
 

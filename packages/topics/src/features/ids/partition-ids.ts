@@ -1,13 +1,13 @@
 /** The record ids of one partition: finds duplicates among appends, and answers the leaders of other partitions. */
 import type { CoreReplica } from '../../partition/core-replica.ts'
 import type { PartitionResults } from '../results/state/partition-results.ts'
-import type { PartitionSchedules } from '../schedules/state/partition-schedules.ts'
 import { DuplicateJobs } from './duplicate-jobs.ts'
 import { type IdAnswer, IdentifiedAppends, type IdQuery, type OtherPartitions } from './identified-appends.ts'
+import type { RecordIds } from './record-ids.ts'
 
 export interface IdsReplica extends Pick<CoreReplica, 'topic' | 'partition' | 'handle' | 'level' | 'frameAt'> {
   readonly machine: {
-    readonly schedules: Pick<PartitionSchedules, 'ids'>
+    readonly ids: RecordIds['known']
     readonly results: Pick<PartitionResults, 'tables'>
   }
 }
@@ -27,7 +27,7 @@ export class PartitionIds {
       topic,
       partition,
       handle,
-      find: (_, hash) => machine.schedules.ids.get(hash, timeMs()),
+      find: (_, hash) => machine.ids.get(hash, timeMs()),
       others,
     })
     this.jobs = new DuplicateJobs({
@@ -41,7 +41,7 @@ export class PartitionIds {
   /** The number of unexpired record ids. */
   get size(): number {
     const { machine, level } = this.#replica
-    return machine.schedules.ids.recentlyNeeded(this.#timeMs(), level.current)
+    return machine.ids.recentlyNeeded(this.#timeMs(), level.current)
   }
 
   /**

@@ -1,8 +1,8 @@
 /** Handles scheduled records whose content is in a hole of the log, or was replaced by a filler. */
 import { LogDamaged } from '@millrace/log-store'
 import { isGivenUp } from '@millrace/raft-node'
+import { RowState } from '../../../checkpoints/numbered-rows.ts'
 import { blockingDamage } from '../../../partition/log-errors.ts'
-import { RowState } from '../state/numbered-rows.ts'
 import type { ScheduleTable } from '../state/schedule-table.ts'
 import type { ReadContents } from './schedule-reader.ts'
 import type { SchedulesReplica } from './schedules-replica.ts'

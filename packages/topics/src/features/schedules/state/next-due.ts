@@ -1,7 +1,7 @@
 /**
  * Finds the scheduled records that are due first. They are stored in insertion order, so all are scanned, in slices.
  */
-import { RowState } from './numbered-rows.ts'
+import { RowState } from '../../../checkpoints/numbered-rows.ts'
 import type { ScheduleTable } from './schedule-table.ts'
 
 /** A scheduled record's position in due-time order. `dueMs` is 0 while its next occurrence is not set. */

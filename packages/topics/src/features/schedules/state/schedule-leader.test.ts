@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { recordHash } from '../../../base/record-hash.ts'
 import type { PartitionSchedules } from './partition-schedules.ts'
-import { recordHash } from './record-hash.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { ScheduleTable } from './schedule-table.ts'
 

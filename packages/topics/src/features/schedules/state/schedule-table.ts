@@ -7,11 +7,11 @@
  */
 
 import { invariants } from '@millrace/record'
+import { HashIndex } from '../../../base/hash-index.ts'
 import { InvariantError } from '../../../base/invariant-error.ts'
+import { HASH_BYTES } from '../../../base/record-hash.ts'
+import { NumberedRows, type RowContent, type RowPage, RowState } from '../../../checkpoints/numbered-rows.ts'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
-import { HashIndex } from './hash-index.ts'
-import { NumberedRows, type RowContent, type RowPage, RowState } from './numbered-rows.ts'
-import { HASH_BYTES } from './record-hash.ts'
 import {
   afterRelease,
   afterSkip,

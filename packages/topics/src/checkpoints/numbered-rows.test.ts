@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { NumberedRows, RowState } from './numbered-rows.ts'
+import type { StateEntry } from './state-store.ts'
 
 const KIND = 1
 const CONTENT_BYTES = 8

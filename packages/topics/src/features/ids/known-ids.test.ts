@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { recordHash } from '../../base/record-hash.ts'
 import { KnownIds } from './known-ids.ts'
-import { recordHash } from './record-hash.ts'
 
 const hashOf = (id: string): Uint8Array => recordHash(new TextEncoder().encode(id), null)
 

@@ -9,9 +9,9 @@
  * Invariant: the content depends only on the calls of `add` and `setState`, so replicas with equal logs write equal
  * entries.
  */
-import { InvariantError } from '../../../base/invariant-error.ts'
-import { WORK_SIZES } from '../../../base/work-sizes.ts'
-import type { StateEntry } from '../../../checkpoints/state-store.ts'
+import { InvariantError } from '../base/invariant-error.ts'
+import { WORK_SIZES } from '../base/work-sizes.ts'
+import type { StateEntry } from './state-store.ts'
 
 export const RowState = { gone: 0, waiting: 1, past: 2, leaving: 3 } as const
 export type RowState = (typeof RowState)[keyof typeof RowState]

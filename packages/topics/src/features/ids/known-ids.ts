@@ -2,11 +2,12 @@
  * The recently stored record ids of a partition, for deduplication. Changed by committed entries only, so it is equal
  * on all replicas.
  */
-import type { StateEntry } from '../../../checkpoints/state-store.ts'
-import { DueQueue } from './due-queue.ts'
-import { HashIndex } from './hash-index.ts'
-import { NumberedRows, RowState } from './numbered-rows.ts'
-import { HASH_BYTES } from './record-hash.ts'
+
+import { DueQueue } from '../../base/due-queue.ts'
+import { HashIndex } from '../../base/hash-index.ts'
+import { HASH_BYTES } from '../../base/record-hash.ts'
+import { NumberedRows, RowState } from '../../checkpoints/numbered-rows.ts'
+import type { StateEntry } from '../../checkpoints/state-store.ts'
 
 /** The position of the first record with a given id. */
 export interface KnownId {
