@@ -203,13 +203,21 @@ export function decodeAppendResponses(bytes: Uint8Array): GroupMessage[] {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field !== RESPONSES) continue
-    const f = reader.uints(12)
-    const envelope = { type: 'appendResponse', from: f[2]!, to: f[3]!, term: f[4]! } as const
-    const message = { ...envelope, rejected: f[5] !== 0, index: f[6]!, hintIndex: f[7]!, hintTerm: f[8]! }
-    const answer = { group: f[1]!, message: f[10] === 0 ? message : ({ ...message, lostTail: true } as const) }
-    if (f[9] !== 0) out.push({ ...answer, busy: true })
-    else if (f[12] !== 0) out.push({ ...answer, fork: 'found' })
-    else out.push(f[11] === 0 ? answer : { group: answer.group, message: answer.message, chain: f[11]! })
+    const [group, from, to, term, rejected, index, hintIndex, hintTerm, busy, lostTail, chain, fork] = reader.uints(12)
+    const plain = {
+      type: 'appendResponse',
+      from,
+      to,
+      term,
+      rejected: rejected !== 0,
+      index,
+      hintIndex,
+      hintTerm,
+    } as const
+    const message = lostTail === 0 ? plain : ({ ...plain, lostTail: true } as const)
+    if (busy !== 0) out.push({ group, message, busy: true })
+    else if (fork !== 0) out.push({ group, message, fork: 'found' })
+    else out.push(chain === 0 ? { group, message } : { group, message, chain })
   }
   return out
 }

@@ -56,22 +56,28 @@ export function decodeHeartbeats(bytes: Uint8Array): ControlBatch {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field === QUIET) beat = decodeBeat(reader.message(), false)
-    if (reader.field < HEARTBEATS || reader.field > READ_INDEXES) continue
-    const type = reader.field
-    const f = reader.uints(8)
-    const group = f[1]!
-    const envelope = { from: f[2]!, to: f[3]!, term: f[4]! }
-    if (type === HEARTBEATS) {
-      const message = { type: 'heartbeat', ...envelope, commit: f[5]!, context: f[6]! } as const
-      if (f[8] !== 0) out.push({ group, message, fork: FORKS[f[8]!] ?? 'found' })
-      else out.push(f[7] === 0 ? { group, message } : { group, message, quiet: f[7]! })
-    } else if (type === TIMEOUTS_NOW) {
-      out.push({ group, message: { type: 'timeoutNow', ...envelope } })
-    } else {
-      out.push({ group, message: { type: 'readIndex', ...envelope, context: f[5]! } })
-    }
+    else if (reader.field === HEARTBEATS) out.push(decodeHeartbeat(reader))
+    else if (reader.field === TIMEOUTS_NOW) out.push(decodeTimeoutNow(reader))
+    else if (reader.field === READ_INDEXES) out.push(decodeReadIndex(reader))
   }
   return { messages: out, beat }
+}
+
+function decodeHeartbeat(reader: WireReader): GroupMessage {
+  const [group, from, to, term, commit, context, quiet, fork] = reader.uints(8)
+  const message = { type: 'heartbeat', from, to, term, commit, context } as const
+  if (fork !== 0) return { group, message, fork: FORKS[fork] ?? 'found' }
+  return quiet === 0 ? { group, message } : { group, message, quiet }
+}
+
+function decodeTimeoutNow(reader: WireReader): GroupMessage {
+  const [group, from, to, term] = reader.uints(4)
+  return { group, message: { type: 'timeoutNow', from, to, term } }
+}
+
+function decodeReadIndex(reader: WireReader): GroupMessage {
+  const [group, from, to, term, context] = reader.uints(5)
+  return { group, message: { type: 'readIndex', from, to, term, context } }
 }
 
 export function encodeHeartbeatResponses(items: readonly ControlItem[]): Buffer {
@@ -100,21 +106,23 @@ export function decodeHeartbeatResponses(bytes: Uint8Array): ControlBatch {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field === QUIET_ANSWER) beat = decodeBeat(reader.message(), true)
-    if (reader.field === LATE_VOTES) out.push(decodeVoteResponse(reader))
-    if (reader.field !== HEARTBEAT_RESPONSES && reader.field !== READ_INDEX_RESPONSES) continue
-    const type = reader.field
-    const f = reader.uints(7)
-    const group = f[1]!
-    const envelope = { from: f[2]!, to: f[3]!, term: f[4]! }
-    if (type === HEARTBEAT_RESPONSES) {
-      const plain = { type: 'heartbeatResponse', ...envelope, context: f[5]! } as const
-      const message = f[6] === 0 ? plain : ({ ...plain, lostTail: true } as const)
-      out.push(f[7] === 0 ? { group, message } : { group, message, quiet: f[7]! })
-    } else {
-      out.push({ group, message: { type: 'readIndexResponse', ...envelope, index: f[5]!, context: f[6]! } })
-    }
+    else if (reader.field === LATE_VOTES) out.push(decodeVoteResponse(reader))
+    else if (reader.field === HEARTBEAT_RESPONSES) out.push(decodeHeartbeatResponse(reader))
+    else if (reader.field === READ_INDEX_RESPONSES) out.push(decodeReadIndexResponse(reader))
   }
   return { messages: out, beat }
+}
+
+function decodeHeartbeatResponse(reader: WireReader): GroupMessage {
+  const [group, from, to, term, context, lostTail, quiet] = reader.uints(7)
+  const plain = { type: 'heartbeatResponse', from, to, term, context } as const
+  const message = lostTail === 0 ? plain : ({ ...plain, lostTail: true } as const)
+  return quiet === 0 ? { group, message } : { group, message, quiet }
+}
+
+function decodeReadIndexResponse(reader: WireReader): GroupMessage {
+  const [group, from, to, term, index, context] = reader.uints(6)
+  return { group, message: { type: 'readIndexResponse', from, to, term, index, context } }
 }
 
 function encodeBeat(writer: WireWriter, field: number, { session, number, heard, left }: QuietBeat): void {
@@ -151,11 +159,10 @@ export function decodeVotes(bytes: Uint8Array): GroupMessage[] {
   const reader = new WireReader(bytes)
   while (reader.next()) {
     if (reader.field !== VOTES) continue
-    const f = reader.uints(9)
-    const type = f[5] === 0 ? 'vote' : 'preVote'
-    const envelope = { from: f[2]!, to: f[3]!, term: f[4]! }
-    const message = { type, ...envelope, lastIndex: f[6]!, lastTerm: f[7]!, transfer: f[8] !== 0 } as const
-    out.push({ group: f[1]!, message, ...(f[9] !== 0 && { voters: f[9]! }) })
+    const [group, from, to, term, preVote, lastIndex, lastTerm, transfer, voters] = reader.uints(9)
+    const type = preVote === 0 ? 'vote' : 'preVote'
+    const message = { type, from, to, term, lastIndex, lastTerm, transfer: transfer !== 0 } as const
+    out.push({ group, message, ...(voters !== 0 && { voters }) })
   }
   return out
 }
@@ -184,10 +191,10 @@ export function decodeVoteResponses(bytes: Uint8Array): GroupMessage[] {
 }
 
 function decodeVoteResponse(reader: WireReader): GroupMessage {
-  const f = reader.uints(9)
-  const type = f[5] === 0 ? 'voteResponse' : 'preVoteResponse'
-  const conditional = f[9] !== 0 && { conditional: true }
-  const message = { type, from: f[2]!, to: f[3]!, term: f[4]!, granted: f[6] !== 0, ...conditional } as const
-  const hasCommitted = f[7] !== NO_COMMITTED.index
-  return { group: f[1]!, message: hasCommitted ? { ...message, committed: { index: f[7]!, term: f[8]! } } : message }
+  const [group, from, to, term, preVote, granted, committedIndex, committedTerm, isConditional] = reader.uints(9)
+  const type = preVote === 0 ? 'voteResponse' : 'preVoteResponse'
+  const conditional = isConditional !== 0 && { conditional: true }
+  const message = { type, from, to, term, granted: granted !== 0, ...conditional } as const
+  if (committedIndex === NO_COMMITTED.index) return { group, message }
+  return { group, message: { ...message, committed: { index: committedIndex, term: committedTerm } } }
 }

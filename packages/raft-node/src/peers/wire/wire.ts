@@ -151,6 +151,9 @@ export class WireError extends Error {
  * Reads protobuf fields in order: `while (reader.next()) switch (reader.field) …`. Unread values are skipped. Byte
  * fields are views on the message.
  */
+/** A tuple of `N` numbers. */
+type Numbers<N extends number, T extends number[] = []> = T['length'] extends N ? T : Numbers<N, [...T, number]>
+
 export class WireReader {
   field = 0
   readonly #bytes: Uint8Array
@@ -202,14 +205,12 @@ export class WireReader {
     return value
   }
 
-  /**
-   * Reads integer fields 1 to `count` of a nested message into an array indexed by field number. Absent fields are 0.
-   */
-  uints(count: number): number[] {
-    const values = new Array<number>(count + 1).fill(0)
+  /** Reads integer fields 1 to `count` of a nested message, in the order of {@link WireWriter.uints}. Absent fields are 0. */
+  uints<N extends number>(count: N): Numbers<N> {
+    const values = new Array<number>(count).fill(0)
     const nested = this.message()
-    while (nested.next()) if (nested.field <= count) values[nested.field] = nested.uint()
-    return values
+    while (nested.next()) if (nested.field <= count) values[nested.field - 1] = nested.uint()
+    return values as Numbers<N>
   }
 
   /** Reads a packed repeated integer field. Peers never write the unpacked form. */
