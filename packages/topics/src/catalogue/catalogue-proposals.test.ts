@@ -94,6 +94,6 @@ test('recording the use of a Kafka group does not undo its deletion', async () =
   const settings = { attemptsMax: 1, backoffMinMs: 1, backoffMaxMs: 1, deathsMax: 3, isPaused: false }
   const unused = { topicId: topic.id, name: 'g', order: 'key', start: [], kafkaUseMs: 1, ...settings } as const
   const { group } = await topics.consumers.create(unused)
-  await Promise.all([topics.consumers.delete(group.id), topics.consumers.recordKafkaUse(group)])
+  await Promise.all([topics.consumers.delete(group.id), topics.consumers.kafka.recordUse(group)])
   expect(topics.consumers.list()).toEqual([])
 })

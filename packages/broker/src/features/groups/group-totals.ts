@@ -81,11 +81,11 @@ export class GroupTotalsReader {
   /** Adds the Kafka consumers that this node coordinates, even if it leads none of their partitions. */
   #addKafkaMembers(groups: Map<number, GroupTotals>): void {
     const { consumers } = this.#topics
-    if (consumers.kafkaMembers === undefined) return
+    if (consumers.kafka.members === undefined) return
     const names = new Map(this.#topics.list().map(({ id, name }) => [id, name]))
     for (const { id, topicId, name: group, isPaused } of consumers.list()) {
       const topic = names.get(topicId) ?? ''
-      for (const { member } of consumers.kafkaMembers(topic, group)) {
+      for (const { member } of consumers.kafka.members(topic, group)) {
         const totals = groups.get(id) ?? emptyTotals({ id, topic, group, isPaused }, consumers)
         totals.members.add(member)
         groups.set(id, totals)

@@ -10,7 +10,7 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
  */
 export function kafkaMembersOf({ topics }: BrokerContext, topic: TopicInfo, group: string): GroupMember[] {
   const free = new Set(topic.partitions.keys())
-  return (topics.consumers.kafkaMembers?.(topic.name, group) ?? []).map(({ member, info, partitions }) => {
+  return (topics.consumers.kafka.members?.(topic.name, group) ?? []).map(({ member, info, partitions }) => {
     const { joinedMs, ...who } = info
     return create(GroupMemberSchema, {
       member: BigInt(member),

@@ -25,7 +25,7 @@ export function kafkaNode(
   const { topics, directory, log } = context
   const isAlone = directory.nodes.length === 1
   const coordinator = new GroupCoordinator(topics, isAlone ? 0 : GATHER_MS)
-  topics.consumers.kafkaMembers = (topic, group) => coordinator.consumersOf(topic, group)
+  topics.consumers.kafka.members = (topic, group) => coordinator.consumersOf(topic, group)
   let loggedMs = Number.NEGATIVE_INFINITY
   const node: KafkaNode = {
     context,

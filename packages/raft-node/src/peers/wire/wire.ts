@@ -147,13 +147,13 @@ export class WireError extends Error {
   }
 }
 
+/** A tuple of `N` numbers. */
+type Numbers<N extends number, T extends number[] = []> = T['length'] extends N ? T : Numbers<N, [...T, number]>
+
 /**
  * Reads protobuf fields in order: `while (reader.next()) switch (reader.field) …`. Unread values are skipped. Byte
  * fields are views on the message.
  */
-/** A tuple of `N` numbers. */
-type Numbers<N extends number, T extends number[] = []> = T['length'] extends N ? T : Numbers<N, [...T, number]>
-
 export class WireReader {
   field = 0
   readonly #bytes: Uint8Array

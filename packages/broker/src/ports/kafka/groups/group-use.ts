@@ -19,9 +19,9 @@ export async function useGroup({ context, logWaiting }: KafkaNode, topic: string
   const { id: topicId } = await findTopic(context, topic)
   const { consumers } = context.topics
   const known = consumers.find(topicId, name)
-  if (known !== undefined) return await consumers.recordKafkaUse(known)
+  if (known !== undefined) return await consumers.kafka.recordUse(known)
   try {
-    await consumers.createForKafka({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS })
+    await consumers.create(consumers.kafka.expiring({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS }))
   } catch (error) {
     const { code, message } = toMillraceError(error)
     // Log the reason, because an OffsetCommit response has no error message field.
@@ -40,7 +40,7 @@ export function recordMembers({ context: { topics, log }, coordinator }: KafkaNo
       if (group === undefined) continue
       // Failing to record the consumer group's use is harmless: the next periodic call retries, here or on the next
       // coordinator.
-      topics.consumers.recordKafkaUse(group).catch((error: unknown) => {
+      topics.consumers.kafka.recordUse(group).catch((error: unknown) => {
         log.debug(`the use of group ${name} was not recorded: ${toMillraceError(error).message}`)
       })
     }

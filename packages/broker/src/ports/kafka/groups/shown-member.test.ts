@@ -76,7 +76,7 @@ test('every node shows the members, and commits as done, also where the coordina
   await leader.context.call(GroupService.method.createGroup, { topic, group: 'g' })
   const info = { name: 'kafka', address: '', identity: '', joinedMs: 1 }
   // Both say that they have the partition, and one that does not exist.
-  coordinator.topics.consumers.kafkaMembers = () => [1, 2].map(member => ({ member, info, partitions: () => [0, 9] }))
+  coordinator.topics.consumers.kafka.members = () => [1, 2].map(member => ({ member, info, partitions: () => [0, 9] }))
   for (const { context } of nodes) {
     expect(await context.call(GroupService.method.describeGroup, { topic, group: 'g' })).toMatchObject({
       kafkaMembers: [{ partitions: [0] }, { partitions: [] }],

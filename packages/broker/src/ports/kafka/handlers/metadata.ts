@@ -49,7 +49,7 @@ export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, 
 async function levelProblem({ node, signal }: KafkaCall): Promise<{ errorCode: KafkaError } | undefined> {
   await awaitFeatureLevel(node.context, signal)
   try {
-    node.context.topics.consumers.assertKafka()
+    node.context.topics.consumers.kafka.assertSupported()
     return undefined
   } catch (error) {
     node.logWaiting(toMillraceError(error).message)

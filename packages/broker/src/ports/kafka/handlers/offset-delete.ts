@@ -75,7 +75,7 @@ async function deletePositions(deletion: Deletion, topic: TopicInfo, asked: Read
   const places = topic.partitions.map(({ partition }) => ({ topic: topic.name, partition }))
   const wanted = places.filter(({ partition }) => asked.has(partition))
   if (wanted.length === 0 || context.topics.consumers.find(topic.id, group) === undefined) return () => KafkaError.NONE
-  context.topics.consumers.assertDeletablePositions()
+  context.topics.consumers.kafka.assertDeletablePositions()
   const deleted = await mapRequestItems(call, piecesOf(wanted), 1, piece =>
     commitPositions(context, { group }, piece, deadline),
   )

@@ -134,7 +134,7 @@ class Appends {
       access.count(records.length)
       // Check the feature level even without a producer id: older nodes cannot read null header values or widely spread
       // timestamps.
-      node.context.topics.consumers.assertKafka()
+      node.context.topics.consumers.kafka.assertSupported()
       const received = receivedBatch(records)
       hold = await this.#hold(conversionBytes(received))
       const notesCompression = node.context.topics.level.allows(RecordSetSchema.field.kafkaCompression)

@@ -21,10 +21,21 @@ export interface KeyQueriesOptions {
   readonly log: (event: NodeEvent) => void
 }
 
+/** The state of one consumer group's queries. */
+interface Asker {
+  /** When other partitions may be asked again; Infinity while the questions are being prepared. */
+  askAtMs: number
+  /** By partition, the time since which it has not responded; Infinity once that was logged. */
+  readonly silentSinceMs: Map<number, number>
+  /** Timestamps of the records that wait for another partition, by offset. */
+  times: ReadonlyMap<number, number>
+}
+
 export class KeyQueries {
   readonly #replica: GroupsReplica
   readonly #options: KeyQueriesOptions
   readonly #wake: (group: ActiveGroup) => void
+  readonly #askers = new WeakMap<ActiveGroup, Asker>()
 
   /** @param wake called when blocked records of the group may have become available */
   constructor(replica: GroupsReplica, options: KeyQueriesOptions, wake: (group: ActiveGroup) => void) {
@@ -36,17 +47,35 @@ export class KeyQueries {
   /** Sends the due queries for keys that may have older records in other partitions. */
   async ask(group: ActiveGroup, nowMs: number): Promise<void> {
     const moved = group.leader?.moved
-    if (moved?.isWaiting !== true || nowMs < group.askAtMs) return
-    group.askAtMs = Number.POSITIVE_INFINITY
+    if (moved?.isWaiting !== true) return
+    const asker = this.#askerOf(group)
+    if (nowMs < asker.askAtMs) return
+    asker.askAtMs = Number.POSITIVE_INFINITY
     const { partition } = this.#replica
     const questions = await this.#answerOf(group, partition, () => this.#next(group, moved))
-    group.askAtMs = this.#options.clock.monotonicMs() + (group.hasMembers ? ASK_MS : IDLE_ASK_MS)
+    asker.askAtMs = this.#options.clock.monotonicMs() + (group.hasMembers ? ASK_MS : IDLE_ASK_MS)
     for (const question of questions ?? []) void this.#ask(group, moved, question)
   }
 
+  /** Ends the pause between queries, which is long while the group has no members. */
+  askSoon(group: ActiveGroup): void {
+    const asker = this.#askers.get(group)
+    if (asker !== undefined && Number.isFinite(asker.askAtMs)) asker.askAtMs = 0
+  }
+
+  #askerOf(group: ActiveGroup): Asker {
+    let asker = this.#askers.get(group)
+    if (asker === undefined) {
+      asker = { askAtMs: 0, silentSinceMs: new Map(), times: new Map() }
+      this.#askers.set(group, asker)
+    }
+    return asker
+  }
+
   async #next(group: ActiveGroup, moved: MovedKeys): Promise<readonly KeyQuery[]> {
-    const times = await recordTimes(this.#replica, moved.next, group.times)
-    group.times = times
+    const asker = this.#askerOf(group)
+    const times = await recordTimes(this.#replica, moved.next, asker.times)
+    asker.times = times
     const { clock, timeMs } = this.#options
     const end = Math.max(this.#replica.highWatermark, group.leader?.dispatcher.scannedTo ?? 0)
     return moved.questions(clock.monotonicMs(), end, { timeOf: offset => times.get(offset), timeMs: timeMs() })
@@ -62,7 +91,7 @@ export class KeyQueries {
 
   /** Returns undefined if the query failed and must be retried. */
   async #answerOf<T>(group: ActiveGroup, partition: number, ask: () => Promise<T>): Promise<T | undefined> {
-    const { silentSinceMs } = group
+    const { silentSinceMs } = this.#askerOf(group)
     try {
       const answer = await ask()
       silentSinceMs.delete(partition)
