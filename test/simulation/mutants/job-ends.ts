@@ -2,7 +2,7 @@
 import type { Mutant } from './mutant.ts'
 
 const DISPATCHER = 'topics/features/groups/dispatch/dispatcher.ts'
-const GROUP_LEADER = 'topics/features/groups/dispatch/group-leader.ts'
+const GROUP_LEADER = 'topics/features/groups/changes/group-leader.ts'
 const IN_TRANSIT = 'topics/features/groups/state/jobs-in-transit.ts'
 const simulation = 'results'
 

@@ -2,10 +2,10 @@
 import { create } from '@bufbuild/protobuf'
 import { AddressedRecordsSchema } from '@millrace/proto'
 import type { PartitionSettings } from '../catalogue/group-settings.ts'
-import { GroupLeader } from '../features/groups/dispatch/group-leader.ts'
-import { NO_OUTBOX } from '../features/groups/dispatch/job-results.ts'
-import type { Credit } from '../features/groups/dispatch/member-table.ts'
-import type { Settlement } from '../features/groups/dispatch/settlements.ts'
+import { GroupLeader } from '../features/groups/changes/group-leader.ts'
+import { NO_OUTBOX } from '../features/groups/changes/job-results.ts'
+import type { Credit } from '../features/groups/changes/member-table.ts'
+import type { Settlement } from '../features/groups/changes/settlements.ts'
 import type { ChangePosition } from '../features/groups/state/consumer-change.ts'
 import { ConsumerGroupState } from '../features/groups/state/consumer-group-state.ts'
 import { NO_LOCK } from '../features/groups/state/consumer-limits.ts'
@@ -69,12 +69,12 @@ export class OneMemberGroup {
     for (;;) {
       leader.tick(this.#nowMs)
       const { dispatcher } = leader
-      const { keyQueues } = dispatcher
+      const keyQueues = dispatcher.queues.keys
       while (this.canRead && keyQueues?.unknownAt !== undefined)
         keyQueues.learned(this.removed.has(keyQueues.unknownAt) ? undefined : keys[keyQueues.unknownAt])
-      while (dispatcher.needsRecords(leader.room + 1) && dispatcher.scannedTo < keys.length) {
-        const some = keys.slice(dispatcher.scannedTo, dispatcher.scannedTo + 256)
-        dispatcher.scanned(this.settings.order === 'none' ? some.map(() => NO_LOCK) : some, undefined, some)
+      while (dispatcher.needsRecords(leader.members.room + 1) && dispatcher.scan.position < keys.length) {
+        const some = keys.slice(dispatcher.scan.position, dispatcher.scan.position + 256)
+        dispatcher.scan.add(this.settings.order === 'none' ? some.map(() => NO_LOCK) : some, undefined, some)
       }
       const change = leader.nextChange()
       if (change === undefined) return taken.sort((a, b) => a - b)
@@ -96,7 +96,7 @@ export class OneMemberGroup {
   /** Acknowledges a record of the first hand-out, with a result for each of the partitions. */
   acknowledge(offset: number, partitions: readonly number[] = [0]): void {
     const results = partitions.map(partition => create(AddressedRecordsSchema, { partition }))
-    this.leader.settleWithResults(MEMBER, { fence: 1, offset, results })
+    this.leader.settlements.settleWithResults(MEMBER, { fence: 1, offset, results })
   }
 
   /** The target confirms all of its results. */
@@ -113,7 +113,7 @@ export class OneMemberGroup {
 
   settle(offsets: readonly number[], outcome: Settlement['outcome'] = 'done', details: Partial<Settlement> = {}): void {
     for (const { fence, records } of this.state.handOuts.values())
-      this.leader.settle(MEMBER, [
+      this.leader.settlements.settle(MEMBER, [
         { fence, offsets: offsets.filter(offset => records.has(offset)), outcome, ...details },
       ])
   }

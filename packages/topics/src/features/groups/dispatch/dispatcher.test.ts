@@ -24,8 +24,8 @@ test('while one record takes long, those too far ahead of it wait, and none of t
   const newest = new Map<number, number>()
   const work = (): void => {
     for (;;) {
-      while (dispatcher.needsRecords(MEMBER.room) && dispatcher.scannedTo < RECORDS)
-        dispatcher.scanned(locks.slice(dispatcher.scannedTo, dispatcher.scannedTo + SCANNED))
+      while (dispatcher.needsRecords(MEMBER.room) && dispatcher.scan.position < RECORDS)
+        dispatcher.scan.add(locks.slice(dispatcher.scan.position, dispatcher.scan.position + SCANNED))
       const starts = dispatcher.plan([MEMBER], new Set(), Number.POSITIVE_INFINITY)
       if (starts.length === 0) return
       for (const handOut of apply({ starts }).started) {
@@ -61,8 +61,8 @@ test('members of a group that is far behind go through the log together', () => 
   const queues = members.map((): { readonly fence: number; readonly offset: number }[] => [])
   let spread = 0
   while (state.cursor < records) {
-    while (dispatcher.needsRecords(MEMBER.room * members.length) && dispatcher.scannedTo < records)
-      dispatcher.scanned(locks.subarray(dispatcher.scannedTo, dispatcher.scannedTo + SCANNED))
+    while (dispatcher.needsRecords(MEMBER.room * members.length) && dispatcher.scan.position < records)
+      dispatcher.scan.add(locks.subarray(dispatcher.scan.position, dispatcher.scan.position + SCANNED))
     for (const handOut of apply({ starts: dispatcher.plan(members, new Set(), 3) }).started)
       for (const offset of handOut.records.offsets()) {
         queues[handOut.member - 1]!.push({ fence: handOut.fence, offset })
@@ -86,7 +86,7 @@ test('members that are never idle keep nothing of keys that they have no more', 
   const at = { index: 1, timeMs: 0, logStartOffset: 0, nextOffset: records }
   const apply = (change: Pick<GroupChange, 'starts' | 'ends'>): ChangeEffect =>
     state.apply({ group: 1, epoch: 0, ...change }, at, () => ++fence)
-  while (dispatcher.scannedTo < records) dispatcher.scanned([1 + (dispatcher.scannedTo % keys)])
+  while (dispatcher.scan.position < records) dispatcher.scan.add([1 + (dispatcher.scan.position % keys)])
   const members = [1, 2, 3].map(member => ({ ...MEMBER, member, room }))
   // The first ones are still there when the next ones come.
   let before: readonly { readonly fence: number }[] = []

@@ -13,8 +13,7 @@
  * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
-import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import type { FailureShare } from './failure-share.ts'
+import { firstRefusal, type LimitedKey, type Refusal, type RuleParts, type Taker } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
@@ -23,21 +22,19 @@ import { PendingOffsets } from './pending-offsets.ts'
 /** Sentinel used in place of a key hash for keyless records, which are exempt from per-key limits. */
 export const NO_KEY = 0
 
-interface KeyQueue {
+interface KeyQueue extends LimitedKey {
   /** Records that were not tried yet. */
   readonly fresh: PendingOffsets
   /** Records to redeliver. They go first, because a group at its limit on open records can still hand them out. */
   again: PendingOffsets | undefined
-  /** Number of postponed records that block the whole key. */
   postponing: number
   held: number
   tickets: number
 }
 
 export interface KeyQueuesOptions {
-  readonly state: Pick<ConsumerGroupState, 'listed'>
-  readonly rates: KeyRates
-  readonly share: FailureShare
+  readonly rules: RuleParts
+  readonly rates: Pick<KeyRates, 'took'>
   /**
    * The dispatcher's queue of work to hand out. An item is a keyless record's offset, or a key that stands for its next
    * record. Keys that a per-key limit has delayed use a separate queue.
@@ -51,18 +48,15 @@ export interface KeyQueuesOptions {
   readonly isOpen: (offset: number) => boolean
   /** Whether a record whose key cannot be read still counts against every key. */
   readonly countsWithoutKey: (offset: number) => boolean
-  /** Whether the key's other partitions let the record start. If not, {@link KeyQueues.resume} follows once they do. */
-  readonly mayStart: (key: number, offset: number) => boolean
 }
 
 export class KeyQueues {
-  readonly #state: KeyQueuesOptions['state']
-  readonly #rates: KeyRates
-  readonly #share: FailureShare
+  readonly #state: RuleParts['state']
+  readonly #rules: RuleParts
+  readonly #rates: KeyQueuesOptions['rates']
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
   readonly #countsWithoutKey: KeyQueuesOptions['countsWithoutKey']
-  readonly #mayStart: KeyQueuesOptions['mayStart']
   readonly #queues = new Map<number, KeyQueue>()
   /** Ready queue for keys that a limit had delayed. */
   readonly #resumed = new Fifo<Ready>()
@@ -82,20 +76,19 @@ export class KeyQueues {
   /** Queued records whose keys are not known yet. */
   readonly #unknown = new PendingOffsets()
   /** The limit for each key, less the unreadable records. */
-  #concurrency = Number.POSITIVE_INFINITY
+  readonly #limit = { concurrency: Number.POSITIVE_INFINITY }
 
   /**
    * Takes over the records that the dispatcher has ready for hand-out. They are requeued by key once their keys have
    * been read from the log.
    */
-  constructor({ state, rates, share, ready, held, postponing, isOpen, countsWithoutKey, mayStart }: KeyQueuesOptions) {
-    this.#state = state
+  constructor({ rules, rates, ready, held, postponing, isOpen, countsWithoutKey }: KeyQueuesOptions) {
+    this.#state = rules.state
+    this.#rules = rules
     this.#rates = rates
-    this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
     this.#countsWithoutKey = countsWithoutKey
-    this.#mayStart = mayStart
     this.#postponing = new Set(postponing)
     this.#uncounted = new Set([...held, ...postponing])
     this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
@@ -126,7 +119,7 @@ export class KeyQueues {
     const key = read ?? this.#state.listed.get(offset)?.key
     if (key === undefined && this.#countsWithoutKey(offset)) {
       this.#unreadable.add(offset)
-      this.#concurrency--
+      this.#limit.concurrency--
     }
     this.#hold(offset, key ?? NO_KEY)
     if (this.#postponing.has(offset)) this.#postponeKey(offset)
@@ -140,10 +133,10 @@ export class KeyQueues {
    * @param hasNewRate whether the per-key rate has changed since the last call
    */
   limit(concurrency: number, hasNewRate: boolean): void {
-    const before = this.#concurrency
+    const before = this.#limit.concurrency
     for (const offset of this.#unreadable) if (!this.#countsWithoutKey(offset)) this.#unreadable.delete(offset)
-    this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency - this.#unreadable.size
-    if (hasNewRate || this.#concurrency > before) this.#resumeAll()
+    this.#limit.concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency - this.#unreadable.size
+    if (hasNewRate || this.#limit.concurrency > before) this.#resumeAll()
   }
 
   /** The key hash of a record that a member holds, if it is known yet. */
@@ -179,18 +172,17 @@ export class KeyQueues {
   }
 
   /**
-   * The next record of a dequeued key. The caller must call {@link took} or requeue the key.
-   *
-   * @returns undefined if no record may start; the key then loses this position in the ready queue
+   * The next record of a dequeued key. The caller must call {@link took}, or requeue the key after `notNow`. After
+   * `blocked` the key has lost this position in the ready queue.
    */
-  nextOf(key: number): number | undefined {
+  nextOf(key: number, taker: Taker): number | Refusal {
     const queue = this.#queues.get(key)!
     const offset = this.#firstOpen(queue)
-    const isInLimits = this.#eligible(key, queue) > 0 && queue.held < this.#concurrency && this.#rates.allows(key)
-    if (isInLimits && this.#mayStart(key, offset!)) return offset
+    const next = offset === undefined ? 'blocked' : (this.#refusal(offset, key, queue, 1, taker) ?? offset)
+    if (next !== 'blocked') return next
     queue.tickets--
     this.#forgetIfIdle(key, queue)
-    return undefined
+    return next
   }
 
   /** Marks the record as held by a member. */
@@ -276,7 +268,7 @@ export class KeyQueues {
   isAwaited(offset: number): boolean {
     if (this.#uncounted.has(offset) || this.#unreadable.has(offset)) return true
     const queue = this.#queues.get(this.#heldKeys.get(offset) ?? NO_KEY)
-    return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
+    return queue !== undefined && queue.held + queue.tickets >= this.#limit.concurrency
   }
 
   /** The key's progress in this partition. It has begun while it is postponed or uses a limit on concurrency. */
@@ -286,7 +278,7 @@ export class KeyQueues {
     const running =
       this.#uncounted.size + this.#unreadable.size + (queue === undefined ? 0 : queue.held - queue.postponing)
     return {
-      hasBegun: (running > 0 && Number.isFinite(this.#concurrency)) || (queue?.postponing ?? 0) > 0,
+      hasBegun: (running > 0 && Number.isFinite(this.#limit.concurrency)) || (queue?.postponing ?? 0) > 0,
       next: queue !== undefined && this.#eligible(key, queue) > 0 ? next : undefined,
     }
   }
@@ -349,15 +341,23 @@ export class KeyQueues {
   #issueTickets(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
     if (this.#uncounted.size > 0) return
     const next = this.#firstOpen(queue)
-    const most = Math.min(this.#eligible(key, queue), this.#concurrency - queue.held)
-    if (queue.tickets >= most || !this.#mayStart(key, next!)) return
-    for (; queue.tickets < most && this.#rates.allows(key, queue.tickets + 1); queue.tickets++) to.push(-key)
+    while (queue.tickets < lengthOf(queue) && this.#refusal(next!, key, queue, queue.tickets + 1) === undefined) {
+      queue.tickets++
+      to.push(-key)
+    }
+  }
+
+  /** Asks the rules whether the first `count` records of a key may start. @param offset that of the first one */
+  #refusal(offset: number, key: number, limited: KeyQueue, count: number, taker?: Taker): Refusal | undefined {
+    const isListed = count <= (limited.again?.length ?? 0)
+    const candidate = { offset, key, isListed, lock: undefined, limited, count, taker, queuedAt: undefined }
+    return firstRefusal(candidate, this.#rules)
   }
 
   /** How many records of the key wait only for its concurrency and rate. */
   #eligible(key: number, queue: KeyQueue): number {
     if (queue.postponing > 0) return 0
-    return this.#share.allows(key, queue.held) ? lengthOf(queue) : (queue.again?.length ?? 0)
+    return this.#rules.share.allows(key, queue.held) ? lengthOf(queue) : (queue.again?.length ?? 0)
   }
 
   #firstOpen({ again, fresh }: KeyQueue): number | undefined {
@@ -373,7 +373,7 @@ export class KeyQueues {
   #queueOf(key: number): KeyQueue {
     let queue = this.#queues.get(key)
     if (queue === undefined) {
-      queue = { fresh: new PendingOffsets(), again: undefined, postponing: 0, held: 0, tickets: 0 }
+      queue = { fresh: new PendingOffsets(), again: undefined, postponing: 0, held: 0, tickets: 0, limit: this.#limit }
       this.#queues.set(key, queue)
     }
     return queue

@@ -1,4 +1,4 @@
-/** A `Dispatcher`'s state for one key lock. */
+/** The state of one key lock in `LockQueues`. */
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { QueuedItem } from './lowest-first.ts'
 import type { PendingOffsets } from './pending-offsets.ts'

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { GroupLeader } from '../dispatch/group-leader.ts'
+import { GroupLeader } from '../changes/group-leader.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { HandOutRecords } from '../state/hand-out-records.ts'
 import { ActiveGroup } from './active-group.ts'
@@ -26,8 +26,8 @@ test('the extension of a lease is not confirmed by an entry that only holds a ca
   }
 
   const confirmed = vi.fn()
-  void group.change(() => leader.settleTaken({ fence: 1, offset: 0 })).then(confirmed)
-  leader.cancel({ offset: 1, isCancelled: false })
+  void group.change(() => leader.settlements.settleTaken({ fence: 1, offset: 0 })).then(confirmed)
+  leader.exclusive.cancel({ offset: 1, isCancelled: false })
   await commitNext()
   expect(confirmed).not.toHaveBeenCalled()
   await commitNext()

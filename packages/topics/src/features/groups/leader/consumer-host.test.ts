@@ -5,7 +5,7 @@ import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.t
 import { PartitionHistory } from '../../../placement/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
 import { NO_FLOWS } from '../../../testing/topics-options.ts'
-import type { MemberMessage } from '../dispatch/member-table.ts'
+import type { MemberMessage } from '../changes/member-table.ts'
 import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'

@@ -1,5 +1,5 @@
 import type { MillraceError } from '@millrace/record'
-import type { JobResults } from '../dispatch/job-results.ts'
+import type { JobResults } from '../changes/job-results.ts'
 
 type Results = JobResults['results']
 

@@ -77,7 +77,7 @@ export class KeyQueries {
     const times = await recordTimes(this.#replica, moved.next, asker.times)
     asker.times = times
     const { clock, timeMs } = this.#options
-    const end = Math.max(this.#replica.highWatermark, group.leader?.dispatcher.scannedTo ?? 0)
+    const end = Math.max(this.#replica.highWatermark, group.leader?.dispatcher.scan.position ?? 0)
     return moved.questions(clock.monotonicMs(), end, { timeOf: offset => times.get(offset), timeMs: timeMs() })
   }
 

@@ -18,3 +18,6 @@ export const CONSUMER_LIMITS = {
 
 /** The lock value of a record that never waits for another one, such as a record without a key. */
 export const NO_LOCK = 0
+
+/** The longest time for which a cancelled record locks its key. Earlier SDKs never report the end of its handler. */
+export const CANCEL_LOCK_MS = 45_000

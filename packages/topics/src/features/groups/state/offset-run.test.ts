@@ -28,7 +28,9 @@ function history(seed: number): unknown[] {
       const offsets = all.slice(from, from + 1 + below(100))
       const outcome = random() < 0.9 ? 'done' : (['failed', 'parked', 'returned'] as const)[below(3)]!
       group.leader.begun(MEMBER, fence, offsets)
-      group.leader.settle(MEMBER, [{ fence, offsets: outcome === 'done' ? offsets : offsets.slice(0, 3), outcome }])
+      group.leader.settlements.settle(MEMBER, [
+        { fence, offsets: outcome === 'done' ? offsets : offsets.slice(0, 3), outcome },
+      ])
     }
   }
   const seen: unknown[] = []
@@ -37,10 +39,10 @@ function history(seed: number): unknown[] {
     for (const { fence, records } of group.state.handOuts.values()) settleSlices(fence, records.offsets())
     if (random() < 0.03) group.elect()
     if (step % 20 === 15) group.alter({ keyRatePerSecond: step % 40 === 15 ? 50 : 0 })
-    if (random() < 0.05) group.leader.cancel({ offset: group.state.cursor + below(50), isCancelled: false })
+    if (random() < 0.05) group.leader.exclusive.cancel({ offset: group.state.cursor + below(50), isCancelled: false })
     const { handOuts, ...stored } = group.state.snapshot()
     const held = handOuts.map(({ records }) => records.offsets())
-    const begun = held.flat().filter(offset => group.leader.dispatcher.hasBegun(offset))
+    const begun = held.flat().filter(offset => group.leader.dispatcher.held.hasBegun(offset))
     seen.push(JSON.stringify([taken, group.answers(), stored, held, begun, group.leader.dispatcher.roomForNew]))
   }
   return seen

@@ -36,7 +36,7 @@ test.each([
   [{ left: 0, isStopping: true }, 'returned'],
 ] as const)('a member that goes away with %j: its records have %s', (credit, outcome) => {
   const leader = leaderWith(credit)
-  leader.closed(MEMBER)
+  leader.members.closed(MEMBER)
   for (let ms = 0; ms <= CLOSED_MS; ms += 500) leader.tick(ms)
   expect(leader.nextChange()).toBeUndefined()
   leader.tick(CLOSED_MS + 500)
@@ -45,10 +45,10 @@ test.each([
 
 test('a call that took a record is forgotten when that is settled, and not after its lease', () => {
   const leader = leaderWith({ left: 0 })
-  leader.closed(MEMBER)
-  leader.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }], true)
+  leader.members.closed(MEMBER)
+  leader.settlements.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }], true)
   apply(leader, leader.nextChange()!)
-  expect([leader.nextChange(), leader.members(), leader.isIdle]).toEqual([undefined, [], true])
+  expect([leader.nextChange(), leader.members.list(), leader.isIdle]).toEqual([undefined, [], true])
 })
 
 test('a member that was given up hears that its records were taken, whether it had begun them or not', () => {
@@ -56,7 +56,7 @@ test('a member that was given up hears that its records were taken, whether it h
   for (let ms = 0; ms <= SILENT_MS + 500; ms += 500) leader.tick(ms)
   const change = leader.nextChange()!
   expect(change.ends).toMatchObject([{ outcome: 'returned' }])
-  leader.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }])
+  leader.settlements.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }])
   leader.takeMessages()
   apply(leader, change)
   expect(leader.takeMessages()).toMatchObject([{ member: MEMBER, message: { type: 'ended', as: 'taken' } }])
@@ -67,7 +67,7 @@ test('what a member is sent after it has joined does not change while records of
   leader.takeMessages()
   leader.join(MEMBER, 0, [], { left: 0 })
   const [sent] = leader.takeMessages()
-  leader.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }], true)
+  leader.settlements.settle(MEMBER, [{ fence: 1, offsets: [0], outcome: 'done' }], true)
   apply(leader, leader.nextChange()!)
   const { message } = sent!
   expect(message.type === 'handOut' && [...message.handOut.records.keys()]).toEqual([0])
@@ -80,9 +80,9 @@ test('what an operator takes from a member is free again, and the member hears i
     { offsets: new Set([5]), taken: 0 },
     { member: MEMBER, taken: 0 },
   ]
-  leader.takeBack(wrong)
+  leader.takeBacks.add(wrong)
   expect(leader.nextChange()).toBeUndefined()
-  leader.takeBack(right)
+  leader.takeBacks.add(right)
   const refused = leader.nextChange()
   leader.refused()
   const change = leader.nextChange()!

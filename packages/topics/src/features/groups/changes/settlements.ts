@@ -93,7 +93,7 @@ export class Settlements {
 
   /** @param endOf decides the outcome of a record that was not completed */
   ends(
-    state: ConsumerGroupState,
+    state: Pick<ConsumerGroupState, 'handOuts'>,
     endOf: (settlement: Settlement, record: OpenRecord, offset: number) => RecordEnd,
   ): HandOutEnd[] {
     const others = new Map<string, GroupedEnd>()
@@ -115,7 +115,7 @@ export class Settlements {
     return [...this.#doneEnds(state), ...ends]
   }
 
-  #doneEnds(state: ConsumerGroupState): HandOutEnd[] {
+  #doneEnds(state: Pick<ConsumerGroupState, 'handOuts'>): HandOutEnd[] {
     const ends: HandOutEnd[] = []
     for (const [fence, { offsets }] of this.#done) {
       const records = state.handOuts.get(fence)?.records

@@ -22,10 +22,10 @@ class Partition {
     this.level = level
     this.#apply({ group: 1, epoch: 1, open: 0 })
     this.leader = this.changeLeader()
-    this.leader.dispatcher.scanned(Uint32Array.of(0))
+    this.leader.dispatcher.scan.add(Uint32Array.of(0))
     this.leader.join(MEMBER, leaseMs, [], { left: 1 })
     this.commit()
-    this.leader.closed(MEMBER)
+    this.leader.members.closed(MEMBER)
   }
 
   get fence(): number {
@@ -83,7 +83,7 @@ test.each(CASES)(
 test('a lease that was extended counts from then under the next leader', () => {
   const partition = new Partition(60_000)
   partition.pass(50_000)
-  partition.leader.settleTaken({ fence: partition.fence, offset: 0 })
+  partition.leader.settlements.settleTaken({ fence: partition.fence, offset: 0 })
   partition.commit()
   partition.pass(20_000)
   expect(partition.heldMs(600_000)).toBe(110_000)
@@ -95,7 +95,7 @@ test('after each outage a member has time to come back, if it came back after th
     partition.timeMs += 600_000
     partition.changeLeader()
     partition.pass(RETURN_MS)
-    expect(partition.leader.settleTaken({ fence: partition.fence, offset: 0 })).toBe(true)
+    expect(partition.leader.settlements.settleTaken({ fence: partition.fence, offset: 0 })).toBe(true)
     partition.commit()
   }
 })

@@ -53,6 +53,7 @@ export class ExclusiveRequests {
     this.#commits.push(commit)
   }
 
+  /** Removes the consumer group's state in this partition after the other requests. Its leader is unusable afterwards. */
   close(): void {
     this.#isToClose = true
   }

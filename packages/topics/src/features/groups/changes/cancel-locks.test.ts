@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { CANCEL_LOCK_MS } from '../state/consumer-limits.ts'
 import { decodeConsumers, encodeGroup } from '../state/consumers-checkpoint.ts'
-import { CANCEL_LOCK_MS } from './cancel-locks.ts'
 import { CLOSED_MS } from './member-deadlines.ts'
 
 const [KEY, OTHER_KEY] = [1, 2]
@@ -12,7 +12,7 @@ const RETURNED = [{ fence: 1, offsets: [0], outcome: 'returned' }] as const
 /** Lets time pass in steps that do not count as a pause of the node, and returns what is handed out meanwhile. */
 function pass(group: OneMemberGroup, ms: number): number[] {
   return Array.from({ length: ms / 1_000 }).flatMap(() => {
-    group.leader.noteActivity(MEMBER)
+    group.leader.members.noteActivity(MEMBER)
     return group.take(100, 1_000)
   })
 }
@@ -26,7 +26,7 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
 
   function groupAfterCancel(): OneMemberGroup {
     const group = groupWithHeldRecord()
-    group.leader.cancel({ offset: 0, isCancelled: false })
+    group.leader.exclusive.cancel({ offset: 0, isCancelled: false })
     group.keys.push(OTHER_KEY)
     expect([group.take(), group.state.isSettled(0)]).toEqual([[2], true])
     return group
@@ -34,9 +34,9 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
 
   test('the key waits until the member settles the record under its fence', () => {
     const group = groupAfterCancel()
-    group.leader.settle(MEMBER, [{ ...RETURNED[0], fence: 2 }])
+    group.leader.settlements.settle(MEMBER, [{ ...RETURNED[0], fence: 2 }])
     expect(group.take()).toEqual([])
-    group.leader.settle(MEMBER, RETURNED)
+    group.leader.settlements.settle(MEMBER, RETURNED)
     expect([group.take(), group.state.lockedByCancel.size]).toEqual([[1], 0])
   })
 
@@ -56,16 +56,16 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
       { member: MEMBER + 1, taken: 0 },
       { offsets: new Set([0]), taken: 0 },
     ]
-    group.leader.takeBack(other)
+    group.leader.takeBacks.add(other)
     expect(group.take()).toEqual([])
-    group.leader.takeBack(own)
+    group.leader.takeBacks.add(own)
     expect([group.take(), other.taken, own.taken]).toEqual([[1], 0, 1])
   })
 
   test('the key is free once the member is lost', () => {
     const group = groupAfterCancel()
     group.settle([2])
-    group.leader.closed(MEMBER)
+    group.leader.members.closed(MEMBER)
     for (let ms = 0; ms < CLOSED_MS; ms += 1_000) group.take(0, 1_000)
     expect([group.state.lockedByCancel.size, group.leader.isIdle]).toEqual([1, false])
     group.take(0, 1_000)
@@ -75,25 +75,25 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
   test('a settlement that the cancellation overtakes frees the key', () => {
     const group = groupWithHeldRecord()
     group.settle([0])
-    group.leader.cancel({ offset: 0, isCancelled: false })
+    group.leader.exclusive.cancel({ offset: 0, isCancelled: false })
     expect(group.take()).toEqual([1])
   })
 
   test('a record that never reached its member locks nothing, even if an erasure has cancelled it first', () => {
     const group = groupAfterCancel()
-    group.leader.cancel({ offset: 0, isUnsent: true, isCancelled: false })
+    group.leader.exclusive.cancel({ offset: 0, isUnsent: true, isCancelled: false })
     expect(group.take()).toEqual([1])
   })
 
   test('a seek frees the key', () => {
     const group = groupAfterCancel()
-    group.leader.seek(0)
+    group.leader.exclusive.seek(0)
     expect(group.take(1)).toEqual([0])
   })
 
   test('below the feature level the key is free at once', () => {
     const group = groupWithHeldRecord(false)
-    group.leader.cancel({ offset: 0, isCancelled: false })
+    group.leader.exclusive.cancel({ offset: 0, isCancelled: false })
     expect(group.take()).toEqual([1])
   })
 
@@ -107,7 +107,7 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
 test('a member that rejoins gets a missed hand-out, then its recall, and only then the end of the cancelled record', () => {
   const group = new OneMemberGroup({ order: 'key', locksCancelled: true }, [KEY, KEY])
   expect([group.take(1), group.take(1)]).toEqual([[0], [1]])
-  group.leader.cancel({ offset: 0, isCancelled: false })
+  group.leader.exclusive.cancel({ offset: 0, isCancelled: false })
   group.take(0)
   group.leader.takeMessages()
   group.leader.join(MEMBER, 0, [1], group.credit)

@@ -10,12 +10,10 @@
  * deadline and revoke records that are being processed.
  */
 import { invariants, type MillraceError } from '@millrace/record'
-import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
-import type { ConsumerGroupState, HandOut } from '../state/consumer-group-state.ts'
-import type { OpenRecord } from '../state/hand-out-records.ts'
-import type { Dispatcher } from './dispatcher.ts'
-import type { MemberCapacity } from './holders.ts'
-import { lastDeathReason } from './last-death.ts'
+import type { Dispatcher } from '../dispatch/dispatcher.ts'
+import type { MemberCapacity } from '../dispatch/holders.ts'
+import type { MemberDeadline } from '../state/consumer-change.ts'
+import type { HandOut } from '../state/consumer-group-state.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
 /** Describes a member for operators. */
@@ -224,8 +222,12 @@ export class MemberTable {
     if (known.leaseMs > 0) this.#markUnstored(member)
   }
 
-  /** @param hasLeft the member does not come back */
-  closed(member: number, hasLeft: boolean): void {
+  /**
+   * Handles a closed connection. Unsent messages are dropped.
+   *
+   * @param hasLeft the member will not return, so its records are freed immediately
+   */
+  closed(member: number, hasLeft = false): void {
     const known = this.#members.get(member)
     if (known === undefined) return
     known.connection = hasLeft ? 'left' : 'closed'
@@ -337,7 +339,7 @@ export class MemberTable {
    * The members that have left or timed out and still hold records. Also forgets disconnected members without records:
    * each polling call is a member, so there may be thousands per minute.
    */
-  lost(dispatcher: Dispatcher): Map<number, Member> {
+  lost(dispatcher: Pick<Dispatcher, 'isHolder'>): Map<number, Member> {
     const lost = new Map<number, Member>()
     for (const [member, known] of this.#members) {
       const isHolder = dispatcher.isHolder(member)
@@ -371,46 +373,6 @@ export class MemberTable {
     if (leaseMs === 0 && connection !== 'awaited') return undefined
     return connection === 'open' ? leaseMs : Math.max(0, Math.floor(deadlineMs - this.#nowMs))
   }
-}
-
-/**
- * Ends the hand-outs of lost members. Their started records come first, to increment each one's crash count. Returning
- * a record also revokes the later ones of its key, so in the opposite order a started record could escape that count.
- */
-export function lostEnds(
-  lost: ReadonlyMap<number, Member>,
-  { handOuts }: ConsumerGroupState,
-  dispatcher: Dispatcher,
-  deathsMax: number,
-): readonly HandOutEnd[] {
-  if (lost.size === 0) return []
-  const held = [...handOuts.values()].filter(({ member }) => lost.has(member))
-  const deaths = held.flatMap(({ fence, member, records }) => {
-    const { connection, credit } = lost.get(member)!
-    if (connection === 'left' || credit.isStopping === true) return []
-    const isKnown = credit.handlers !== undefined
-    return deathsOf(fence, isKnown ? [...records].filter(([at]) => dispatcher.hasBegun(at)) : [...records], deathsMax)
-  })
-  return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
-}
-
-/**
- * Counts the member's loss against each record that it had started, and parks those that reach `deathsMax` losses: they
- * may be crashing the members.
- */
-function deathsOf(
-  fence: number,
-  records: readonly (readonly [number, OpenRecord])[],
-  deathsMax: number,
-): readonly HandOutEnd[] {
-  const isLast = ({ deaths }: OpenRecord): boolean => deaths + 1 >= deathsMax
-  const error = lastDeathReason(deathsMax)
-  const parked = records.filter(([, record]) => isLast(record)).map(([offset]) => offset)
-  const died = records.filter(([, record]) => !isLast(record)).map(([offset]) => offset)
-  const ends: HandOutEnd[] = []
-  if (parked.length > 0) ends.push({ fence, offsets: parked, outcome: 'parked', error })
-  if (died.length > 0) ends.push({ fence, offsets: died, outcome: 'died', error: 'the member was lost' })
-  return ends
 }
 
 function newMember(leaseMs: number, credit: Credit, connection: Member['connection']): Member {

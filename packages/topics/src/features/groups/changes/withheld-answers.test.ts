@@ -14,7 +14,7 @@ function acknowledged(room: number, settings: Partial<OneMemberGroup['settings']
 const EVENTS = {
   nothing: () => undefined,
   'an election': (group: OneMemberGroup) => group.elect(),
-  'a seek': (group: OneMemberGroup) => group.leader.seek(0),
+  'a seek': (group: OneMemberGroup) => group.leader.exclusive.seek(0),
 }
 
 test.for(Object.entries(EVENTS))('a key waits for all targets of its last job, after %s', ([name, happen]) => {
@@ -46,7 +46,7 @@ test('with a dead target the member loses its further records, and is then answe
   const group = acknowledged(3)
   expect(group.take(3, STREAM_WAIT_MS)).toEqual([])
   expect(group.answers()).toEqual(['1,2 taken', '0 settled'])
-  expect(group.leader.dispatcher.progressOf(1).hasBegun).toBe(true)
+  expect(group.leader.dispatcher.reports.progressOf(1).hasBegun).toBe(true)
 })
 
 test('a member cannot begin records that are being taken back, although the results have arrived', () => {
