@@ -87,7 +87,7 @@ export class KafkaPositions implements Workload {
   }
 
   #checkPosition({ state, number }: SimPartition, { offset, metadata }: Confirmed): void {
-    const found = state.consumers.get(this.#group.id)?.committed
+    const found = state.consumers.get(this.#group.id)?.kafka.committed
     const isThere = found?.offset === offset && found.metadata === metadata
     invariant(isThere, 'a group is where its member was told', () => {
       return `partition ${number}: ${JSON.stringify(found)}, not ${offset} ${metadata}`

@@ -1,5 +1,6 @@
 /** Tells members how their hand-outs have ended. The answer for a job with results may wait for their arrival. */
-import type { ConsumerGroupState, EndedRecords } from '../state/consumer-group-state.ts'
+import type { EndedRecords } from '../state/change-effect.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { Proposed } from './changes-in-flight.ts'
 import type { EndedMessage, QueuedResults } from './job-results.ts'
 import type { MemberTable } from './member-table.ts'

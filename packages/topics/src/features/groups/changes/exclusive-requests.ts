@@ -2,8 +2,11 @@
  * Queues seeks, cancellations, Kafka offset commits and the closing of a consumer group. These affect records that may
  * already be planned for a hand-out, so a `GroupLeader` proposes them only while no other change is in flight.
  */
+
+import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange, GroupCommit } from '../state/consumer-change.ts'
-import { type ChangeEffect, type ConsumerGroupState, isOlder } from '../state/consumer-group-state.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { isOlder } from '../state/kafka-position.ts'
 
 /** A request to cancel a record, whatever its state. */
 export interface Cancellation {
@@ -64,7 +67,7 @@ export class ExclusiveRequests {
    */
   take(state: ConsumerGroupState): ExclusiveChange {
     const commit = newest(this.#commits)
-    const seek = this.#seek ?? (commit !== undefined && state.needsSeekFor(commit) ? commit.offset : undefined)
+    const seek = this.#seek ?? (commit !== undefined && state.kafka.needsSeekFor(commit) ? commit.offset : undefined)
     this.#seek = undefined
     if (seek !== undefined) return { change: { seek }, cancels: [], commits: [] }
     const cancels = this.#cancels.splice(0)

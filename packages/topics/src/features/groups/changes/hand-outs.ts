@@ -2,9 +2,11 @@
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import { HandOutRate } from '../dispatch/hand-out-rate.ts'
+import type { EndedRecords } from '../state/change-effect.ts'
 import type { HandOutEnd, HandOutStart } from '../state/consumer-change.ts'
-import type { ConsumerGroupState, EndedRecords, HandOut } from '../state/consumer-group-state.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
+import type { HandOut } from '../state/hand-out-table.ts'
 import type { Cancellation } from './exclusive-requests.ts'
 import type { MemberTable } from './member-table.ts'
 

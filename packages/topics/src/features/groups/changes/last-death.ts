@@ -2,7 +2,7 @@
  * The death that parks a record. Replicas store every parking as a failed attempt, so only the stored reason tells the two
  * apart. Its wording is therefore part of the stored format.
  */
-import type { ListedRecord } from '../state/consumer-group-state.ts'
+import type { ListedRecord } from '../state/listed-records.ts'
 
 const REASON = /^(?:1 member was lost while it|\d+ members were lost while they) held it$/
 

@@ -1,5 +1,5 @@
 /** Computes how long members keep their records without a heartbeat, including across leader changes. Pure. */
-import type { HandOut } from '../state/consumer-group-state.ts'
+import type { HandOut } from '../state/hand-out-table.ts'
 
 /** Grace period for the records of a member whose connection closed, since it may be restarting. */
 export const CLOSED_MS = 5_000

@@ -13,7 +13,7 @@ import { invariants, type MillraceError } from '@millrace/record'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import type { MemberCapacity } from '../dispatch/holders.ts'
 import type { MemberDeadline } from '../state/consumer-change.ts'
-import type { HandOut } from '../state/consumer-group-state.ts'
+import type { HandOut } from '../state/hand-out-table.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
 /** Describes a member for operators. */

@@ -1,7 +1,8 @@
 // @module-tag slow
 import { expect, test, vi } from 'vitest'
+import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
-import { type ChangeEffect, ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { LowestFirst } from './lowest-first.ts'

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import { PartitionFixture } from '../../../testing/partition-fixture.ts'
 import { NO_FLOWS } from '../../../testing/topics-options.ts'
-import type { HandOut } from '../state/consumer-group-state.ts'
+import type { HandOut } from '../state/hand-out-table.ts'
 import { PartitionConsumers } from '../state/partition-consumers.ts'
 import { ConsumerHost } from './consumer-host.ts'
 

@@ -1,8 +1,9 @@
 import { FEATURE_LEVEL } from '@millrace/record'
 import { beforeEach, expect, test, vi } from 'vitest'
+import type { ChangeEffect } from './change-effect.ts'
 import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
-import { type ChangeEffect, ConsumerGroupState } from './consumer-group-state.ts'
+import { ConsumerGroupState } from './consumer-group-state.ts'
 import { CONSUMER_LIMITS } from './consumer-limits.ts'
 import { decodeConsumers, encodeGroup } from './consumers-checkpoint.ts'
 

@@ -2,9 +2,10 @@
 import { FEATURE_LEVEL } from '@millrace/record'
 import * as fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { ChangeEffect } from './change-effect.ts'
 import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
-import { type ChangeEffect, ConsumerGroupState } from './consumer-group-state.ts'
+import { ConsumerGroupState } from './consumer-group-state.ts'
 import { decodeConsumers, encodeGroup } from './consumers-checkpoint.ts'
 import { PartitionConsumers } from './partition-consumers.ts'
 
@@ -40,9 +41,9 @@ function handOut(...offsets: readonly number[]): number {
 
 test('a commit is where the group goes on, with the text of the member', () => {
   expect(commit(10, { metadata: 'host a' }).commit).toBe('forward')
-  expect([state.cursor, state.committed]).toEqual([10, { offset: 10, metadata: 'host a' }])
+  expect([state.cursor, state.kafka.committed]).toEqual([10, { offset: 10, metadata: 'host a' }])
   expect(commit(4).commit).toBe('back')
-  expect([state.cursor, state.committed!.offset]).toEqual([4, 4])
+  expect([state.cursor, state.kafka.committed!.offset]).toEqual([4, 4])
 })
 
 test('positions beyond the end, and those that stand for the beginning and the end, come back as they are', () => {
@@ -52,7 +53,7 @@ test('positions beyond the end, and those that stand for the beginning and the e
     [-1, RECORDS],
   ] as const) {
     commit(offset)
-    expect([state.committed!.offset, state.cursor]).toEqual([offset, cursor])
+    expect([state.kafka.committed!.offset, state.cursor]).toEqual([offset, cursor])
   }
 })
 
@@ -78,7 +79,7 @@ test('a coordinator that was replaced, and members of an earlier generation, com
     { term: 3, generation: 9 },
     { term: 4, generation: 6 },
   ])
-    expect([commit(50, old).commit, state.committed!.offset]).toEqual(['old', 10])
+    expect([commit(50, old).commit, state.kafka.committed!.offset]).toEqual(['old', 10])
   apply({ seek: 5 })
   expect(commit(50, { term: 4, generation: 6 }).commit).toBe('old')
   expect(commit(50, { term: 5, generation: 1 }).commit).toBe('forward')
@@ -100,15 +101,15 @@ describe('beside members of the SDK', () => {
     const held = handOut(10, 11, 12, 13)
     apply({ ends: [{ fence: held, offsets: [10, 11, 12], outcome: 'done' }] })
     expect(commit(11).commit).toBe('forward')
-    expect([state.cursor, state.committed!.offset, state.handedOut]).toEqual([13, 11, 1])
+    expect([state.cursor, state.kafka.committed!.offset, state.handedOut]).toEqual([13, 11, 1])
   })
 
   test('they go on where it has stopped, and it goes on where they have', () => {
     commit(10)
     const held = handOut(10, 11, 12)
-    expect(state.committed!.offset).toBe(10)
+    expect(state.kafka.committed!.offset).toBe(10)
     apply({ ends: [{ fence: held, outcome: 'done' }] })
-    expect(state.committed).toEqual({ offset: 13, metadata: '' })
+    expect(state.kafka.committed).toEqual({ offset: 13, metadata: '' })
   })
 })
 
@@ -140,7 +141,7 @@ class BothKinds {
   /** Another member gets the partition, and the one before it does not know that yet. */
   replace(): void {
     const late = { offset: this.#position + 3, generation: this.#generation++ }
-    this.#position = state.committed!.offset
+    this.#position = state.kafka.committed!.offset
     commit(this.#position, { generation: this.#generation })
     expect(commit(late.offset, late).commit).toBe('old')
   }

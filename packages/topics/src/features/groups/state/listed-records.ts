@@ -1,11 +1,22 @@
 /** The records of a group that wait for another attempt or are parked, by offset, with a count for each key. */
 import { NO_LOCK } from './consumer-limits.ts'
+import type { OpenRecord } from './hand-out-records.ts'
+import type { KeyMarks } from './key-marks.ts'
 
-export class ListedRecords<R extends { readonly lock: number; readonly key?: number | undefined }> {
-  readonly #records = new Map<number, R>()
+export interface ListedRecord extends OpenRecord, KeyMarks {
+  /** When the record may be redelivered; undefined if it is parked. */
+  readonly dueMs: number | undefined
+  readonly waitMs: number
+  readonly error: string
+  /** When the record was parked. Absent if it is not parked or the time was not stored. */
+  readonly parkedMs?: number | undefined
+}
+
+export class ListedRecords {
+  readonly #records = new Map<number, ListedRecord>()
   readonly #countOfKey = new Map<number, number>()
 
-  get all(): ReadonlyMap<number, R> {
+  get all(): ReadonlyMap<number, ListedRecord> {
     return this.#records
   }
 
@@ -13,7 +24,7 @@ export class ListedRecords<R extends { readonly lock: number; readonly key?: num
     return this.#countOfKey.get(key) ?? 0
   }
 
-  set(offset: number, record: R): void {
+  set(offset: number, record: ListedRecord): void {
     this.#count(this.#records.get(offset), -1)
     this.#count(record, 1)
     this.#records.set(offset, record)
@@ -29,7 +40,7 @@ export class ListedRecords<R extends { readonly lock: number; readonly key?: num
     this.#countOfKey.clear()
   }
 
-  #count(record: R | undefined, step: 1 | -1): void {
+  #count(record: ListedRecord | undefined, step: 1 | -1): void {
     const key = record?.key ?? record?.lock ?? NO_LOCK
     if (key === NO_LOCK) return
     const count = this.countOf(key) + step

@@ -1,0 +1,187 @@
+/**
+ * Where each record of a partition stands for one consumer group. Part of the replicated state.
+ *
+ * Invariant: each record is settled, listed (parked or awaiting a retry), held by one member, or free (available for a
+ * hand-out). `past` has the settled and the listed records, and a listed one stays there when it is handed out again.
+ */
+import type { OutcomeName } from '@millrace/proto'
+import type { ChangeEffect, EndedRecords } from './change-effect.ts'
+import { copyOf, type HandOut, HandOutTable } from './hand-out-table.ts'
+import { type ListedRecord, ListedRecords } from './listed-records.ts'
+import { OffsetWindow } from './offset-window.ts'
+import { OUTCOMES_LEVEL, type OutcomesSnapshot, RecordOutcomes } from './record-outcomes.ts'
+
+export interface LedgerSnapshot {
+  readonly removed: number
+  readonly cursor: number
+  readonly pastAbove: readonly number[]
+  readonly handOuts: readonly HandOut[]
+  readonly listed: readonly (readonly [number, ListedRecord])[]
+  readonly outcomes?: OutcomesSnapshot | undefined
+}
+
+export class RecordLedger {
+  readonly handOuts: HandOutTable = new HandOutTable()
+  readonly listed: ListedRecords = new ListedRecords()
+  readonly #held = this.handOuts.held
+  #past: OffsetWindow
+  #removed: number
+  #outcomes: RecordOutcomes | undefined
+
+  constructor(snapshot: LedgerSnapshot) {
+    this.#removed = snapshot.removed
+    this.#past = new OffsetWindow(snapshot.cursor)
+    for (const offset of snapshot.pastAbove) this.#past.add(offset)
+    for (const handOut of snapshot.handOuts) this.handOuts.add(copyOf(handOut))
+    for (const [offset, record] of snapshot.listed) this.listed.set(offset, record)
+    this.#outcomes = snapshot.outcomes && new RecordOutcomes(snapshot.outcomes)
+  }
+
+  /** {@link restartAt} replaces this object. */
+  get past(): OffsetWindow {
+    return this.#past
+  }
+
+  /** Number of records that retention removed before they were settled. */
+  get removed(): number {
+    return this.#removed
+  }
+
+  /** How settled records have ended. Undefined until the group first changes at a feature level that stores that. */
+  get outcomes(): RecordOutcomes | undefined {
+    return this.#outcomes
+  }
+
+  get firstUnsettled(): number {
+    let first = this.#past.start
+    for (const offset of this.#held.keys()) if (offset < first) first = offset
+    for (const offset of this.listed.all.keys()) if (offset < first) first = offset
+    return first
+  }
+
+  get firstOpen(): number {
+    let first = this.#past.start
+    for (const offset of this.#held.keys()) if (offset < first) first = offset
+    for (const [offset, { dueMs }] of this.listed.all) if (dueMs !== undefined && offset < first) first = offset
+    return first
+  }
+
+  unsettledBelow(offset: number): number {
+    let count = Math.max(0, offset - this.#past.start)
+    for (const at of this.#past.above()) if (at < offset) count--
+    for (const at of this.#held.keys()) if (at < offset && this.#past.has(at)) count++
+    for (const at of this.listed.all.keys()) if (at < offset) count++
+    return count
+  }
+
+  isFree(offset: number): boolean {
+    return !this.#past.has(offset) && !this.#held.has(offset)
+  }
+
+  areFree(from: number, to: number): boolean {
+    return this.#past.firstPresent(from, to) === to && this.#held.countIn(from, to) === 0
+  }
+
+  isSettled(offset: number): boolean {
+    return this.#past.has(offset) && !this.#held.has(offset) && !this.listed.all.has(offset)
+  }
+
+  /**
+   * Lists all hand-outs with the outcome `superseded`, for a seek or a deletion. Newest first, so that a member
+   * notified about an earlier record does not start a later one of its key.
+   */
+  allSuperseded(): readonly EndedRecords[] {
+    return [...this.handOuts.all.values()].reverse().map(({ fence, member, records }) => {
+      return { fence, member, offsets: records.offsets(), outcome: 'superseded' }
+    })
+  }
+
+  snapshot(): LedgerSnapshot {
+    return {
+      removed: this.#removed,
+      cursor: this.#past.start,
+      pastAbove: [...this.#past.above()],
+      handOuts: Array.from(this.handOuts.all.values(), copyOf),
+      listed: [...this.listed.all],
+      ...(this.#outcomes !== undefined && { outcomes: this.#outcomes.snapshot() }),
+    }
+  }
+
+  /** Starts to store outcomes, if the feature level of an entry allows it. */
+  beginOutcomes(level: number): void {
+    if (this.#outcomes !== undefined || level < OUTCOMES_LEVEL) return
+    const lastPast = [...this.#past.above()].at(-1) ?? this.#past.start - 1
+    this.#outcomes = new RecordOutcomes({ completeFrom: lastPast + 1, ranges: [] })
+  }
+
+  /** Settles a record that is neither held nor listed any more, and that no handler has completed. */
+  settleAs(outcome: 'cancelled' | 'dropped' | 'removed', offset: number): void {
+    this.#past.add(offset)
+    this.#outcomes?.add(outcome, offset)
+    if (outcome === 'removed') this.#removed++
+  }
+
+  /** Settles the records below `offset` as removed. Members may still finish those that they hold. */
+  removeBelow(offset: number): void {
+    this.#noteUnheldBelow(offset, 'removed')
+    const { start } = this.#past
+    let untouched = Math.max(0, offset - start)
+    for (const at of this.#past.above()) if (at < offset) untouched--
+    for (const at of this.#held.keys()) if (at < offset && !this.#past.has(at)) untouched--
+    this.#removed += untouched
+    for (const at of this.listed.all.keys()) {
+      if (at >= offset) continue
+      this.listed.delete(at)
+      this.#removed++
+    }
+    if (offset > start) this.#past.moveTo(offset)
+  }
+
+  /** Applies a seek: the open records below the cursor are cancelled, and all from there on are free. */
+  restartAt(cursor: number): void {
+    this.#outcomes?.reopenFrom(cursor)
+    this.#noteUnheldBelow(cursor, 'cancelled')
+    for (const held of risingBelow(this.#held.keys(), cursor)) this.#outcomes?.add('cancelled', held)
+    this.handOuts.clear()
+    this.listed.clear()
+    this.#past = new OffsetWindow(cursor)
+  }
+
+  /** Applies a Kafka commit that moves forward: the records below its offset are done, except parked ones. */
+  finishBelow(offset: number): ChangeEffect {
+    const unsettled = this.unsettledBelow(offset)
+    // A Kafka offset commit does not say whether the records were handled or skipped, so their outcomes become unknown.
+    if (unsettled > 0) this.#outcomes?.markIncompleteBelow(offset)
+    const ended: EndedRecords[] = []
+    for (const handOut of [...this.handOuts.all.values()].reverse()) {
+      const offsets = handOut.records.offsets().filter(held => held < offset)
+      for (const held of offsets) this.handOuts.release(handOut, held)
+      const { fence, member } = handOut
+      if (offsets.length > 0) ended.push({ fence, member, offsets, outcome: 'superseded' })
+    }
+    const cancelled: number[] = []
+    for (const [waiting, { dueMs }] of this.listed.all)
+      if (waiting < offset && dueMs !== undefined) cancelled.push(waiting)
+    for (const waiting of cancelled) this.listed.delete(waiting)
+    if (offset > this.#past.start) this.#past.moveTo(offset)
+    return { ended, started: [], cancelled, passed: unsettled - this.unsettledBelow(offset) }
+  }
+
+  /** Records `outcome` for the unsettled records below `end` that no member holds. */
+  #noteUnheldBelow(end: number, outcome: OutcomeName): void {
+    const outcomes = this.#outcomes
+    if (outcomes === undefined) return
+    for (const offset of risingBelow(this.listed.all.keys(), end)) outcomes.add(outcome, offset)
+    let from = this.#past.start
+    for (const taken of risingBelow([...this.#past.above(), ...this.#held.keys()], end)) {
+      outcomes.add(outcome, from, taken)
+      from = Math.max(from, taken + 1)
+    }
+    outcomes.add(outcome, from, end)
+  }
+}
+
+/** The offsets below `end`, sorted because the order of a map may differ between replicas. */
+function risingBelow(offsets: Iterable<number>, end: number): readonly number[] {
+  return [...offsets].filter(offset => offset < end).sort((a, b) => a - b)
+}
