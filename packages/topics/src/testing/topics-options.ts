@@ -2,8 +2,8 @@
 import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import type { ConsumerHostOptions } from '../features/groups/leader/consumer-host.ts'
 import { RESULT_LIMITS } from '../features/results/state/result-limits.ts'
+import type { TopicsOptions } from '../host/topics-options.ts'
 import { ClusterTime } from '../time/cluster-time.ts'
-import type { TopicsOptions } from '../topic-host.ts'
 
 type Own = 'node' | 'logStore' | 'stateStore' | 'snapshots' | 'nodeId' | 'nodes' | 'log'
 
