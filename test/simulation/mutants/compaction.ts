@@ -129,9 +129,9 @@ export const COMPACTION: readonly Mutant[] = [
     simulation,
     edits: [
       {
-        file: `${GROUPS}/state/consumer-group-state.ts`,
-        from: "this.#outcomes?.add('cancelled', offset)",
-        to: 'this.#past.add(at.nextOffset + 10)',
+        file: `${GROUPS}/state/apply-cancels.ts`,
+        from: "ledger.settleAs('cancelled', offset)",
+        to: 'ledger.past.add(at.nextOffset + 10); ledger.past.add(offset)',
       },
     ],
   },
@@ -142,7 +142,7 @@ export const COMPACTION: readonly Mutant[] = [
     edits: [
       {
         file: `${GROUPS}/leader/consumer-host.ts`,
-        from: 'for (const offset of unsent) leader.cancel({ offset, isUnsent: true, isCancelled: false })',
+        from: 'for (const offset of unsent) leader.exclusive.cancel({ offset, isUnsent: true, isCancelled: false })',
         to: '',
       },
     ],
@@ -151,7 +151,7 @@ export const COMPACTION: readonly Mutant[] = [
     name: 'returned-gap-is-handed-out',
     description: 'a new leader both cancels and hands out a compacted record that a member has returned',
     simulation,
-    edits: [{ file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'this.#inherited.at(-1) ?? []', to: '[] as number[]' }],
+    edits: [{ file: `${GROUPS}/dispatch/log-scan.ts`, from: 'this.#inherited.at(-1) ?? []', to: '[] as number[]' }],
   },
   inErasure('erasure-skips-old-files', 'a fold erases only in the log', PASS, 'await io.mayHave(file, key)', 'false'),
   inErasure(

@@ -37,13 +37,25 @@ export const JOB_ENDS: readonly Mutant[] = [
     name: 'prefetched-job-begins-at-the-acknowledgement',
     description: 'a member that holds further records of the key is answered at once',
     simulation,
-    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, exact)', to: 'this.#members.notify(member, exact)' }],
+    edits: [
+      {
+        file: 'topics/features/groups/changes/answers.ts',
+        from: 'this.send(member, exact)',
+        to: 'members.notify(member, exact)',
+      },
+    ],
   },
   {
     name: 'repeated-acknowledgement-is-answered-at-once',
     description: 'a member that has joined again goes on with a key whose results are in transit',
     simulation,
-    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, { type', to: 'this.#members.notify(member, { type' }],
+    edits: [
+      {
+        file: 'topics/features/groups/changes/settlement-queue.ts',
+        from: 'answers.send(member, { type',
+        to: 'this.#parts.members.notify(member, { type',
+      },
+    ],
   },
   {
     name: 'job-ends-with-one-target-missing',

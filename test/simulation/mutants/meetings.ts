@@ -80,13 +80,13 @@ export const MEETINGS: readonly Mutant[] = [
     name: 'cut-off-node-keeps-leading',
     description: 'a node keeps its leaderships beside a broken link',
     row: 'a broken link to the leader of the catalogue',
-    edits: [{ file: 'topics/topic-host.ts', from: ' && !options.isCutOff()', to: '' }],
+    edits: [{ file: 'topics/host/replica-upkeep.ts', from: ' && !isCutOff()', to: '' }],
   },
   {
     name: 'cut-off-node-keeps-the-catalogue',
     description: 'a node refuses tokens for as long as its link to the leader of the catalogue is broken',
     row: 'a broken link to the leader of the catalogue',
-    edits: [{ file: 'topics/topic-host.ts', from: ' || this.#options.isCutOff()', to: '' }],
+    edits: [{ file: 'topics/host/replica-upkeep.ts', from: ' || this.#options.isCutOff()', to: '' }],
   },
   {
     name: 'cut-off-node-gets-leaderships',
