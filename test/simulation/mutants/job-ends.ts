@@ -39,7 +39,7 @@ export const JOB_ENDS: readonly Mutant[] = [
     simulation,
     edits: [
       {
-        file: 'topics/features/groups/changes/answers.ts',
+        file: 'topics/features/groups/changes/member-answers.ts',
         from: 'this.send(member, exact)',
         to: 'members.notify(member, exact)',
       },

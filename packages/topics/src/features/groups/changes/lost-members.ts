@@ -1,5 +1,5 @@
 /** Takes back the records of members that have left or timed out. */
-import type { HeldRecords } from '../dispatch/held-records.ts'
+import type { Holdings } from '../dispatch/holdings.ts'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { OpenRecord } from '../state/hand-out-records.ts'
@@ -40,7 +40,7 @@ export function lostMembers(
 export function lostEnds(
   lost: ReadonlyMap<number, Member>,
   { handOuts }: State,
-  heldRecords: Pick<HeldRecords, 'hasBegun'>,
+  holdings: Pick<Holdings, 'hasBegun'>,
   deathsMax: number,
 ): readonly HandOutEnd[] {
   if (lost.size === 0) return []
@@ -49,7 +49,7 @@ export function lostEnds(
     const { connection, credit } = lost.get(member)!
     if (connection === 'left' || credit.isStopping === true) return []
     const isKnown = credit.handlers !== undefined
-    return deathsOf(fence, isKnown ? [...records].filter(([at]) => heldRecords.hasBegun(at)) : [...records], deathsMax)
+    return deathsOf(fence, isKnown ? [...records].filter(([at]) => holdings.hasBegun(at)) : [...records], deathsMax)
   })
   return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
 }

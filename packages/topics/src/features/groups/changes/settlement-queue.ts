@@ -8,10 +8,10 @@ import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { HandOutRecords } from '../state/hand-out-records.ts'
-import type { Answers } from './answers.ts'
 import type { CancelLocks } from './cancel-locks.ts'
 import type { ChangesInFlight } from './changes-in-flight.ts'
 import type { JobResults, QueuedResults } from './job-results.ts'
+import type { MemberAnswers } from './member-answers.ts'
 import type { MemberTable } from './member-table.ts'
 import { endOf } from './retry-policy.ts'
 import { type Settlement, Settlements } from './settlements.ts'
@@ -33,7 +33,7 @@ interface QueueParts {
   readonly members: Pick<MemberTable, 'nowMs' | 'noteActivity'>
   readonly inFlight: Pick<ChangesInFlight, 'settlements'>
   readonly results: QueuedResults
-  readonly answers: Pick<Answers, 'send' | 'notHeld' | 'isAsSettled'>
+  readonly answers: Pick<MemberAnswers, 'send' | 'notHeld' | 'isAsSettled'>
   readonly withheld: Pick<WithheldAnswers, 'withhold'>
   readonly cancelLocks: Pick<CancelLocks, 'settled'>
   /** Returns a number from 0 to 1, for retry jitter. */

@@ -14,7 +14,7 @@
  * The rules are asked twice. Without a `taker` they decide whether a key joins the ready queue. With one they decide the
  * hand-out, because the queue may be stale.
  *
- * Before the rules, `HandOuts` checks what stops the whole group: a pause, its rate, and a full outbox. hand-out-plan.ts
+ * Before the rules, `HandOutPlanner` checks what stops the whole group: a pause, its rate, and a full outbox. hand-out-plan.ts
  * divides the members' credit. run-shortcut.ts is the only path around the rules.
  *
  * A new rule that blocks a key must also call `RecordQueues.offerAgain` when the key may continue.
@@ -42,7 +42,7 @@ const HAND_OUT_RULES: readonly Rule[] = [
   returningKey,
 ]
 
-export type Refusal =
+export type HandOutRefusal =
   /** The key leaves its queue until an event offers it again. */
   | 'blocked'
   /** The record keeps its place, for another member or a later round. */
@@ -53,7 +53,7 @@ export type Refusal =
   | 'noCredit'
 
 /** @returns undefined if the record goes on to the next rule */
-type Rule = (candidate: Candidate, parts: RuleParts) => Refusal | undefined
+type Rule = (candidate: Candidate, parts: RuleParts) => HandOutRefusal | undefined
 
 /** A record that could be handed out next. */
 export interface Candidate {
@@ -84,10 +84,10 @@ export interface LimitedKey {
 export interface Taker extends MemberCapacity {
   /** The records that the member has got in this round. */
   readonly offsets: number[]
-  readonly round: Round
+  readonly round: PlanRound
 }
 
-export interface Round {
+export interface PlanRound {
   readonly nowMs: number
   /** Number of lost members after which a record is parked. */
   readonly deathsMax: number
@@ -106,7 +106,7 @@ export interface RuleParts {
   readonly roomForNew: () => number
 }
 
-export function firstRefusal(candidate: Candidate, parts: RuleParts): Refusal | undefined {
+export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRefusal | undefined {
   for (let i = 0; i < HAND_OUT_RULES.length; i++) {
     const refusal = HAND_OUT_RULES[i]!(candidate, parts)
     if (refusal !== undefined) return refusal
@@ -121,7 +121,7 @@ export function wasTried({ listed }: RuleParts['state'], offset: number): boolea
 }
 
 /** A record that would queue behind another of its key must not use the credit that idle handlers need. */
-function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): Refusal | undefined {
+function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): HandOutRefusal | undefined {
   if (taker === undefined || queuedAt === undefined) return undefined
   return holders.mayQueue(taker, taker.room - taker.offsets.length) ? undefined : 'noCredit'
 }
@@ -130,26 +130,26 @@ function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): Refusal
  * One member at a time holds records of a key, and handles them in offset order. So a parked record that is retried
  * waits until the member's later records have ended. Otherwise they would run after it with a lower fence.
  */
-function keyOrder({ lock, offset, queuedAt }: Candidate): Refusal | undefined {
+function keyOrder({ lock, offset, queuedAt }: Candidate): HandOutRefusal | undefined {
   if (lock === undefined || lock.held === 0) return undefined
   return queuedAt !== undefined && offset >= lock.lastHeld ? undefined : 'blocked'
 }
 
 /** An ordered key waits for its retries, for results in transit, and for cancelled records whose handlers may run. */
-function earlierRecords({ lock }: Candidate): Refusal | undefined {
+function earlierRecords({ lock }: Candidate): HandOutRefusal | undefined {
   return lock !== undefined && lock.waiting > 0 ? 'blocked' : undefined
 }
 
 /** A handler can delay a whole key of an unordered group. */
-function postponedKey({ limited }: Candidate): Refusal | undefined {
+function postponedKey({ limited }: Candidate): HandOutRefusal | undefined {
   return limited !== undefined && limited.postponing > 0 ? 'blocked' : undefined
 }
 
-function concurrency({ limited, count }: Candidate): Refusal | undefined {
+function concurrency({ limited, count }: Candidate): HandOutRefusal | undefined {
   return limited !== undefined && limited.held + count > limited.limit.concurrency ? 'blocked' : undefined
 }
 
-function rate({ key, count }: Candidate, { rates }: RuleParts): Refusal | undefined {
+function rate({ key, count }: Candidate, { rates }: RuleParts): HandOutRefusal | undefined {
   return key === NO_LOCK || rates.allows(key, count) ? undefined : 'blocked'
 }
 
@@ -157,7 +157,7 @@ function rate({ key, count }: Candidate, { rates }: RuleParts): Refusal | undefi
  * A member gets the oldest record of its keys first. A key that is far behind would hold up the whole group, and records
  * that are next to each other are sent with fewer frames.
  */
-function oldestFirst({ offset, queuedAt }: Candidate): Refusal | undefined {
+function oldestFirst({ offset, queuedAt }: Candidate): HandOutRefusal | undefined {
   return queuedAt !== undefined && offset > queuedAt ? 'overtaken' : undefined
 }
 
@@ -165,20 +165,20 @@ function oldestFirst({ offset, queuedAt }: Candidate): Refusal | undefined {
 function failureShare(
   { key, isListed, lock, limited, queuedAt }: Candidate,
   { share }: RuleParts,
-): Refusal | undefined {
+): HandOutRefusal | undefined {
   if (key === NO_LOCK || isListed || share.allows(key, (lock ?? limited)!.held)) return undefined
   // The key's held records count too, and their ends do not offer it to its member again.
   return queuedAt === undefined ? 'blocked' : 'notNow'
 }
 
 /** A key waits for its older records in other partitions. In an ordered group, a retry has had its turn already. */
-function movedKey({ key, offset, isListed }: Candidate, { moved, state }: RuleParts): Refusal | undefined {
+function movedKey({ key, offset, isListed }: Candidate, { moved, state }: RuleParts): HandOutRefusal | undefined {
   if (moved === undefined || (isListed && moved.isOrdered && wasTried(state, offset))) return undefined
   return moved.mayStart(key, offset) ? undefined : 'blocked'
 }
 
 /** At the limit on open records only listed ones are handed out, since they count already. */
-function openLimit({ taker, isListed }: Candidate, { roomForNew }: RuleParts): Refusal | undefined {
+function openLimit({ taker, isListed }: Candidate, { roomForNew }: RuleParts): HandOutRefusal | undefined {
   return taker === undefined || isListed || roomForNew() > 0 ? undefined : 'notNow'
 }
 
@@ -186,7 +186,7 @@ function openLimit({ taker, isListed }: Candidate, { roomForNew }: RuleParts): R
 function suspects(
   { taker, isListed, offset, queuedAt }: Candidate,
   { state, holders }: RuleParts,
-): Refusal | undefined {
+): HandOutRefusal | undefined {
   const deaths = isListed ? state.listed.get(offset)!.deaths : 0
   if (taker === undefined || deaths === 0) return undefined
   const { deathsMax, nowMs } = taker.round
@@ -195,6 +195,6 @@ function suspects(
 }
 
 /** A change that returns a record revokes the later ones of its key, so none is added to them meanwhile. */
-function returningKey({ key, taker, queuedAt }: Candidate): Refusal | undefined {
+function returningKey({ key, taker, queuedAt }: Candidate): HandOutRefusal | undefined {
   return queuedAt !== undefined && taker?.round.returning.has(key) === true ? 'notNow' : undefined
 }

@@ -4,7 +4,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
-import type { HeldRecords } from './held-records.ts'
+import type { Holdings } from './holdings.ts'
 import type { KeyQueues } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { RecordQueues } from './record-queues.ts'
@@ -13,7 +13,7 @@ interface LimiterParts {
   readonly state: Pick<ConsumerGroupState, 'cursor'>
   readonly rates: KeyRates
   readonly share: FailureShare
-  readonly held: HeldRecords
+  readonly held: Holdings
   readonly blockers: Pick<Blockers, 'hasPostponedKey' | 'inTransit' | 'cancelled' | 'postponing' | 'hasEnded'>
   readonly queues: RecordQueues
 }

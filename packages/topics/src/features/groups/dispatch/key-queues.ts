@@ -13,7 +13,7 @@
  * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
-import { firstRefusal, type LimitedKey, type Refusal, type RuleParts, type Taker } from './hand-out-rules.ts'
+import { firstRefusal, type HandOutRefusal, type LimitedKey, type RuleParts, type Taker } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
@@ -175,7 +175,7 @@ export class KeyQueues {
    * The next record of a dequeued key. The caller must call {@link took}, or requeue the key after `notNow`. After
    * `blocked` the key has lost this position in the ready queue.
    */
-  nextOf(key: number, taker: Taker): number | Refusal {
+  nextOf(key: number, taker: Taker): number | HandOutRefusal {
     const queue = this.#queues.get(key)!
     const offset = this.#firstOpen(queue)
     const next = offset === undefined ? 'blocked' : (this.#refusal(offset, key, queue, 1, taker) ?? offset)
@@ -348,7 +348,7 @@ export class KeyQueues {
   }
 
   /** Asks the rules whether the first `count` records of a key may start. @param offset that of the first one */
-  #refusal(offset: number, key: number, limited: KeyQueue, count: number, taker?: Taker): Refusal | undefined {
+  #refusal(offset: number, key: number, limited: KeyQueue, count: number, taker?: Taker): HandOutRefusal | undefined {
     const isListed = count <= (limited.again?.length ?? 0)
     const candidate = { offset, key, isListed, lock: undefined, limited, count, taker, queuedAt: undefined }
     return firstRefusal(candidate, this.#rules)

@@ -7,9 +7,9 @@
  */
 import { type Fifo, invariants, KeyHashMap } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { firstRefusal, type Refusal, type RuleParts, type Taker, wasTried } from './hand-out-rules.ts'
-import type { HeldRecords } from './held-records.ts'
+import { firstRefusal, type HandOutRefusal, type RuleParts, type Taker, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
+import type { Holdings } from './holdings.ts'
 import { dequeue, type Lock, type Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
 import { PendingOffsets } from './pending-offsets.ts'
@@ -17,11 +17,11 @@ import { PendingOffsets } from './pending-offsets.ts'
 export class LockQueues {
   readonly #locks = new KeyHashMap<Lock>()
   readonly #ready: Fifo<Ready>
-  readonly #held: Pick<HeldRecords, 'isOpen'>
+  readonly #held: Pick<Holdings, 'isOpen'>
   readonly #holders: Holders
   readonly #rules: RuleParts
 
-  constructor(ready: Fifo<Ready>, held: Pick<HeldRecords, 'isOpen'>, holders: Holders, rules: RuleParts) {
+  constructor(ready: Fifo<Ready>, held: Pick<Holdings, 'isOpen'>, holders: Holders, rules: RuleParts) {
     this.#ready = ready
     this.#held = held
     this.#holders = holders
@@ -78,7 +78,7 @@ export class LockQueues {
   }
 
   /** The next record of a key lock that has just left the ready queue. The caller must requeue it after `notNow`. */
-  nextOf(lock: number, taker: Taker): number | Refusal {
+  nextOf(lock: number, taker: Taker): number | HandOutRefusal {
     const queue = this.#locks.get(lock)
     if (queue === undefined) return 'blocked'
     const offset = this.#firstOpen(lock, queue)
@@ -155,7 +155,7 @@ export class LockQueues {
     for (const [lock, queue] of this.#locks) if (queue.held === 0) this.#firstOpen(lock, queue)
   }
 
-  #refusal(offset: number, key: number, lock: Lock, taker?: Taker, queuedAt?: number): Refusal | undefined {
+  #refusal(offset: number, key: number, lock: Lock, taker?: Taker, queuedAt?: number): HandOutRefusal | undefined {
     const isListed = this.#rules.state.listed.has(offset)
     return firstRefusal({ offset, key, isListed, lock, limited: undefined, count: 1, taker, queuedAt }, this.#rules)
   }

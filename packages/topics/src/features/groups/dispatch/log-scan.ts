@@ -7,14 +7,14 @@
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
-import type { HeldRecords } from './held-records.ts'
+import type { Holdings } from './holdings.ts'
 import type { RecordQueues } from './record-queues.ts'
 import type { RunShortcut } from './run-shortcut.ts'
 import { SkippedOffsets } from './skipped-offsets.ts'
 
 interface ScanParts {
   readonly state: Pick<ConsumerGroupState, 'cursor' | 'isFree'>
-  readonly held: Pick<HeldRecords, 'has' | 'offsets' | 'lockOf'>
+  readonly held: Pick<Holdings, 'has' | 'offsets' | 'lockOf'>
   /** The locks of the jobs in transit, by offset. */
   readonly inTransit: ReadonlyMap<number, number>
   readonly queues: Pick<RecordQueues, 'offer'>

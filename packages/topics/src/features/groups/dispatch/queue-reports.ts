@@ -1,14 +1,14 @@
 /** How far the keys of a consumer group have come in this partition: for other partitions, and for the count of lag. */
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
-import type { HeldRecords } from './held-records.ts'
+import type { Holdings } from './holdings.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { KeyDispatcher, KeyProgress } from './moved-keys.ts'
 import type { RecordQueues } from './record-queues.ts'
 
 interface ReportParts {
   readonly queues: Pick<RecordQueues, 'keys' | 'locks' | 'offerAgain'>
-  readonly held: Pick<HeldRecords, 'size'>
+  readonly held: Pick<Holdings, 'size'>
   readonly blockers: Pick<Blockers, 'inTransit' | 'cancelled' | 'retryingLocks'>
   readonly rates: Pick<KeyRates, 'isRefilling' | 'hasRefilling' | 'refusedKeys'>
   readonly share: Pick<FailureShare, 'refused'>

@@ -6,9 +6,9 @@
  */
 import type { Fifo } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { firstRefusal, type Refusal, type RuleParts, type Taker } from './hand-out-rules.ts'
-import type { HeldRecords } from './held-records.ts'
+import { firstRefusal, type HandOutRefusal, type RuleParts, type Taker } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
+import type { Holdings } from './holdings.ts'
 import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import { LockQueues } from './lock-queues.ts'
@@ -16,7 +16,7 @@ import { lockOf, type Ready } from './locks.ts'
 
 interface QueueParts {
   readonly ready: Fifo<Ready>
-  readonly held: HeldRecords
+  readonly held: Holdings
   readonly holders: Holders
   readonly rates: KeyRates
   readonly rules: RuleParts
@@ -25,7 +25,7 @@ interface QueueParts {
 export class RecordQueues {
   readonly locks: LockQueues
   readonly #ready: Fifo<Ready>
-  readonly #held: HeldRecords
+  readonly #held: Holdings
   readonly #holders: Holders
   readonly #rates: KeyRates
   readonly #rules: RuleParts
@@ -84,7 +84,7 @@ export class RecordQueues {
     if (this.#rules.roomForNew() <= 0 && this.#rules.state.listed.size === 0) return false
     let refused: Ready[] | undefined
     let ready: Ready | undefined
-    let next: number | Refusal = 'blocked'
+    let next: number | HandOutRefusal = 'blocked'
     while (typeof next !== 'number') {
       ready = (this.#keys ?? this.#ready).shift()
       if (ready === undefined) break
@@ -111,7 +111,7 @@ export class RecordQueues {
   }
 
   /** The offset for an item of the ready queue, which is a record or a key. */
-  #nextOf(ready: Ready, taker: Taker): number | Refusal {
+  #nextOf(ready: Ready, taker: Taker): number | HandOutRefusal {
     const key = lockOf(ready)
     if (key !== NO_LOCK) return (this.#keys ?? this.locks).nextOf(key, taker)
     if (!this.#held.isOpen(ready)) return 'blocked'

@@ -4,7 +4,7 @@ import type { GroupChange, HandOutEnd } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { HeldRecords } from './held-records.ts'
+import { Holdings } from './holdings.ts'
 import { RunShortcut } from './run-shortcut.ts'
 
 const RECORDS = 5_000
@@ -56,8 +56,8 @@ function handOuts(seed: number): unknown[] {
 }
 
 test.each([1, 2, 3, 4])('the shortcut decides as the rules do, seed %d', seed => {
-  using added = vi.spyOn(HeldRecords.prototype, 'addRun')
-  using deleted = vi.spyOn(HeldRecords.prototype, 'deleteRun')
+  using added = vi.spyOn(Holdings.prototype, 'addRun')
+  using deleted = vi.spyOn(Holdings.prototype, 'deleteRun')
   const withShortcut = handOuts(seed)
   expect(Math.min(added.mock.calls.length, deleted.mock.calls.length)).toBeGreaterThan(20)
 

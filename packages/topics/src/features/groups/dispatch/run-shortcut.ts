@@ -10,14 +10,14 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import { hasNoLocks, isRun } from '../state/offset-run.ts'
 import type { Taker } from './hand-out-rules.ts'
-import type { HeldRecords } from './held-records.ts'
 import type { Holders } from './holders.ts'
+import type { Holdings } from './holdings.ts'
 import { lockOf, type Ready } from './locks.ts'
 
 interface ShortcutParts {
   readonly state: Pick<ConsumerGroupState, 'areFree' | 'arePast'>
   readonly ready: Fifo<Ready>
-  readonly held: HeldRecords
+  readonly held: Holdings
   readonly holders: Holders
   /** Whether the group has per-key limits, or jobs whose results are in transit. */
   readonly needsEachRecord: () => boolean

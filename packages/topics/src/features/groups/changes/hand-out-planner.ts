@@ -17,7 +17,7 @@ interface HandOutParts {
   readonly members: MemberTable
 }
 
-export class HandOuts {
+export class HandOutPlanner {
   readonly #parts: HandOutParts
   readonly #rate = new HandOutRate()
 

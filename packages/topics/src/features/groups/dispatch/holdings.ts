@@ -7,7 +7,7 @@ import { isRun } from '../state/offset-run.ts'
 
 type State = Pick<ConsumerGroupState, 'isFree' | 'listed'>
 
-export class HeldRecords {
+export class Holdings {
   readonly #state: State
   /** The key lock of each record, by offset. */
   readonly #locks = new OffsetMap()

@@ -25,7 +25,7 @@ const ENDED_AS = {
   died: 'taken',
 } as const
 
-export class Answers {
+export class MemberAnswers {
   readonly #parts: AnswerParts
 
   constructor(parts: AnswerParts) {
