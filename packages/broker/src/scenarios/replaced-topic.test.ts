@@ -62,7 +62,7 @@ test('reads, appends, offsets and trims with the old id are refused', async () =
   expect(await streamed(oldId)).toBe('TOPIC_REPLACED')
   expect(await codeOf(log.listOffsets({ topic: 'demo', topicId: oldId }))).toBe('TOPIC_REPLACED')
   expect(await codeOf(topics.trimPartition({ topic: 'demo', beforeOffset: 1n, topicId: oldId }))).toBe('TOPIC_REPLACED')
-  expect(node.topics.partition('demo', 0)).toMatchObject({ highWatermark: 1, logStartOffset: 0 })
+  expect(node.topics.partition('demo', 0)?.core).toMatchObject({ highWatermark: 1, logStartOffset: 0 })
 })
 
 test.each([0n, 1n])('calls with the new id or without one work', async named => {

@@ -38,7 +38,7 @@ async function page(oldNames: boolean): Promise<string> {
       contradictions: new Map([['schedules', 1]]),
       list: () => [{ name: 'mails', partitions: [], config: {} }],
       replicas: () => [],
-      consumers: { progress: () => [] },
+      consumers: { progress: () => [], kafka: {} },
       retention: () => ({ trims: 0, recordsTrimmed: 0, isClockInDoubt: false }),
     } as unknown as MetricSources['topics'],
     logStore: { acceptsAppends: true, stats: () => stats } as unknown as NonNullable<MetricSources['logStore']>,
