@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { plantedSource } from './test/defects/planted-source.ts'
+import { plantedSource } from './test/mutants/planting/planted-source.ts'
 
 // Commands in tests never use the logins of the person who runs them. Tests that log in name a folder of their own.
 process.env.MILLRACE_LOGIN_DIR = join(tmpdir(), `millrace-no-logins-${process.pid}`)
@@ -14,13 +14,13 @@ const conditions = ['millrace-source', 'node', 'import', 'default']
 const END_TO_END_TESTS = [
   'test/end-to-end/**/*.test.ts',
   'test/console/**/*.test.ts',
-  'test/meetings/table.test.ts',
+  'test/cluster/chaos/table.test.ts',
   'test/docs/commands.test.ts',
   'test/docs/installed.test.ts',
   'test/docs/install-page.test.ts',
   'test/deploy/live/*.test.ts',
 ]
-const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']
+const KEYCLOAK_TESTS = ['test/interop/keycloak/**/*.test.ts']
 /** All other test files, so that a file in a new folder cannot be left out. */
 const UNIT_TESTS = globSync('**/*.test.ts', {
   exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS],
@@ -86,28 +86,28 @@ const LONG = [
   'log-store/src/scenarios/crash',
   'scenarios/permission-table',
   'scenarios/any-number',
-  'contracts/results-cluster',
-  'contracts/streams-cluster',
-  'contracts/ending-tokens',
-  'contracts/halted-partition',
+  'contracts/flows/results-cluster',
+  'contracts/streams/streams-cluster',
+  'contracts/operation/ending-tokens',
+  'contracts/operation/halted-partition',
 
-  'meetings/table',
-  'end-to-end/install',
-  'end-to-end/production',
+  'chaos/table',
+  'end-to-end/operation/install',
+  'end-to-end/operation/production',
   'docs/installed',
   'docs/commands',
   'console/scale',
-  'end-to-end/example-chat',
-  'end-to-end/memory-limit',
-  'end-to-end/memory-sizes',
+  'end-to-end/examples/chat',
+  'end-to-end/limits/memory-limit',
+  'end-to-end/limits/memory-sizes',
   'console/causes',
-  'end-to-end/kv-linearizable',
+  'end-to-end/examples/kv-linearizable',
   'console/pages',
   'console/actions',
   'console/accounts',
-  'end-to-end/refusals',
+  'end-to-end/operation/refusals',
   'console/faults',
-  'end-to-end/example-outbox',
+  'end-to-end/examples/outbox',
 ]
 
 /** Begins with the long files, so that all workers end at about the same time. Vitest takes the others by their size. */
@@ -144,9 +144,9 @@ export default defineConfig({
           name: 'end-to-end',
           include: END_TO_END_TESTS,
           // The program as it is published, which starts in half of the time that its sources take.
-          globalSetup: 'test/end-to-end/build.ts',
+          globalSetup: 'test/end-to-end/base/build.ts',
           server: { deps: { external: [PACKAGE_BUILDS] } },
-          setupFiles: 'test/end-to-end/mode.ts',
+          setupFiles: 'test/end-to-end/base/mode.ts',
           // Each test runs four or more processes. A third worker on two cores slows tests down to their time limits.
           maxWorkers: 2,
           // Not beside the other projects.
@@ -160,7 +160,7 @@ export default defineConfig({
         test: {
           name: 'keycloak',
           include: KEYCLOAK_TESTS,
-          globalSetup: 'test/end-to-end/build.ts',
+          globalSetup: 'test/end-to-end/base/build.ts',
           // Keycloak needs a processor of its own.
           sequence: { groupOrder: 2 },
           testTimeout: 300_000,

@@ -10,7 +10,7 @@ ARG REVISION
 RUN [ -z "${REVISION}" ] || echo "${REVISION}" > release/commit.txt
 # The published package, with the versions of the lockfile. pnpm installs only what the package is built from.
 RUN npx -y pnpm@12 install --frozen-lockfile --filter millrace \
- && node release/build.mjs \
+ && node release/scripts/build.mjs \
  && npx -y pnpm@12 --filter millrace deploy --prod --ignore-scripts /opt/millrace \
  && chmod +x /opt/millrace/program/main.js
 

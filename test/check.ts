@@ -6,13 +6,13 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { packageProblems } from '../release/check.ts'
+import { packageProblems } from '../release/scripts/check.ts'
 import { brokenArrows } from './arrows.ts'
-import { DISK_DEFECTS } from './chaos/planted-defects.ts'
-import { misfitsOf } from './defects/defect.ts'
 import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
-import { KEY_VALUE_DEFECTS } from './linearizability/planted-defects.ts'
-import { MUTANTS } from './simulation/mutants/all.ts'
+import { DISK_DEFECTS } from './log/disk/planted-defects.ts'
+import { MUTANTS } from './mutants/lists/all.ts'
+import { misfitsOf } from './mutants/planting/defect.ts'
+import { KEY_VALUE_DEFECTS } from './replication/linearizability/planted-defects.ts'
 
 interface Step {
   readonly name: string

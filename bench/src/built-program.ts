@@ -23,7 +23,7 @@ let built: Promise<Cli> | undefined
 async function build(): Promise<Cli> {
   const at = (path: string): string => fileURLToPath(new URL(path, CHECKOUT))
   await make(at('node_modules/.bin/tsc'), '-b')
-  await make(process.execPath, at('release/build-command.mjs'))
+  await make(process.execPath, at('release/scripts/build-command.mjs'))
   return (await import(new URL('packages/cli/dist/index.js', CHECKOUT).href)) as Cli
 }
 

@@ -23,7 +23,8 @@ export function arrange(project: ProjectReflection): void {
   const entries = [...project.children!]
   const modules = new Map(PAGES.map(page => [page, addModule(project, page)]))
   for (const from of entries) {
-    const entry = from.name === 'reference/unexported' ? undefined : `millrace/${from.name}`.replace('/index', '')
+    // TypeDoc names a module after its path, without `/index`.
+    const entry = from.name === 'reference/unexported' ? undefined : from.name.replace(/^entries/, 'millrace')
     // A reference stands for a declaration that an earlier entry point exports too.
     for (const child of from.children!.filter(each => !each.isReference())) {
       const { packageName, packagePath } = project.getSymbolIdFromReflection(child)!

@@ -4,7 +4,7 @@ import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text
 import { sampleVariants } from '@millrace/log-store/testing'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { startCluster, type TestCluster } from '../end-to-end/base/testkit.ts'
 import { hasChromium, liveViewStarted, startBrowser, type Visit, visit } from './browser.ts'
 import { appendOrders, packOrders } from './sample-data.ts'
 

@@ -1,7 +1,7 @@
 /** A real browser that visits the console of a cluster. */
 import { existsSync } from 'node:fs'
 import { type Browser, type BrowserContext, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
-import type { TestCluster } from '../end-to-end/testkit.ts'
+import type { TestCluster } from '../end-to-end/base/testkit.ts'
 
 /** The headless shell comes first, since a full Chromium also renders its own window for each visit. */
 const PATHS = [

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type Client, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startCluster, type TestCluster, temporaryFolder } from '../end-to-end/testkit.ts'
+import { startCluster, type TestCluster, temporaryFolder } from '../end-to-end/base/testkit.ts'
 import { hasChromium, startBrowser, type Visit, visit } from './browser.ts'
 
 const MINUTE_MS = 60_000

@@ -1,7 +1,7 @@
 /** `pnpm pictures`: takes the pictures in docs/images from a cluster of three nodes that runs a shop. */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startCluster } from '../end-to-end/testkit.ts'
+import { startCluster } from '../end-to-end/base/testkit.ts'
 import { startBrowser, visit } from './browser.ts'
 import { openShop, trade } from './shop.ts'
 

@@ -1,7 +1,7 @@
 /** An administrator locks an account out and lets it in again, in a real browser. */
 import { TestProvider } from '@millrace/test-provider'
 import { expect, test } from 'vitest'
-import { ClusterUser, startCluster } from '../end-to-end/testkit.ts'
+import { ClusterUser, startCluster } from '../end-to-end/base/testkit.ts'
 import { hasChromium, startBrowser, visit } from './browser.ts'
 
 test.runIf(hasChromium)('the console revokes, lists and readmits an account (needs Chromium)', async () => {

@@ -2,7 +2,7 @@
 import { type Client, text } from '@millrace/client'
 import type { Browser, CDPSession, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { startCluster, type TestCluster } from '../end-to-end/base/testkit.ts'
 import { hasChromium, startBrowser, type Visit, visit } from './browser.ts'
 
 const TOPICS = 1_000

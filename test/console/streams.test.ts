@@ -2,7 +2,7 @@
 import { type Client, json, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { startCluster, type TestCluster } from '../end-to-end/base/testkit.ts'
 import { hasChromium, startBrowser, visit } from './browser.ts'
 import { look, VIEWS } from './look.ts'
 import { HOSTILE } from './sample-data.ts'

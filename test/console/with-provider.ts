@@ -1,7 +1,7 @@
 /** A node whose console signs in at the test provider, and the steps that tests of that share. */
 import { TestProvider } from '@millrace/test-provider'
 import type { Browser, Page } from 'playwright-core'
-import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { startCluster, type TestCluster } from '../end-to-end/base/testkit.ts'
 import { startBrowser } from './browser.ts'
 
 export interface WithProvider extends AsyncDisposable {

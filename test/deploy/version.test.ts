@@ -4,7 +4,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from
 import { join } from 'node:path'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { temporaryFolder } from '../end-to-end/testkit.ts'
+import { temporaryFolder } from '../end-to-end/base/testkit.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8')

@@ -20,19 +20,19 @@ import {
   startCluster,
   type TestCluster,
   temporaryFolder,
-} from '../end-to-end/testkit.ts'
+} from '../end-to-end/base/testkit.ts'
 import { COMMANDS, type Command, CommandRunner, commandsIn, DEV_PORTS, select } from './shell-commands.ts'
 
 /** Prefixes of command ids, by the test that runs them. */
 const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
-  'test/world/recovery.ts': ['operate/failures.md#When no majority is fit'],
+  'test/cluster/world/recovery.ts': ['operate/failures.md#When no majority is fit'],
   // With stand-ins for ssh, scp, npm and systemd.
-  'test/end-to-end/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes'],
+  'test/end-to-end/operation/production.test.ts': ['operate/production.md', 'operate/sign-in.md#Tell the nodes'],
   // These three run only where environment variables provide an engine, a cluster or machines.
   'test/deploy/live/docker.test.ts': DOCKER_STEPS,
   'test/deploy/live/kubernetes.test.ts': KUBERNETES_STEPS,
   'test/deploy/live/systemd.test.ts': SYSTEMD_STEPS,
-  'test/keycloak/keycloak.test.ts': [
+  'test/interop/keycloak/keycloak.test.ts': [
     'operate/sign-in.md#Prepare Keycloak',
     'operate/sign-in.md#Log in with the command',
     'operate/sign-in.md#Sign in from programs',
@@ -41,7 +41,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   // This test has a copy of the command, and does not read the page.
   'test/deploy/monitoring.test.ts': ['operate/monitoring.md#Alerts: promtool test rules millrace.rules.test.yaml'],
   // This test has copies of both commands, and runs them on an entry that cannot be applied.
-  'test/contracts/halted-partition.test.ts': ['operate/backup.md#Records that no replica can read'],
+  'test/contracts/operation/halted-partition.test.ts': ['operate/backup.md#Records that no replica can read'],
   // These four translate the page's commands into calls, without a shell or curl.
   'packages/cli/src/commands/keys.test.ts': ['reference/cli.md#Conditions'],
   'packages/cli/src/commands/results.test.ts': ['reference/cli.md#Results', 'reference/cli.md#millrace flows'],

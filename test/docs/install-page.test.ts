@@ -4,7 +4,7 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isExhaustive } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { hasProgram, temporaryFolder } from '../end-to-end/testkit.ts'
+import { hasProgram, temporaryFolder } from '../end-to-end/base/testkit.ts'
 import { Shell } from './shell.ts'
 import { commandsIn } from './shell-commands.ts'
 

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { startBroker } from '@millrace/broker'
 import { type Client, connect, json } from '@millrace/client'
 import { expect, onTestFinished } from 'vitest'
-import { userEnvironment } from '../end-to-end/registry.ts'
+import { userEnvironment } from '../end-to-end/base/registry.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const URL_IN_DOCS = 'http://127.0.0.1:7070'

@@ -13,7 +13,7 @@ const SECTIONS: ReadonlyMap<string, string> = new Map(
 
 export const TITLES: readonly string[] = [...SECTIONS.keys()]
 
-/** The sections with commands that test/keycloak follows. */
+/** The sections with commands that test/interop/keycloak follows. */
 export const ACCOUNT_STEPS = [
   'Prepare Keycloak',
   'Tell the nodes',

@@ -1,7 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { appendOne, createTopic, hasProgram, startCluster, type TestCluster, waitFor } from '../end-to-end/testkit.ts'
+import {
+  appendOne,
+  createTopic,
+  hasProgram,
+  startCluster,
+  type TestCluster,
+  waitFor,
+} from '../end-to-end/base/testkit.ts'
 
 const README = readFileSync(new URL('../../README.md', import.meta.url), 'utf8')
 

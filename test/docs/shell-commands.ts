@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { type Running, Terminal } from '../keycloak/terminal.ts'
+import { type Running, Terminal } from '../interop/keycloak/terminal.ts'
 
 const DOCS = join(import.meta.dirname, '../../docs')
 const PAGES = globSync(['start.md', '{concepts,operate,reference}/*.md'], { cwd: DOCS }).toSorted()

@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect } from 'vitest'
-import { userEnvironment } from '../end-to-end/registry.ts'
-import { isAlive } from '../end-to-end/testkit.ts'
+import { userEnvironment } from '../end-to-end/base/registry.ts'
+import { isAlive } from '../end-to-end/base/testkit.ts'
 
 export class Shell {
   output = ''

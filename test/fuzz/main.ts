@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { scriptArguments } from '../script-arguments.ts'
+import { scriptArguments } from '../runner/script-arguments.ts'
 import { fuzz, TARGETS } from './fuzz.ts'
 
 function refuse(message: string): never {

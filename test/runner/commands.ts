@@ -14,17 +14,17 @@ export function vitest(project: string, ...args: readonly string[]): Command {
 }
 
 export function simulation(args: string): Command {
-  return script('test/simulation/main.ts', ...args.split(' '))
+  return script('test/replication/sim/main.ts', ...args.split(' '))
 }
 
 /** The flags save a fifth of the processor time. */
 export function world(...args: readonly string[]): Command {
   const flags = ['--max-semi-space-size=64', '--single-threaded-gc']
-  return [process.execPath, ...flags, ...script('test/world/main.ts', ...args).slice(1)]
+  return [process.execPath, ...flags, ...script('test/cluster/world/main.ts', ...args).slice(1)]
 }
 
 export function mutants(...names: readonly string[]): Command {
-  return script('test/simulation/mutants.ts', ...names)
+  return script('test/mutants/main.ts', ...names)
 }
 
 /** Returns the variables that make tests try all their cases, with this seed. */

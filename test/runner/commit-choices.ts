@@ -1,8 +1,8 @@
 /** The commit's hash chooses some seeds and three mutants. Their number is the same for every commit, and their time is bounded. */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { MUTANTS } from '../simulation/mutants/all.ts'
-import { type Mutant, SEEDS } from '../simulation/mutants/mutant.ts'
+import { MUTANTS } from '../mutants/lists/all.ts'
+import { type Mutant, SEEDS } from '../mutants/lists/mutant.ts'
 
 /** Every commit runs the seeds from 1 to this number, and as many extra seeds. It is even, since every second seed runs twice. */
 export const COMMIT_SEEDS = 6

@@ -24,7 +24,7 @@ const SLOW = ['--tags-filter=slow', ...TEST_FILES.filter(hasSlowTests)]
 const README_TEST = 'test/docs/readme-commands.test.ts'
 
 /** This file takes too long for every commit. `pnpm unit FILE` still runs it. */
-const END_TO_END = isExhaustive() ? [] : ['--exclude=test/end-to-end/memory-sizes.test.ts']
+const END_TO_END = isExhaustive() ? [] : ['--exclude=test/end-to-end/limits/memory-sizes.test.ts']
 
 /** Test data of etcd's Raft, which is not part of this repository. */
 const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
@@ -81,7 +81,7 @@ export const SUITES: readonly Suite[] = [
     run: 'slow',
     command: mutants(...commitMutants),
     background: true,
-    repeat: `pnpm sim:mutants ${commitMutants.join(' ')}`,
+    repeat: `pnpm mutants ${commitMutants.join(' ')}`,
   },
 
   exhaustive('unit-exhaustive', 'unit*'),

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { onTestFinished, type TestContext } from 'vitest'
 import { type Command, CommandRunner } from '../../docs/shell-commands.ts'
-import { temporaryFolder } from '../../end-to-end/testkit.ts'
+import { temporaryFolder } from '../../end-to-end/base/testkit.ts'
 
 export const CHECKOUT: string = join(import.meta.dirname, '../../..')
 

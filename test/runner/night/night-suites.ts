@@ -1,6 +1,6 @@
 /** The suites of `pnpm test --night`. Their shares add up to 100. `suites.ts` has the same names, for runs without a budget. */
 import { execFileSync } from 'node:child_process'
-import { MUTANTS } from '../../simulation/mutants/all.ts'
+import { MUTANTS } from '../../mutants/lists/all.ts'
 import { exhaustiveVariables, mutants, simulation, vitest, withVariables, world } from '../commands.ts'
 import { fileCountsOf } from '../run-suite.ts'
 import type { ListSuite, NightSuite, SeedSuite, Verdict } from './night-suite.ts'
@@ -102,12 +102,12 @@ function allMutants(share: number): ListSuite {
       const match = /^(found|FAILED) +([^\s,]+)/.exec(line)
       return match === null ? undefined : verdict(match[2], match[1] === 'found')
     },
-    repeat: names => `pnpm sim:mutants ${names.join(' ')}`,
+    repeat: names => `pnpm mutants ${names.join(' ')}`,
   }
 }
 
 async function tableRows(share: number): Promise<ListSuite> {
-  const { TABLE } = await import('../../meetings/table.ts')
+  const { TABLE } = await import('../../cluster/table/table.ts')
   const rows = Object.entries(TABLE).filter(([, { runsIn }]) => runsIn !== 'processes')
   return {
     kind: 'list',

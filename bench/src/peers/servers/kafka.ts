@@ -13,7 +13,7 @@ import { JVM, kafkaClients } from './kafka-clients.ts'
 
 const HEAP = ['-Xms1g', '-Xmx1g']
 
-/** @param nodes fewer for the comparison of answers in test/kafka */
+/** @param nodes fewer for the comparison of answers in test/interop/kafka */
 export async function startKafkaCluster(
   folder: string,
   { home, scripts, durability }: PeerSettings,

@@ -1,4 +1,4 @@
-/** Crashes at every operation of recorded workloads. `pnpm chaos:disk` does the same with many more seeds. */
+/** Crashes at every operation of recorded workloads. `pnpm disk` does the same with many more seeds. */
 import { describe, expect, test } from 'vitest'
 import { CRASH_MODES, exploreCrashes } from '../testing/crash-exploration.ts'
 import { CrashModel, CrashViolation } from '../testing/crash-model.ts'

@@ -1,6 +1,6 @@
 /**
  * Bytes of heap and external memory per unit of feature state, such as a flow, excluding its names and records. They
- * include what only a leader keeps, because any replica may become the leader. `test/end-to-end/memory-sizes.test.ts`
+ * include what only a leader keeps, because any replica may become the leader. `test/end-to-end/limits/memory-sizes.test.ts`
  * compares them with a real node.
  */
 export const MEMORY_SIZES = {

@@ -9,7 +9,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
  */
 const KEY_PARTITIONS_PER_READ = 16
 
-/** The memory of one open read, without the records that it holds. `test/end-to-end/memory-sizes.test.ts` measures it. */
+/** The memory of one open read, without the records that it holds. `test/end-to-end/limits/memory-sizes.test.ts` measures it. */
 const READ_BYTES = 23_000
 
 /** Estimated memory of all open reads, including live stream reads and the streams of consumer group members. */

@@ -1,0 +1,69 @@
+/** Schedules in which a backup is made beside a node or a partition that is in trouble. */
+import assert from 'node:assert/strict'
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { text } from '@millrace/client'
+import type { SimulatedWorld } from '../../../packages/testkit/src/world/index.ts'
+import { temporaryFolder } from '../../end-to-end/base/testkit.ts'
+import { until } from '../table/base/stage.ts'
+import { Shop, WAIT_MS } from './shop.ts'
+
+/** Each node is asked first for more partitions than are copied at once. */
+const PARTITIONS = 24
+/** One wait for a replica that is behind takes 3 s. */
+const ONE_CATCH_UP_MS = 5_000
+
+async function backUp(shop: Shop, ...flags: readonly string[]): Promise<{ cutAt: string; groups: readonly unknown[] }> {
+  using folder = temporaryFolder('backup')
+  return JSON.parse(await shop.millrace('backup', 'create', '--out', join(folder.path, 'backup'), '--json', ...flags))
+}
+
+/** Each fails by throwing. */
+export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+  async 'a backup waits only briefly for replicas that a full disk keeps behind'(world) {
+    const [shop] = await Shop.open()
+    await shop.client.topics.create('wide', { partitions: PARTITIONS })
+    await shop.heal()
+    world.host('node-3').freeBytes = 2 ** 20
+    await sleep(2_000)
+    const wide = shop.client.topic('wide', { value: text })
+    await Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => wide.append({ partition, value: 'new' })))
+    const startedMs = Date.now()
+    await backUp(shop)
+    const tookMs = Date.now() - startedMs
+    assert.ok(tookMs < ONE_CATCH_UP_MS, `the backup took ${tookMs} ms`)
+  },
+
+  async 'status and metrics show the last whole backup, also after a restart'() {
+    const [shop, a] = await Shop.open()
+    await shop.client.topics.create('other', { partitions: 1 })
+    await backUp(shop, '--topic', 'other')
+    assert.doesNotMatch(await shop.status(), /backup/)
+    const { cutAt } = await backUp(shop)
+    await shop.cluster.processes.stop()
+    await sleep(120_000)
+    await shop.heal()
+    assert.match(await shop.status(), /^last whole backup: 2 min ago$/m)
+    const metrics = await (await shop.cluster.fetch(`${a.layout.adminUrl}/metrics`)).text()
+    assert.equal(
+      Number(/^millrace_backup_last_timestamp_seconds\S* (.+)$/m.exec(metrics)?.[1]),
+      Date.parse(cutAt) / 1_000,
+    )
+  },
+
+  async 'a backup waits for the leader of a partition, and follows the others meanwhile'() {
+    const [shop, ...nodes] = await Shop.open()
+    await shop.client.topics.create('single', { partitions: 1, replication: 1 })
+    const [leader] = await shop.cluster.leaders('single')
+    using folder = temporaryFolder('backup')
+    const out = join(folder.path, 'backup')
+    const created = shop.millrace('backup', 'create', '--out', out, '--json')
+    await until('the copies', () => statSync(`${out}.partial/groups/2.frames`, { throwIfNoEntry: false })?.size, 1)
+    await nodes[leader! - 1]!.crash()
+    await sleep(2 * WAIT_MS)
+    await shop.append('during the wait')
+    await nodes[leader! - 1]!.restart()
+    assert.equal(JSON.parse(await created).groups[1].frames.records, 2)
+  },
+}

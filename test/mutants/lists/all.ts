@@ -1,0 +1,65 @@
+/** All defects that a simulation or a test must find. */
+import { APPENDS } from './appends.ts'
+import { BROKER } from './broker.ts'
+import { CHANGES } from './changes.ts'
+import { CLIENT } from './client.ts'
+import { COMPACTION } from './compaction.ts'
+import { CONSUMERS } from './consumers.ts'
+import { DRAWN } from './drawn.ts'
+import { ELECTION } from './election.ts'
+import { FAN_OUT } from './fan-out.ts'
+import { FLOW_IDS } from './flow-ids.ts'
+import { FLOWS } from './flows.ts'
+import { GUARDS } from './guards.ts'
+import { HOST } from './host.ts'
+import { JOB_ENDS } from './job-ends.ts'
+import { KEY_LIMITS } from './key-limits.ts'
+import { KEYS } from './keys.ts'
+import { LOG_STORE } from './log-store.ts'
+import { MANY_ELECTIONS } from './many-elections.ts'
+import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
+import { MOVED_KEYS } from './moved-keys.ts'
+import type { Mutant } from './mutant.ts'
+import { PARTITIONS } from './partitions.ts'
+import { RAFT_NODE } from './raft-node.ts'
+import { RECOVERY } from './recovery.ts'
+import { REPEATS } from './repeats.ts'
+import { REPLICATION } from './replication.ts'
+import { RESULT_SIZES } from './result-sizes.ts'
+import { RESULTS } from './results.ts'
+import { SCHEDULES } from './schedules.ts'
+import { STREAMS } from './streams.ts'
+import { TABLE } from './table.ts'
+
+export const MUTANTS: readonly Mutant[] = [
+  ...ELECTION,
+  ...REPLICATION,
+  ...MEMBERSHIP_AND_READS,
+  ...HOST,
+  ...LOG_STORE,
+  ...RAFT_NODE,
+  ...PARTITIONS,
+  ...APPENDS,
+  ...CONSUMERS,
+  ...MOVED_KEYS,
+  ...KEY_LIMITS,
+  ...SCHEDULES,
+  ...REPEATS,
+  ...KEYS,
+  ...COMPACTION,
+  ...STREAMS,
+  ...RESULTS,
+  ...JOB_ENDS,
+  ...FLOWS,
+  ...FLOW_IDS,
+  ...FAN_OUT,
+  ...RESULT_SIZES,
+  ...CHANGES,
+  ...MANY_ELECTIONS,
+  ...TABLE,
+  ...RECOVERY,
+  ...GUARDS,
+  ...BROKER,
+  ...CLIENT,
+  ...DRAWN,
+]

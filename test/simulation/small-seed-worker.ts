@@ -1,8 +1,0 @@
-/** A thread that runs seeds of the simulation of one mechanism. */
-import { parentPort, workerData } from 'node:worker_threads'
-import { CHECKOUT } from '../defects/defect.ts'
-import { loadSmall, type SmallSimulation } from './sources.ts'
-
-const run = await loadSmall(CHECKOUT, workerData as SmallSimulation)
-
-parentPort?.on('message', async (seed: number) => parentPort?.postMessage(await run(seed)))
