@@ -86,7 +86,7 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'retried-record-overtakes-held-ones',
     description: 'a parked record is handed out again while its member holds later records with a lower fence',
     simulation: 'consumers',
-    edits: [{ file: RULES, from: ' && offset >= lock.lastHeld', to: '' }],
+    edits: [{ file: RULES, from: ' && offset >= ordered.lastHeld', to: '' }],
   },
   {
     name: 'member-keeps-the-records-behind-a-cancelled-one',

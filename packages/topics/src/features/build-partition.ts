@@ -2,8 +2,11 @@
  * Builds a partition from its parts. This is the only place that connects them: each part declares what it needs of the
  * others, and none knows the whole.
  *
- * A part uses only the parts that are built before it, with two exceptions, which are closures here. Any part may
- * append, and an append calls the {@link AppendListeners}.
+ * A part uses only the parts that are built before it. These calls go the other way, and all are connected here:
+ * - Any part may append, and an append calls the {@link AppendListeners}.
+ * - The core's events reach the streams and the key index, in `onEvent`.
+ * - The machine is older than its partition. It is given the key index, which follows its records, and the compactor,
+ *   which guards its snapshots.
  */
 
 import type { GroupHandle } from '@millrace/raft-node'

@@ -1,4 +1,4 @@
-/** A record handed out to this member, tracked until the leader confirms its settlement. */
+/** A {@link HeldRecord} with its decoded data, and the promise of its confirmed settlement. */
 import { MillraceError } from '@millrace/record'
 import type { RecordColumns } from '../../../reader/received-record.ts'
 import type { JobResults } from '../../results/job-results.ts'

@@ -1,4 +1,4 @@
-/** A record that a consumer group member holds until the leader confirms its settlement. */
+/** A member's bookkeeping for one record: its state, key and settlement. `HandedOutRecord` adds the record's data. */
 import type { AddressedSet } from '../../results/record-placement.ts'
 
 /** A message that announces to the leader which records are about to start. */

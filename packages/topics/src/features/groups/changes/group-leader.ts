@@ -67,7 +67,7 @@ export class GroupLeader {
   readonly #settings: () => PartitionSettings
   readonly #outbox: GroupOutbox
   readonly #inFlight = new ChangesInFlight()
-  readonly #planner: HandOutPlanner
+  readonly #handOuts: HandOutPlanner
   readonly #answers: MemberAnswers
   readonly #withheld: WithheldAnswers
   readonly #recalls: Recalls
@@ -111,7 +111,7 @@ export class GroupLeader {
     this.members = members
     this.results = results
     this.takeBacks = new TakeBacks(state)
-    this.#planner = new HandOutPlanner({ state, dispatcher, members })
+    this.#handOuts = new HandOutPlanner({ state, dispatcher, members })
     this.#answers = answers
     this.#withheld = withheld
     this.#recalls = new Recalls(state, members)
@@ -127,7 +127,7 @@ export class GroupLeader {
     const { members, settlements, results, takeBacks } = this
     // Keep the rate limiter state: polling members come and go, and a fresh `GroupLeader` would let each of them exceed
     // the rates.
-    if (!this.#keyRates.isIdle || Number.isFinite(this.#planner.nextMs)) return false
+    if (!this.#keyRates.isIdle || Number.isFinite(this.#handOuts.nextMs)) return false
     // A polling call without a wait ends before other partitions answer, so only the next call can use their answers.
     if (this.moved?.isNeeded(this.#dispatcher.hasReady) === true) return false
     const waiting = members.size + this.#releases.length + takeBacks.queued.length + this.state.lockedByCancel.size
@@ -137,7 +137,7 @@ export class GroupLeader {
 
   /** Time until a timer may give `nextChange` work to do. */
   get idleMs(): number {
-    const timers = [this.#dispatcher.nextDueMs, this.#withheld.nextDueMs, this.settlements.dueMs, this.#planner.nextMs]
+    const timers = [this.#dispatcher.nextDueMs, this.#withheld.nextDueMs, this.settlements.dueMs, this.#handOuts.nextMs]
     return Math.min(...timers) - this.members.nowMs
   }
 
@@ -215,14 +215,14 @@ export class GroupLeader {
     const lost = lostMembers(gone, state, inFlight, results)
     const settled = settlements.ends(settings)
     const ends = [...settled, ...lostEnds(lost, state, dispatcher.held, settings.deathsMax), ...takeBacks.ends()]
-    const returning = this.#planner.returnedLocks(ends)
+    const returning = this.#handOuts.returnedLocks(ends)
     this.#recalls.ofPostponedKeys(dispatcher.queues.keys)
     results.dropStale()
     const hasResults = !results.isEmpty && !results.isBlocked
 
     const holdsKey = settled.some(end => end.holdsKey)
     const isAllowed = !results.stopsHandOuts && mayHandOut && !holdsKey && !inFlight.holdsKey
-    const starts = this.#planner.plan(isAllowed, settings, inFlight.withReturning(returning))
+    const starts = this.#handOuts.plan(isAllowed, settings, inFlight.withReturning(returning))
     const { hasSkipped, isBlocked } = dispatcher.scan
     const interruptsSearch = starts.length === 0 && members.room > 0 && hasSkipped && isBlocked
     this.#scheduleSkipped()
@@ -235,7 +235,7 @@ export class GroupLeader {
     const releases = this.#releases.splice(0)
     const queued = { settlements: settlements.take(), takeBacks: takeBacks.take(), results: jobs, releases }
     const skipped = dispatcher.scan.takeSkipped()
-    this.#planner.charge(starts)
+    this.#handOuts.charge(starts)
     const deadlines = members.takeDeadlines()
     // There is nothing to propose if the settled records were taken back meanwhile.
     if (ends.length + releases.length + starts.length + deadlines.size + unlocks.size === 0 && skipped.isEmpty)
@@ -262,7 +262,7 @@ export class GroupLeader {
     const { starts = [], exclusive, results = [], deadlines } = proposed
     if (deadlines !== undefined) members.deadlinesStored(deadlines)
     this.results.applied(results)
-    this.#planner.refundRates(ended, exclusive?.cancels)
+    this.#handOuts.refundRates(ended, exclusive?.cancels)
     this.#applyCancelLocks(change, proposed)
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended, this.#inTransit)
     else this.#dispatcher = new Dispatcher(state, members.nowMs, 0, this.moved, this.#keyRates, this.#inTransit)
@@ -275,7 +275,7 @@ export class GroupLeader {
     if (exclusive !== undefined) answerRequests(exclusive, effect)
     this.#answers.applied(ended, proposed)
     for (const handOut of started) members.notify(handOut.member, { type: 'handOut', handOut })
-    this.#planner.rollBack(notStarted(starts, started))
+    this.#handOuts.rollBack(notStarted(starts, started))
   }
 
   /** Called when Raft refused the consumer group's newest proposal. Its contents are requeued for the next one. */
@@ -291,7 +291,7 @@ export class GroupLeader {
     const hasSkipped = skipped?.isEmpty === false
     if (hasSkipped) this.#dispatcher.scan.returnSkipped(skipped)
     if (!this.settlements.isEmpty || hasSkipped) this.settlements.schedule(true)
-    this.#planner.rollBack(starts)
+    this.#handOuts.rollBack(starts)
   }
 
   takeMessages(): readonly { readonly member: number; readonly message: MemberMessage }[] {

@@ -1,31 +1,32 @@
 /**
- * Who gets which record: the rules that a record must pass, in order. The first one that refuses decides.
+ * Who gets which record: the rules that a record must pass, in order. The first one that refuses decides. Rules that share
+ * a row give the same refusal, so their order among each other does not matter.
  *
  * | Rule | Why it stands here |
  * |---|---|
  * | `credit` | It concerns the member alone, and ends the search before any key is examined |
  * | `keyOrder`, `earlierRecords`, `postponedKey`, `concurrency` | They only compare counters. The end of the record that is in the way offers the key again |
  * | `rate` | A refusal sets a timer for the key, which would be in vain while a rule above holds it |
- * | `oldestFirst` | After the rules that take a key out of its member's queue, before those that are asked only about the chosen record |
+ * | `oldestFirst` | An overtaken key is asked again at once, so it must not hide a block above, nor be remembered by a rule below |
  * | `failureShare` | A refusal is remembered and counted as lag, so it must be the real reason |
  * | `movedKey` | The last rule about the key: a refusal queries other partitions, and their permission excludes them from the key |
  * | `openLimit`, `suspects`, `returningKey` | They depend on the member or on this round, so a refused key keeps its place |
  *
- * The rules are asked twice. Without a `taker` they decide whether a key joins the ready queue. With one they decide the
- * hand-out, because the queue may be stale.
+ * A key is checked twice. Without a `taker`, the rules decide whether it joins the ready queue. With one they decide the
+ * hand-out, because the queue may be stale. A record without a key is checked only then.
  *
- * Before the rules, `HandOutPlanner` checks what stops the whole group: a pause, its rate, and a full outbox. hand-out-plan.ts
- * divides the members' credit. run-shortcut.ts is the only path around the rules.
+ * What stops a whole group comes before the rules: `GroupLeader.nextChange` waits for exclusive changes, the outbox and
+ * postponed keys in flight, and `HandOutPlanner` for a pause, a stop and the group's rate. distribute.ts then divides the
+ * members' credit. run-shortcut.ts is the only path around the rules.
  *
- * A new rule that blocks a key must also call `RecordQueues.offerAgain` when the key may continue.
+ * A new rule that blocks keys needs:
+ * - its state in `RuleParts`, and a call of `RecordQueues.offerAgain` when a key may continue;
+ * - a term in `isLimited` of key-limiter.ts, if it applies to unordered groups. Otherwise their keys are not read, and
+ *   their records take the shortcut;
+ * - a term in queue-reports.ts, if the blocked records count as delayed in the group's lag.
  */
-import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import type { FailureShare } from './failure-share.ts'
-import type { Holders, MemberCapacity } from './holders.ts'
-import type { KeyRates } from './key-rates.ts'
-import type { Lock } from './locks.ts'
-import type { MovedKeys } from './moved-keys.ts'
+import type { Candidate, HandOutRefusal, Rule, RuleParts } from './hand-out-candidate.ts'
 
 const HAND_OUT_RULES: readonly Rule[] = [
   credit,
@@ -41,70 +42,6 @@ const HAND_OUT_RULES: readonly Rule[] = [
   suspects,
   returningKey,
 ]
-
-export type HandOutRefusal =
-  /** The key leaves its queue until an event offers it again. */
-  | 'blocked'
-  /** The record keeps its place, for another member or a later round. */
-  | 'notNow'
-  /** The member has an older record to get first. */
-  | 'overtaken'
-  /** The member gets no further record of the keys that it holds. */
-  | 'noCredit'
-
-/** @returns undefined if the record goes on to the next rule */
-type Rule = (candidate: Candidate, parts: RuleParts) => HandOutRefusal | undefined
-
-/** A record that could be handed out next. */
-export interface Candidate {
-  readonly offset: number
-  /** {@link NO_LOCK} if the record has no key, or if its group has neither order nor per-key limits. */
-  readonly key: number
-  /** Whether the record has failed or was postponed. */
-  readonly isListed: boolean
-  /** The key's state in an ordered group. */
-  readonly lock: Readonly<Lock> | undefined
-  /** The key's state in an unordered group. */
-  readonly limited: LimitedKey | undefined
-  /** How many records of the key would start, counting this one. Above 1 only in an unordered group. */
-  readonly count: number
-  readonly taker: Taker | undefined
-  /** Set if the taker holds the key already: the offset under which the key stands in the taker's own queue. */
-  readonly queuedAt: number | undefined
-}
-
-export interface LimitedKey {
-  readonly held: number
-  /** Number of postponed records that block the whole key. */
-  readonly postponing: number
-  readonly limit: { readonly concurrency: number }
-}
-
-/** A member in one round of hand-outs. */
-export interface Taker extends MemberCapacity {
-  /** The records that the member has got in this round. */
-  readonly offsets: number[]
-  readonly round: PlanRound
-}
-
-export interface PlanRound {
-  readonly nowMs: number
-  /** Number of lost members after which a record is parked. */
-  readonly deathsMax: number
-  /** The key locks of the records that pending changes return for redelivery. */
-  readonly returning: ReadonlySet<number>
-}
-
-export interface RuleParts {
-  readonly state: Pick<ConsumerGroupState, 'listed'>
-  readonly holders: Pick<Holders, 'mayQueue' | 'isTrying'>
-  readonly rates: Pick<KeyRates, 'allows'>
-  readonly share: Pick<FailureShare, 'allows'>
-  /** Absent if no record can wait for another partition. */
-  readonly moved: Pick<MovedKeys, 'isOrdered' | 'mayStart'> | undefined
-  /** A lower bound on how many more records may be handed out for the first time. */
-  readonly roomForNew: () => number
-}
 
 export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRefusal | undefined {
   for (let i = 0; i < HAND_OUT_RULES.length; i++) {
@@ -130,14 +67,14 @@ function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): HandOut
  * One member at a time holds records of a key, and handles them in offset order. So a parked record that is retried
  * waits until the member's later records have ended. Otherwise they would run after it with a lower fence.
  */
-function keyOrder({ lock, offset, queuedAt }: Candidate): HandOutRefusal | undefined {
-  if (lock === undefined || lock.held === 0) return undefined
-  return queuedAt !== undefined && offset >= lock.lastHeld ? undefined : 'blocked'
+function keyOrder({ ordered, offset, queuedAt }: Candidate): HandOutRefusal | undefined {
+  if (ordered === undefined || ordered.held === 0) return undefined
+  return queuedAt !== undefined && offset >= ordered.lastHeld ? undefined : 'blocked'
 }
 
 /** An ordered key waits for its retries, for results in transit, and for cancelled records whose handlers may run. */
-function earlierRecords({ lock }: Candidate): HandOutRefusal | undefined {
-  return lock !== undefined && lock.waiting > 0 ? 'blocked' : undefined
+function earlierRecords({ ordered }: Candidate): HandOutRefusal | undefined {
+  return ordered !== undefined && ordered.waiting > 0 ? 'blocked' : undefined
 }
 
 /** A handler can delay a whole key of an unordered group. */
@@ -163,10 +100,10 @@ function oldestFirst({ offset, queuedAt }: Candidate): HandOutRefusal | undefine
 
 /** A key with many failed records gets no new one. Its retries are exempt. */
 function failureShare(
-  { key, isListed, lock, limited, queuedAt }: Candidate,
+  { key, isListed, ordered, limited, queuedAt }: Candidate,
   { share }: RuleParts,
 ): HandOutRefusal | undefined {
-  if (key === NO_LOCK || isListed || share.allows(key, (lock ?? limited)!.held)) return undefined
+  if (key === NO_LOCK || isListed || share.allows(key, (ordered ?? limited)!.held)) return undefined
   // The key's held records count too, and their ends do not offer it to its member again.
   return queuedAt === undefined ? 'blocked' : 'notNow'
 }

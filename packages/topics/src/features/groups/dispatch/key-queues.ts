@@ -13,7 +13,8 @@
  * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
-import { firstRefusal, type HandOutRefusal, type LimitedKey, type RuleParts, type Taker } from './hand-out-rules.ts'
+import type { HandOutRefusal, LimitedKey, RuleParts, Taker } from './hand-out-candidate.ts'
+import { firstRefusal } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
@@ -350,7 +351,7 @@ export class KeyQueues {
   /** Asks the rules whether the first `count` records of a key may start. @param offset that of the first one */
   #refusal(offset: number, key: number, limited: KeyQueue, count: number, taker?: Taker): HandOutRefusal | undefined {
     const isListed = count <= (limited.again?.length ?? 0)
-    const candidate = { offset, key, isListed, lock: undefined, limited, count, taker, queuedAt: undefined }
+    const candidate = { offset, key, isListed, ordered: undefined, limited, count, taker, queuedAt: undefined }
     return firstRefusal(candidate, this.#rules)
   }
 

@@ -7,7 +7,8 @@
  */
 import { type Fifo, invariants, KeyHashMap } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { firstRefusal, type HandOutRefusal, type RuleParts, type Taker, wasTried } from './hand-out-rules.ts'
+import type { HandOutRefusal, RuleParts, Taker } from './hand-out-candidate.ts'
+import { firstRefusal, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
 import { dequeue, type Lock, type Ready } from './locks.ts'
@@ -157,7 +158,10 @@ export class LockQueues {
 
   #refusal(offset: number, key: number, lock: Lock, taker?: Taker, queuedAt?: number): HandOutRefusal | undefined {
     const isListed = this.#rules.state.listed.has(offset)
-    return firstRefusal({ offset, key, isListed, lock, limited: undefined, count: 1, taker, queuedAt }, this.#rules)
+    return firstRefusal(
+      { offset, key, isListed, ordered: lock, limited: undefined, count: 1, taker, queuedAt },
+      this.#rules,
+    )
   }
 
   #enqueue(lock: number, queue: Lock): void {

@@ -6,7 +6,8 @@
  */
 import type { Fifo } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { firstRefusal, type HandOutRefusal, type RuleParts, type Taker } from './hand-out-rules.ts'
+import type { HandOutRefusal, RuleParts, Taker } from './hand-out-candidate.ts'
+import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
 import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
@@ -120,7 +121,7 @@ export class RecordQueues {
       offset: ready,
       key,
       isListed,
-      lock: undefined,
+      ordered: undefined,
       limited: undefined,
       count: 1,
       taker,

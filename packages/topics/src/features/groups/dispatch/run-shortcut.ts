@@ -1,5 +1,6 @@
 /**
- * A shortcut around hand-out-rules.ts. It queues, hands out and releases consecutive records as ranges.
+ * A shortcut around hand-out-rules.ts. It queues, hands out and releases consecutive records as ranges, so that
+ * a group without order pays for each hand-out instead of each record.
  *
  * It applies only to records that have no key lock and have never failed, in a group without per-key limits. Of all rules,
  * only `openLimit` can refuse such a record. Each method does nothing where that does not hold, and its caller then takes
@@ -9,7 +10,7 @@ import type { Fifo } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import { hasNoLocks, isRun } from '../state/offset-run.ts'
-import type { Taker } from './hand-out-rules.ts'
+import type { Taker } from './hand-out-candidate.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
 import { lockOf, type Ready } from './locks.ts'

@@ -1,6 +1,6 @@
 /** Divides the records of one round of hand-outs among the members that have credit. */
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
-import type { Taker } from './hand-out-rules.ts'
+import type { Taker } from './hand-out-candidate.ts'
 
 export interface RecordSource {
   /** Number of records and keys in the ready queue. */
