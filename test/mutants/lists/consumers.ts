@@ -80,7 +80,7 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'key-of-a-waiting-record-is-free',
     description: 'records of a key are handed out while an earlier one waits for another attempt',
     simulation: 'consumers',
-    edits: [{ file: RULES, from: '  earlierRecords,\n', to: '' }],
+    edits: [{ file: RULES, from: 'earlierRecords(candidate) ??', to: '' }],
   },
   {
     name: 'retried-record-overtakes-held-ones',

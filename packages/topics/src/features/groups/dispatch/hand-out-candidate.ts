@@ -16,9 +16,6 @@ export type HandOutRefusal =
   /** The member gets no further record of the keys that it holds. */
   | 'noCredit'
 
-/** @returns undefined if the record goes on to the next rule */
-export type Rule = (candidate: Candidate, parts: RuleParts) => HandOutRefusal | undefined
-
 /** A record that could be handed out next. */
 export interface Candidate {
   readonly offset: number

@@ -26,29 +26,27 @@
  * - a term in queue-reports.ts, if the blocked records count as delayed in the group's lag.
  */
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import type { Candidate, HandOutRefusal, Rule, RuleParts } from './hand-out-candidate.ts'
+import type { Candidate, HandOutRefusal, RuleParts } from './hand-out-candidate.ts'
 
-const HAND_OUT_RULES: readonly Rule[] = [
-  credit,
-  keyOrder,
-  earlierRecords,
-  postponedKey,
-  concurrency,
-  rate,
-  oldestFirst,
-  failureShare,
-  movedKey,
-  openLimit,
-  suspects,
-  returningKey,
-]
-
+/**
+ * The rules are called by name, because a loop over an array of functions is not inlined.
+ * @returns undefined if the record may be handed out
+ */
 export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRefusal | undefined {
-  for (let i = 0; i < HAND_OUT_RULES.length; i++) {
-    const refusal = HAND_OUT_RULES[i]!(candidate, parts)
-    if (refusal !== undefined) return refusal
-  }
-  return undefined
+  return (
+    credit(candidate, parts) ??
+    keyOrder(candidate) ??
+    earlierRecords(candidate) ??
+    postponedKey(candidate) ??
+    concurrency(candidate) ??
+    rate(candidate, parts) ??
+    oldestFirst(candidate) ??
+    failureShare(candidate, parts) ??
+    movedKey(candidate, parts) ??
+    openLimit(candidate, parts) ??
+    suspects(candidate, parts) ??
+    returningKey(candidate)
+  )
 }
 
 /** Whether a handler has failed the record, or a member was lost with it. */
@@ -124,7 +122,7 @@ function suspects(
   { taker, isListed, offset, queuedAt }: Candidate,
   { state, holders }: RuleParts,
 ): HandOutRefusal | undefined {
-  const deaths = isListed ? state.listed.get(offset)!.deaths : 0
+  const deaths = isListed ? (state.listed.get(offset)?.deaths ?? 0) : 0
   if (taker === undefined || deaths === 0) return undefined
   const { deathsMax, nowMs } = taker.round
   const isTooEarly = queuedAt !== undefined && taker.leaseMs === 0
