@@ -150,8 +150,8 @@ export const COMPACTION: readonly Mutant[] = [
   {
     name: 'returned-gap-is-handed-out',
     description: 'a new leader both cancels and hands out a compacted record that a member has returned',
-    simulation,
     edits: [{ file: `${GROUPS}/dispatch/log-scan.ts`, from: 'this.#inherited.at(-1) ?? []', to: '[] as number[]' }],
+    test: [`${GROUPS}/leader/compacted-gaps.test.ts`, 'a compacted record that returns to a new leader'],
   },
   inErasure('erasure-skips-old-files', 'a fold erases only in the log', PASS, 'await io.mayHave(file, key)', 'false'),
   inErasure(
