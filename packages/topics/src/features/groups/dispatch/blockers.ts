@@ -7,7 +7,7 @@ import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { GroupTransit } from '../state/jobs-in-transit.ts'
 import type { RecordQueues } from './record-queues.ts'
 
-type State = Pick<ConsumerGroupState, 'listed' | 'lockedByCancel' | 'isFree'>
+type State = Pick<ConsumerGroupState, 'listed' | 'lockedByCancel' | 'isFree' | 'removed'>
 type Queues = Pick<RecordQueues, 'locks' | 'keys' | 'offer'>
 
 export class Blockers {
@@ -21,11 +21,14 @@ export class Blockers {
   #hasPostponedKey = false
   #nextDueMs = Number.POSITIVE_INFINITY
   #nowMs: number
+  /** The state's count of removed records when the retries were last compared with it. */
+  #removed: number
 
   constructor(state: State, queues: Queues, nowMs: number) {
     this.#state = state
     this.#queues = queues
     this.#nowMs = nowMs
+    this.#removed = state.removed
   }
 
   /** When the earliest retry is due. */
@@ -67,9 +70,12 @@ export class Blockers {
     return [...this.#retries.keys()].filter(offset => this.#state.listed.get(offset)?.holdsKey)
   }
 
-  /** Advances the clock, and queues the retries that are due. */
+  /** Advances the clock, queues the retries that are due, and drops those that retention has removed. */
   advance(nowMs: number): void {
     this.#nowMs = nowMs
+    const { removed, listed } = this.#state
+    if (removed !== this.#removed) this.dropRetries([...this.#retries.keys()].filter(offset => !listed.has(offset)))
+    this.#removed = removed
     if (nowMs < this.#nextDueMs) return
     this.#nextDueMs = Number.POSITIVE_INFINITY
     for (const [offset, { lock, dueMs }] of this.#retries) {
@@ -109,7 +115,7 @@ export class Blockers {
     }
   }
 
-  /** Drops the pending retries of cancelled records. */
+  /** Drops the pending retries of records that have ended. */
   dropRetries(offsets: readonly number[]): void {
     for (const offset of offsets) {
       const retry = this.#retries.get(offset)

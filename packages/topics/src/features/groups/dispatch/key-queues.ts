@@ -104,6 +104,11 @@ export class KeyQueues {
     return this.#resumed.length
   }
 
+  /** Whether the keys of the records that were held or postponed at the start are known. */
+  get hasCounted(): boolean {
+    return this.#uncounted.size === 0
+  }
+
   /** The offset whose key must be passed to {@link learned} next; undefined if all keys are known. */
   get unknownAt(): number | undefined {
     while (this.#toCount.length > 0 && !this.#uncounted.has(this.#toCount.at(-1)!)) this.#toCount.pop()
