@@ -276,9 +276,10 @@ test('an inner flow is not confirmed while the home of its outer flow has no mem
   const { nodes, call, create, flow } = await start(1)
   await create('files')
   const inner = { topic: 'files', id: 'inner', after: [{ group: 'g', done: 1n }], recordSet: setOf(1, FLOW) }
-  const home = nodes[0]!.cluster.replica(1, FLOW.topic, 0)!
-  const memory = vi.spyOn(home, 'takeMemory').mockImplementation(() => {
-    throw new MillraceError('SCHEDULE_FULL', 'full')
+  // One account serves both homes, and only the report is refused.
+  const memory = vi.spyOn(nodes[0]!.topics.memory, 'take').mockImplementation(({ what }) => {
+    if (what === 'jobs of flows') throw new MillraceError('SCHEDULE_FULL', 'full')
+    return () => undefined
   })
   await expect(call(startFlow, inner)).rejects.toMatchObject({ outcome: 'unknown' })
   memory.mockRestore()
