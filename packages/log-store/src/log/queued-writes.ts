@@ -15,6 +15,8 @@ export interface QueuedChange {
   /** Runs a queued log operation other than a write, such as a trim. Returns false if it could not be made durable. */
   readonly run: () => Promise<boolean>
   readonly done: () => void
+  /** Called if the log stops before the operation is done. */
+  readonly stopped: (reason: Error) => void
 }
 
 export function isReady(operation: QueuedWrite | QueuedChange): boolean {

@@ -229,7 +229,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
       this.#commit = base.index
       if (this.#base.index === base.index) this.#base = this.#writer.base
       return true
-    })
+    }, 'never ends')
   }
 
   patch(frames: readonly Frame[], upTo?: LogPosition, after?: LogPosition): Promise<boolean> {
@@ -257,6 +257,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
         // Only this Raft group is affected. It stops as if its disk were stuck; other groups continue.
         this.#failure = cause
         this.#context.refuse(this.group, cause)
+        this.#stopChanges()
         return
       }
       const what = `group ${this.group}: a write could not be finished (${cause.message}); nothing is acknowledged any more`
@@ -267,7 +268,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   /** Resolves when everything in the queue is durable, or never will be. */
   async idle(): Promise<void> {
     if (this.#queue.length === 0 || this.#failure !== null || this.#context.faults.halted) return
-    await this.#change(async () => true)
+    await this.#change(async () => true, 'resolves')
   }
 
   /**
@@ -278,6 +279,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.#failure ??= new LogError('CLOSED', `the replica of group ${this.group} was dropped`)
     this.isAbandoned = true
     await this.#flushing
+    this.#stopChanges()
   }
 
   async close(): Promise<void> {
@@ -387,7 +389,13 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.tail.pinFrom(Math.min(this.#journaled.firstIndex, firstQueuedIndex(this.#queue)))
   }
 
-  #change(run: () => Promise<boolean>): Promise<void> {
+  /** Ends the waits for queued changes. A caller may hold something that other Raft groups need, such as their turn to trim. */
+  #stopChanges(): void {
+    for (const operation of this.#queue) if (operation.kind === 'change') operation.stopped(this.#failure!)
+  }
+
+  /** @param ifStopped what the promise does if the replica is dropped or refused first */
+  #change(run: () => Promise<boolean>, ifStopped: 'rejects' | 'resolves' | 'never ends' = 'rejects'): Promise<void> {
     return new Promise((resolve, reject) => {
       const guarded = async (): Promise<boolean> => {
         try {
@@ -400,7 +408,8 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
           return true
         }
       }
-      this.#enqueue({ kind: 'change', run: guarded, done: resolve })
+      const stopped = { rejects: reject, resolves: () => resolve(), 'never ends': () => undefined }[ifStopped]
+      this.#enqueue({ kind: 'change', run: guarded, done: resolve, stopped })
     })
   }
 

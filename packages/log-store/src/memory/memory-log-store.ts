@@ -37,6 +37,8 @@ interface Operation {
   /** The in-memory log after this operation, which counts as durable once the operation completes. */
   after: StoredGroup
   readonly done: WriteDone
+  /** Called if the log stops before the operation is done. */
+  readonly stopped?: (reason: LogError) => void
 }
 
 /** A log store in memory, for tests and simulations. */
@@ -324,7 +326,7 @@ class MemoryGroupLog implements GroupLog {
     const commit = Math.max(before.commit, base.index)
     const holes = holesWithin(before.holes, base.index, Number.POSITIVE_INFINITY)
     const after = { ...before, base: moved, commit, frames, count: frames.length, holes }
-    return new Promise(resolve => this.#enqueue({ bytes: 0, after, done: resolve }))
+    return new Promise((done, stopped) => this.#enqueue({ bytes: 0, after, done, stopped }))
   }
 
   reset(base: BaseRecord): Promise<void> {
@@ -336,26 +338,31 @@ class MemoryGroupLog implements GroupLog {
   async patch(frames: readonly Frame[], upTo?: LogPosition, after?: LogPosition): Promise<boolean> {
     this.#assertOpen()
     await this.idle()
+    this.#assertOpen()
     const before = this.#next
     const range = repairedRange(this.group, before.holes, { frames, upTo, after })
     if (range === undefined) return false
     const patched = before.frames.slice(0, before.count)
     for (const frame of frames) patched[frame.header.index - before.base.index - 1] = frame
     const holes = before.holes.flatMap(hole => holesAround(hole, range))
-    return new Promise(resolve =>
-      this.#enqueue({ bytes: 0, after: { ...before, frames: patched, holes }, done: () => resolve(true) }),
+    return new Promise((resolve, stopped) =>
+      this.#enqueue({ bytes: 0, after: { ...before, frames: patched, holes }, done: () => resolve(true), stopped }),
     )
   }
 
-  /** Resolves when everything that is queued now is durable. */
+  /** Resolves when everything that is queued now is durable, or never will be. */
   idle(): Promise<void> {
-    return new Promise(resolve => this.#enqueue({ bytes: 0, after: this.#next, done: resolve }))
+    return new Promise(done => this.#enqueue({ bytes: 0, after: this.#next, done, stopped: () => done() }))
   }
 
-  /** Drops the queued log operations without calling their callbacks. */
+  /** Drops the queued log operations. Writes and resets never end; trims and patches fail. */
   stop(): void {
     this.#stopped = true
-    this.#queue.length = 0
+    this.#discard(this.#queue.splice(0))
+  }
+
+  #discard(operations: readonly Operation[]): void {
+    for (const { stopped } of operations) stopped?.(new LogError('CLOSED', `the log of group ${this.group} is closed`))
   }
 
   #enqueue(operation: Operation): void {
@@ -371,7 +378,10 @@ class MemoryGroupLog implements GroupLog {
   #flush(): void {
     this.#scheduled = false
     for (const operation of this.#queue.splice(0)) {
-      if (this.#stopped) return
+      if (this.#stopped) {
+        this.#discard([operation])
+        continue
+      }
       this.#stored = operation.after
       this.#pendingBytes -= operation.bytes
       operation.done()
