@@ -45,7 +45,7 @@ exec bash -e
 const PROGRAMS: Readonly<Record<string, string>> = {
   // The machines inherit no variables, so the choice of compilers in mode.ts does not reach them.
   millrace: `#!/usr/bin/env node
-${isExhaustive() ? '' : "import 'FOLDER/checkout/test/end-to-end/without-turbofan.mjs'"}
+${isExhaustive() ? '' : "import 'FOLDER/checkout/test/end-to-end/base/without-turbofan.mjs'"}
 import 'FOLDER/checkout/packages/cli/program/main.js'
 `,
   // The package is there already. Its file has to be there, too.
