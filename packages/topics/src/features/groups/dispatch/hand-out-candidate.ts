@@ -1,5 +1,6 @@
 /** What a rule of hand-out-rules.ts sees of a record, and what it may answer. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holders, MemberCapacity } from './holders.ts'
 import type { KeyRates } from './key-rates.ts'
@@ -16,7 +17,7 @@ export type HandOutRefusal =
   /** The member gets no further record of the keys that it holds. */
   | 'noCredit'
 
-/** A record that could be handed out next. */
+/** A record that could be handed out next. A rule must not keep it, because its owner reuses the object. */
 export interface Candidate {
   readonly offset: number
   /**
@@ -35,6 +36,14 @@ export interface Candidate {
   readonly taker: Taker | undefined
   /** Set if the taker holds the key already: the offset under which the key stands in the taker's own queue. */
   readonly queuedAt: number | undefined
+}
+
+export type ReusedCandidate = { -readonly [Field in keyof Candidate]: Candidate[Field] }
+
+/** A record without a key. Its owner fills in the fields for each check, so that the check allocates nothing. */
+export function reusedCandidate(): ReusedCandidate {
+  const record = { offset: 0, key: NO_LOCK, isListed: false, ordered: undefined, limited: undefined }
+  return { ...record, count: 1, taker: undefined, queuedAt: undefined }
 }
 
 export interface LimitedKey {

@@ -13,7 +13,13 @@
  * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
-import type { HandOutRefusal, LimitedKey, RuleParts, Taker } from './hand-out-candidate.ts'
+import {
+  type HandOutRefusal,
+  type LimitedKey,
+  type RuleParts,
+  reusedCandidate,
+  type Taker,
+} from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
@@ -54,6 +60,7 @@ export interface KeyQueuesOptions {
 export class KeyQueues {
   readonly #state: RuleParts['state']
   readonly #rules: RuleParts
+  readonly #candidate = reusedCandidate()
   readonly #rates: KeyQueuesOptions['rates']
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
@@ -355,8 +362,13 @@ export class KeyQueues {
 
   /** Asks the rules whether the first `count` records of a key may start. @param offset that of the first one */
   #refusal(offset: number, key: number, limited: KeyQueue, count: number, taker?: Taker): HandOutRefusal | undefined {
-    const isListed = count <= (limited.again?.length ?? 0)
-    const candidate = { offset, key, isListed, ordered: undefined, limited, count, taker, queuedAt: undefined }
+    const candidate = this.#candidate
+    candidate.offset = offset
+    candidate.key = key
+    candidate.isListed = count <= (limited.again?.length ?? 0)
+    candidate.limited = limited
+    candidate.count = count
+    candidate.taker = taker
     return firstRefusal(candidate, this.#rules)
   }
 

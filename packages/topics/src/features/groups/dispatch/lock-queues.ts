@@ -7,7 +7,7 @@
  */
 import { type Fifo, invariants, KeyHashMap } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import type { HandOutRefusal, RuleParts, Taker } from './hand-out-candidate.ts'
+import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
@@ -21,6 +21,7 @@ export class LockQueues {
   readonly #held: Pick<Holdings, 'isOpen'>
   readonly #holders: Holders
   readonly #rules: RuleParts
+  readonly #candidate = reusedCandidate()
 
   constructor(ready: Fifo<Ready>, held: Pick<Holdings, 'isOpen'>, holders: Holders, rules: RuleParts) {
     this.#ready = ready
@@ -157,11 +158,14 @@ export class LockQueues {
   }
 
   #refusal(offset: number, key: number, lock: Lock, taker?: Taker, queuedAt?: number): HandOutRefusal | undefined {
-    const isListed = this.#rules.state.listed.has(offset)
-    return firstRefusal(
-      { offset, key, isListed, ordered: lock, limited: undefined, count: 1, taker, queuedAt },
-      this.#rules,
-    )
+    const candidate = this.#candidate
+    candidate.offset = offset
+    candidate.key = key
+    candidate.isListed = this.#rules.state.listed.has(offset)
+    candidate.ordered = lock
+    candidate.taker = taker
+    candidate.queuedAt = queuedAt
+    return firstRefusal(candidate, this.#rules)
   }
 
   #enqueue(lock: number, queue: Lock): void {

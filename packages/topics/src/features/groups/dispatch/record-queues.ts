@@ -6,7 +6,7 @@
  */
 import type { Fifo } from '@millrace/record'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import type { HandOutRefusal, RuleParts, Taker } from './hand-out-candidate.ts'
+import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
@@ -30,6 +30,7 @@ export class RecordQueues {
   readonly #holders: Holders
   readonly #rates: KeyRates
   readonly #rules: RuleParts
+  readonly #candidate = reusedCandidate()
   #keys: KeyQueues | undefined
 
   constructor({ ready, held, holders, rates, rules }: QueueParts) {
@@ -116,17 +117,10 @@ export class RecordQueues {
     const key = lockOf(ready)
     if (key !== NO_LOCK) return (this.#keys ?? this.locks).nextOf(key, taker)
     if (!this.#held.isOpen(ready)) return 'blocked'
-    const isListed = this.#rules.state.listed.has(ready)
-    const candidate = {
-      offset: ready,
-      key,
-      isListed,
-      ordered: undefined,
-      limited: undefined,
-      count: 1,
-      taker,
-      queuedAt: undefined,
-    }
+    const candidate = this.#candidate
+    candidate.offset = ready
+    candidate.isListed = this.#rules.state.listed.has(ready)
+    candidate.taker = taker
     return firstRefusal(candidate, this.#rules) ?? ready
   }
 
