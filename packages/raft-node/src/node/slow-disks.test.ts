@@ -42,8 +42,11 @@ async function start(): Promise<void> {
     await until(`node ${to} leads group ${group}`, () => c.handle(to, group).leading)
     await c.append('a', group)
   }
+  // A follower that still writes these entries would slow down earlier than the others.
+  await pass(5_000)
 }
 
+const pass = (ms: number): Promise<void> => new Promise(resolve => clock.setTimer(ms, resolve))
 const terms = (): number[] => c.groups.map(group => c.handle(c.nodeIds[0]!, group).term)
 const leaders = (): number[] => c.groups.map(group => c.leaderOf(group))
 
@@ -53,7 +56,11 @@ test.each([700, 2_000, 5_000])(
     await start()
     const before = terms()
     for (const store of stores.values()) store.writeMs = writeMs
-    for (let i = 0; i < 20; i++) await Promise.all(c.groups.map(group => c.append(`${i}`, group)))
+    for (let i = 0; i < 20; i++) {
+      await Promise.all(c.groups.map(group => c.append(`${i}`, group)))
+      // Unlike a disk, this store adds an entry to a write that is about to end, and would then seem fast.
+      await pass(2 * writeMs)
+    }
     expect(leaders()).toEqual([1, 2, 3])
     expect(terms()).toEqual(before)
   },

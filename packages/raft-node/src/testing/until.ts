@@ -1,4 +1,5 @@
 /** Waits for a condition in tests, never for a time. */
+import { isVirtualTimePassing } from './virtual-clock.ts'
 
 const LIMIT_MS = 20_000
 
@@ -7,6 +8,7 @@ export async function until(what: string, condition: () => boolean): Promise<voi
   const deadline = performance.now() + LIMIT_MS
   while (!condition()) {
     if (performance.now() > deadline) throw new Error(`never happened: ${what}`)
-    await new Promise(resolve => setTimeout(resolve, 2))
+    // Many virtual seconds would pass during a real timer, and more on a faster machine.
+    await new Promise(resolve => (isVirtualTimePassing() ? setImmediate(resolve) : setTimeout(resolve, 2)))
   }
 }

@@ -11,6 +11,13 @@ interface Timer {
 
 const EPOCH_MS = 1_700_000_000_000
 
+let running = 0
+
+/** Whether any virtual clock of this process lets time pass. */
+export function isVirtualTimePassing(): boolean {
+  return running > 0
+}
+
 export class VirtualClock implements Clock {
   #nowMs = 0
   /** Rising. */
@@ -20,10 +27,15 @@ export class VirtualClock implements Clock {
 
   /** Lets time pass until `stop`. */
   async run(): Promise<void> {
-    while (!this.#stopped) {
-      this.#step()
-      // Promises of what was run are settled before time goes on.
-      await new Promise(resolve => setImmediate(resolve))
+    running++
+    try {
+      while (!this.#stopped) {
+        this.#step()
+        // Promises of what was run are settled before time goes on.
+        await new Promise(resolve => setImmediate(resolve))
+      }
+    } finally {
+      running--
     }
   }
 
