@@ -315,7 +315,9 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} gets no new records in {{ $value }} partitions'
-          description: 'Too many records have failed or are in progress.'
+          description: >-
+            Too many records have failed, are in progress, or wait for a blocked key. `millrace groups describe` names the
+            partition and that key: unblock or erase it, or raise `limits.stateBytesMax`.
       # The count of a partition moves with its leader. Meanwhile the sum lacks it, or has it twice for a moment.
       - record: millrace:group_removed_records
         expr: sum without (instance, pod, node, zone) (millrace_group_removed_records)

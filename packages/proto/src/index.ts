@@ -3,6 +3,7 @@
  * message.
  */
 
+export * from './block-reasons.ts'
 export { CONSUMER_ORDERS, orderName } from './consumer-orders.ts'
 export { controlPage } from './control-page.ts'
 export { encodeValues, valueAt } from './equal-values.ts'

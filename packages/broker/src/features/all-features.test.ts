@@ -70,6 +70,8 @@ test('every measure is zero on an empty node, and grows when its feature is used
   await node.call('POST', '/reports/records?id=import&after=orders/work:2', 'report')
   await node.call('POST', '/orders/records?partOf=reports/import', 'job')
   await node.call('POST', '/orders/records?id=reminder&delayMs=3600000', 'later')
+  // A quarter of a million further records would do this.
+  host.state(group.id)!.past.deferred.push(0, 0)
   context.features.console.history.add(0, [{ series: 'topic/orders/appended', value: 1 }])
   await expect.poll(() => Object.entries(measured(context)).filter(([, bytes]) => !(bytes > 0))).toEqual([])
 })

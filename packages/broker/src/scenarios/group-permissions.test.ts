@@ -146,3 +146,37 @@ test('a token ends by itself, with its streams, and the list says when, and when
 })
 
 const HELLO = { protocolMin: 1, protocolMax: 1 }
+
+test('keys are shown only to those who may read them, and only managers pause them', async () => {
+  const admin = broker.adminToken!
+  const group = '/returns/groups/refunds'
+  await http(admin, 'POST', '/returns/groups', { name: 'refunds' })
+  await http(admin, 'POST', '/returns/records?key=ann', 'parked')
+  const { receipt } = (await http(admin, 'POST', `${group}/take?waitMs=20s`)).body.records![0]
+  await http(admin, 'POST', `${group}/settle`, { park: [receipt] })
+  await http(admin, 'POST', `${group}/pause`, { key: 'ann' })
+
+  const mayDo = async (name: string, grant: Permission) => {
+    const token = await tokenFor(name, [[grant, 'returns']])
+    const sees = async (path: string, text: RegExp) => text.test(JSON.stringify(await http(token, 'GET', group + path)))
+    const may = async (method: string, path: string, body?: object) =>
+      (await http(token, method, group + path, body)).status !== 403
+    return {
+      seesKey: [
+        await sees('', /ann/),
+        await sees('/records', /ann/),
+        await sees('/record?partition=0&offset=0', /ann/),
+      ],
+      seesId: (await sees('/keys', /"id":"\w/)) || (await may('GET', '/keys?reason=paused&after=8')),
+      filters: await may('GET', '/records?key=ann'),
+      retries: await may('POST', '/retry-now', { key: 'ann' }),
+      pauses: await may('POST', '/pause', { key: 'ann' }),
+    }
+  }
+  const nothing = { seesKey: [false, false, false], seesId: false, filters: false, retries: false, pauses: false }
+  const sees = { ...nothing, seesKey: [true, true, true], seesId: true }
+  expect(await mayDo('appender', Permission.APPEND)).toEqual(nothing)
+  expect(await mayDo('consumer', Permission.CONSUME)).toEqual(sees)
+  expect(await mayDo('reader', Permission.READ)).toEqual({ ...sees, filters: true })
+  expect(await mayDo('manager', Permission.MANAGE)).toEqual({ ...nothing, seesId: true, pauses: true })
+})

@@ -201,6 +201,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     keeps_locked: 21,
     unlocked: 21,
     fence_above: 21,
+    defers: 22,
+    resumes: 22,
+    pauses: 22,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -216,6 +219,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     is_unused: 9,
     outcomes: 16,
     locked_by_cancel: 21,
+    window_start: 22,
+    paused: 22,
   },
   'millrace.v1alpha1.ConsumerGroupSettings': {
     attempts_max: 2,
@@ -276,6 +281,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     number: 12,
     open_from: 12,
     others: 12,
+  },
+  'millrace.v1alpha1.DeferredRecords': {
+    offsets: 22,
+    keys: 22,
   },
   'millrace.v1alpha1.DeleteConsumerGroupCommand': {
     group: 2,
@@ -442,6 +451,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     results: 12,
     key: 16,
     holds_key: 16,
+    pauses: 22,
   },
   'millrace.v1alpha1.HandOutOutcome': {
     HAND_OUT_OUTCOME_UNSPECIFIED: 2,
@@ -829,6 +839,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     STEP_KIND_ADD_LEARNER: 1,
     STEP_KIND_REMOVE: 1,
     STEP_KIND_UPDATE: 1,
+  },
+  'millrace.v1alpha1.StoredKeyPause': {
+    hash: 22,
+    digest: 22,
+    since: 22,
   },
   'millrace.v1alpha1.StreamFork': {
     name: 11,

@@ -29,13 +29,15 @@
  *     record in `ack`; results of inner flows count in the outer flow, and those of late jobs do not join the next flow
  *     with the id; `eraseAll`; drains, removals and a raised replication that avoid nodes which are down or full; the
  *     time of the last backup.
+ * 22  Deferred records, which let other keys pass a blocked one beyond the window; paused keys; keys in lists of open
+ *     records.
  */
 
 /**
  * The highest feature level that this version supports. A cluster's logs, states and snapshots contain only formats
  * that every version at the cluster's level can read. The level rises when all nodes support the next one.
  */
-export const FEATURE_LEVEL = 21
+export const FEATURE_LEVEL = 22
 
 /** The feature level of the first release, whose formats every version can read. */
 export const FIRST_FEATURE_LEVEL = 1

@@ -38,6 +38,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   endedFlows: 'they are kept for a day, so give the nodes more memory',
   groups: 'delete unused consumer groups',
   openRecords: 'retry or drop parked records',
+  deferredRecords: 'resume or erase the blocked keys of consumer groups',
   keyIndexes: 'shorten the retention of topics with keys, or give the nodes more memory',
 }
 

@@ -41,6 +41,10 @@ export const MEMORY_SIZES = {
   heldRecord: 100,
   /** Bytes per record that is parked or awaits a retry. */
   listedRecord: 300,
+  /** Bytes per deferred record, and per row of them. */
+  deferredRecord: 20,
+  deferredRow: 230,
+  pausedKey: 400,
   /** Bytes per range of records that a consumer group has cancelled, dropped or lost to retention. */
   outcomeRange: 60,
   stream: 800,

@@ -28,6 +28,12 @@ export const WORK_SIZES = {
    * hand-outs.
    */
   scannedRecords: 256,
+  /** Records that one change of a consumer group defers at most. */
+  deferredRecords: 4_096,
+  /** Deferred records that a new leader queues before it lets other work run. */
+  queuedDeferredRecords: 65_536,
+  /** Records with the hash of a paused key whose keys are read at a time. */
+  pausedRecords: 1_024,
   /** Scheduled records per entry when they are copied forward in the log. */
   copiedRecords: 512,
   /** Scheduled records per transfer to another partition. */

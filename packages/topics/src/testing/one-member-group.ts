@@ -27,6 +27,10 @@ export class OneMemberGroup {
   canRead = true
   /** The offsets whose keys can no longer be read. */
   readonly removed: Set<number> = new Set()
+  /** The offsets of the control records. */
+  readonly control: Set<number> = new Set()
+  /** The digest of each record's key, for tests of pauses. */
+  digests: readonly (string | undefined)[] = []
   #nowMs = 0
   #fence = 0
 
@@ -72,12 +76,22 @@ export class OneMemberGroup {
       const keyQueues = dispatcher.queues.keys
       while (this.canRead && keyQueues?.unknownAt !== undefined)
         keyQueues.learned(this.removed.has(keyQueues.unknownAt) ? undefined : keys[keyQueues.unknownAt])
+      while (leader.needsDeferred) dispatcher.scan.addDeferred(this.settings.order === 'key')
       while (dispatcher.needsRecords(leader.members.room + 1) && dispatcher.scan.position < keys.length) {
         const some = keys.slice(dispatcher.scan.position, dispatcher.scan.position + 256)
-        dispatcher.scan.add(this.settings.order === 'none' ? some.map(() => NO_LOCK) : some, undefined, some)
+        dispatcher.scan.add(
+          this.settings.order === 'none' ? some.map(() => NO_LOCK) : some,
+          this.control.size > 0 ? this.control : undefined,
+          some,
+        )
       }
       const change = leader.nextChange()
-      if (change === undefined) return taken.sort((a, b) => a - b)
+      if (change === undefined) {
+        const unread = dispatcher.pauses.nextUnread(2)
+        if (unread === undefined) return taken.sort((a, b) => a - b)
+        dispatcher.pauses.sort(unread.hash, new Map(unread.offsets.map(offset => [offset, this.digests[offset]])))
+        continue
+      }
       const at: ChangePosition = {
         index: 1,
         timeMs: this.#nowMs,

@@ -25,6 +25,7 @@ const SOURCES: readonly ProblemSource[] = [
   doubts,
   unreadableRecords,
   heldJobs,
+  blockedPartitions,
   stuckDisk,
   fullMemory,
   outOfTouch,
@@ -103,6 +104,14 @@ function heldJobs({ topics }: BrokerContext): readonly NodeProblem[] {
     if (!handle.leading || handle.status().isHeld !== true) return []
     const message = `the jobs, scheduled records and flows of ${topic}/${partition} are held, because they may repeat after its lost range: seek or cancel what was done, then run millrace cluster lost-range ${topic} ${partition} --resume`
     return [{ code: 'JOBS_HELD', message }]
+  })
+}
+
+function blockedPartitions({ topics }: BrokerContext): readonly NodeProblem[] {
+  const groups = topics.memory.exceedsShare('deferredRecords') ? topics.consumers.progress() : []
+  return groups.flatMap(({ topic, partition, group, isWindowStuck }) => {
+    const message = `group ${group} hands out no new records of ${topic}/${partition}, because blocked keys have used up their memory: millrace groups describe ${topic} ${group} names the key. Unblock or erase it, or raise limits.stateBytesMax`
+    return isWindowStuck ? { code: 'KEYS_BLOCK_GROUP', message } : []
   })
 }
 

@@ -26,12 +26,15 @@ const EVENT_BYTES = 300
 /** Request fields that decide how the console's activity list names a call, such as "drop" or "retry". */
 interface Choices {
   readonly drop?: boolean
+  readonly waiting?: boolean
   readonly undo?: boolean
   readonly settings?: { readonly paused?: boolean }
 }
 
 /** Describes a call in the wording of the console's buttons, to precede its subject: `pause group`. */
-export function actOf(method: string, { drop, undo, settings }: Choices): string {
+export function actOf(method: string, { drop, undo, settings, waiting }: Choices): string {
+  if (method === 'PauseKey' || method === 'ResumeKey') return `${method === 'PauseKey' ? 'pause' : 'resume'} a key of`
+  if (method === 'ReleaseKey') return `${drop ? 'drop' : 'retry'} ${waiting ? 'waiting' : 'parked'} records of`
   if (method === 'ReleaseParked' || method === 'ReleaseMatching') return `${drop ? 'drop' : 'retry'} parked records of`
   if (method === 'CancelScheduledByPrefix') return 'cancel scheduled records of'
   if (method === 'Erase') return 'erase a key of'

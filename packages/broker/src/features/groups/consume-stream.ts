@@ -29,6 +29,7 @@ import {
   type Credit,
   type HandOut,
   type JobResults,
+  keyIdOf,
   type MemberInfo,
   type MemberMessage,
   type Settlement,
@@ -276,6 +277,7 @@ class MemberStream {
       yield create(ConsumeResponseSchema, {
         hello: serverHello(this.#context),
         groupId: BigInt(this.#group.id),
+        pausesKeys: true,
         timelines: this.#topic.timelines?.map(({ id, offsets }) => ({ id, offsets: offsets.map(BigInt) })) ?? [],
       })
       void this.#pump(first, incoming)
@@ -521,7 +523,7 @@ class MemberStream {
       return inTime(link.host.endWithheld(this.#group, handOut, trimmed, compacted), [cutoff])
     }
     try {
-      yield* handedOutParts(link.partition, handOut, end)
+      yield* handedOutParts(link.partition, this.#group.id, handOut, end)
     } catch (error) {
       link.hasGap = true
       if (this.#links.get(number) !== link) return
@@ -589,7 +591,10 @@ function offsetsOf(encoded: OffsetRuns | undefined): readonly number[] {
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
-function settlementOf({ fence, offsets, outcome, delayMs, error, unstarted, holdsKey }: SettledRecords): Settlement {
+function settlementOf(settled: SettledRecords): Settlement {
+  const { fence, offsets, outcome, delayMs, error, unstarted, holdsKey, pausedKey } = settled
+  if (pausedKey !== undefined)
+    return { fence: Number(fence), offsets: offsetsOf(offsets), outcome: 'returned', pauses: keyIdOf(pausedKey) }
   return {
     fence: Number(fence),
     offsets: offsetsOf(offsets),

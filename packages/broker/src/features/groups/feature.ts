@@ -7,6 +7,7 @@ import { onAllNodes, onCatalogueLeader, onPartitionLeaders } from '../../core/ca
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { inAllReplicas } from '../contract/replica-bytes.ts'
+import { listBlockedKeys } from './blocked-keys.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import {
   alterGroup,
@@ -19,11 +20,13 @@ import {
   listGroups,
 } from './group-admin.ts'
 import { addGroupMetrics } from './group-metrics.ts'
-import { releaseMatching, releaseParked, seekGroup, takeBack } from './group-moves.ts'
+import { releaseParked, seekGroup, takeBack } from './group-moves.ts'
 import { describeGroup } from './group-view.ts'
-import { hidingNotes } from './hiding-notes.ts'
+import { hidingTexts } from './hiding-texts.ts'
+import { pauseKey, resumeKey } from './key-pauses.ts'
 import { listOpenRecords } from './list-open-records.ts'
 import { openKeys } from './open-keys.ts'
+import { releaseKey, releaseMatching } from './release-matching.ts'
 import { retryNow } from './retry-now.ts'
 import { cancelRecord, findRecord } from './single-record.ts'
 import { FirstResults } from './take/first-results.ts'
@@ -56,16 +59,25 @@ export const GROUPS: BrokerFeature<'groups'> = {
     onCatalogueLeader(groups.alterGroup, alterGroup, checkSettings),
     onCatalogueLeader(groups.deleteGroup, deleteGroup),
     onThisNode(groups.listGroups, listGroups),
-    hidingNotes(onAllNodes(groups.describeGroup, describeGroup), ({ partitions }) =>
-      partitions.flatMap(({ handedOutRecords }) => handedOutRecords),
+    hidingTexts(onAllNodes(groups.describeGroup, describeGroup), ({ partitions }) =>
+      partitions.flatMap(one => [
+        ...one.handedOutRecords,
+        ...one.waitingRecords,
+        ...one.parkedRecords,
+        one.blockingKey,
+      ]),
     ),
-    hidingNotes(listOpenRecords(), ({ records }) => records),
+    hidingTexts(listOpenRecords(), ({ records }) => records),
     onPartitionLeaders(groups.seekGroup, seekGroup),
     onPartitionLeaders(groups.releaseParked, releaseParked),
     onThisNode(groups.releaseMatching, releaseMatching, { limitMs: () => RELEASE_MS }),
+    onThisNode(groups.releaseKey, releaseKey, { limitMs: () => RELEASE_MS }),
+    pauseKey(),
+    onPartitionLeaders(groups.resumeKey, resumeKey),
+    hidingTexts(onPartitionLeaders(groups.listBlockedKeys, listBlockedKeys), ({ keys }) => keys),
     onPartitionLeaders(groups.takeBack, takeBack),
     onPartitionLeaders(groups.cancelRecord, cancelRecord),
-    hidingNotes(onPartitionLeaders(groups.findRecord, findRecord), ({ record }) => [record]),
+    hidingTexts(onPartitionLeaders(groups.findRecord, findRecord), ({ record }) => [record]),
     onPartitionLeaders(groups.openKeys, openKeys),
     onThisNode(groups.commitOffsets, commitOffsets),
     onThisNode(groups.committedOffsets, committedOffsets),
@@ -108,6 +120,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
       'ReceiptSettlement.error': 'cut',
       'ListOpenRecordsRequest.error': 'cut',
       'ReleaseMatchingRequest.error': 'cut',
+      'ReleaseKeyRequest.error': 'cut',
       'MemberInfo.name': 'cut',
       'RecordReport.note': 'cut',
     },

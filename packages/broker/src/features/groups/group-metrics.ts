@@ -75,7 +75,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_held_back_partitions',
     type: 'gauge',
-    help: 'Partitions in which the group hands out no new records, because too many have failed or are being handled.',
+    help: 'Partitions in which the group hands out no new records, because too many have failed, are being handled, or wait for blocked keys.',
     read: ({ heldBack }) => heldBack,
   },
   {

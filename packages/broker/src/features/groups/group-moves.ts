@@ -1,13 +1,10 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
-import { GroupService, type OpenRecord, OpenRecordState, Permission } from '@millrace/proto'
-import { MillraceError, reasonMatcher } from '@millrace/record'
+import type { GroupService } from '@millrace/proto'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { toMillraceError } from '../../base/support/connect-error.ts'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { CallOptions, RequestOf } from '../../core/cluster/call-options.ts'
-import type { PartitionMethod, Run } from '../../core/cluster/node-call.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
 import { ensureGroup, findGroup } from './group-admin.ts'
 
@@ -60,84 +57,6 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
 
 function tombstonesIn(answers: readonly { readonly unreadTombstones?: number | undefined }[]): number {
   return answers.reduce((sum, { unreadTombstones = 0 }) => sum + unreadTombstones, 0)
-}
-
-/** Page size for listing parked records. */
-const PAGE_SIZE = 1_000
-
-/**
- * Lists the matching parked records, then retries or drops them by offset. This works with older leaders, and leaves
- * records parked in the meantime alone.
- */
-export const releaseMatching: Run<Calls['releaseMatching']> = async (context, request, { access, signal }) => {
-  const { topic, group, drop, recordsMax } = request
-  const options = { signal, ...(access !== undefined && { access }) }
-  const found = new Map<number, bigint[]>()
-  let count = 0
-  let more = false
-  for await (const { partition, record } of matching(context, request, options)) {
-    more = count === recordsMax && recordsMax > 0
-    if (more) break
-    const offsets = found.get(partition)
-    if (offsets === undefined) found.set(partition, [record!.offset])
-    else offsets.push(record!.offset)
-    count++
-  }
-  // Authorise once, before releasing any parked record. After a token error midway, the client would retry and release
-  // more records in total than it asked for.
-  access?.require(Permission.MANAGE, topic, group)
-  let released = 0
-  let unreadTombstones = 0
-  try {
-    for (const [partition, offsets] of found) {
-      const release = { topic, group, partition, offsets, drop }
-      const answer = await context.call(GroupService.method.releaseParked, release, { signal })
-      released += answer.released
-      unreadTombstones += answer.unreadTombstones
-    }
-  } catch (error) {
-    throw released === 0 ? error : partlyReleased(toMillraceError(error), released)
-  }
-  return { released, more, unreadTombstones }
-}
-
-/**
- * Error for a call that failed after retrying or dropping some parked records. Its outcome `unknown` stops clients from
- * repeating it on another node.
- */
-function partlyReleased(error: MillraceError, records: number): MillraceError {
-  const message = `${error.message} (records that are not parked any more: ${records}; call again for the others)`
-  return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
-}
-
-/**
- * Yields the parked records that match the request.
- * @throws MillraceError NO_LEADER if a requested partition does not respond
- */
-async function* matching(
-  context: BrokerContext,
-  { topic, group, partition: wanted, error, parkedBefore, drop }: RequestOf<Calls['releaseMatching']>,
-  options: CallOptions,
-): AsyncGenerator<OpenRecord> {
-  const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
-  // Filter the parked records by error text again, more strictly: leaders treat numbers in it as wildcards, and only
-  // newer ones compare status codes.
-  const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
-  let after = {}
-  for (;;) {
-    const page = await context.call(GroupService.method.listOpenRecords, { ...list, ...after }, options)
-    if (page.nodesMissing.length > 0 && (wanted === undefined || !page.partitions.includes(wanted))) {
-      const missing = `a partition on node ${page.nodesMissing.join(', ')} does not answer`
-      throw new MillraceError('NO_LEADER', `parked records of group ${group}: ${missing}; try again`)
-    }
-    for (const found of page.records) {
-      const isOld = parkedBefore === undefined || found.since === undefined || found.since < parkedBefore
-      if (isOld && (wanted === undefined || wanted === found.partition) && hasReason(found.record!.error)) yield found
-    }
-    const last = page.records.at(-1)
-    if (last === undefined || !page.more) return
-    after = { afterPartition: last.partition, afterOffset: last.record!.offset }
-  }
 }
 
 /** Takes records back from members for redelivery, and responds with their number. */

@@ -1,6 +1,7 @@
 /** Describes a consumer group across all partitions of its topic. Each node reports the partitions that it leads. */
 import { create } from '@bufbuild/protobuf'
 import {
+  BlockedKeySchema,
   DescribeGroupResponseSchema,
   type GroupMember,
   GroupMemberSchema,
@@ -11,7 +12,6 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
-import type { Frame } from '@millrace/record'
 import { timestampAt } from '@millrace/record'
 import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
@@ -20,11 +20,14 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { hasOnlyControl, isControlAt } from '../../core/read/control-records.ts'
+import { largestBlockedKey } from './blocked-keys.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
 import { cursorOf } from './group-moves.ts'
 import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
 import { type Holders, type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
+import { addKeys } from './record-keys.ts'
+import { frameOf, timestampOf } from './record-timestamp.ts'
 
 const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
 
@@ -112,13 +115,20 @@ async function partitionView(
   view.parked = parked.length
   view.waiting = waiting.length
   view.removed = BigInt(state.removed)
-  view.full = state.roomForNew <= 0
+  const isWindowStuck = partition.groups.isWindowStuck(group.id)
+  view.full = state.roomForNew <= 0 || isWindowStuck
+  view.deferred = BigInt(state.past.deferred.size)
+  view.pausedKeys = state.paused.size
   view.stoppedAt = BigInt(state.stoppedAt)
+  if (isWindowStuck)
+    view.blockingKey =
+      (await largestBlockedKey(partition, group)) ?? create(BlockedKeySchema, { records: view.deferred })
   if (!withRecords) return view
   view.handedOutRecords = shown(held.toSorted((a, b) => a.sinceMs! - b.sinceMs!))
   view.waitingRecords = shown(waiting)
   view.parkedRecords = shown(parked)
   view.failed = shown(open.filter(({ state: of }) => of !== HANDED_OUT)).map(({ record }) => record!)
+  await addKeys(partition, [...view.handedOutRecords, ...view.waitingRecords, ...view.parkedRecords])
   return view
 }
 
@@ -139,8 +149,7 @@ async function addOldest(
     open !== undefined && isControlAt(open, oldestOpen) && (await hasOnlyControl(partition, oldestOpen, end))
   if (isAtEnd) view.unsettled = BigInt(listed)
   else if (open !== undefined) view.oldestOpenTime = BigInt(timestampAt(open, oldestOpen))
-  const older = oldest === oldestOpen ? undefined : await frameOf(partition, oldest)
-  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : older && timestampAt(older, oldest)
+  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : await timestampOf(partition, oldest)
   if (timeMs !== undefined) view.oldestTime = BigInt(timeMs)
 }
 
@@ -174,15 +183,4 @@ function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, Group
     known.joinedTime = BigInt(joinedMs)
   }
   return views
-}
-
-/** Reads the frame that contains an offset. Returns undefined if the read fails. */
-async function frameOf(partition: Partition, offset: number): Promise<Frame | undefined> {
-  try {
-    const { frames } = await partition.core.read(Math.max(offset, partition.core.logStartOffset), 1)
-    return frames[0]
-  } catch {
-    // The record was just trimmed, or the log is being repaired. The description is still valid without its timestamp.
-    return undefined
-  }
 }

@@ -7,6 +7,7 @@ import {
   ListOpenRecordsResponseSchema,
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
+  Permission,
 } from '@millrace/proto'
 import { checkNumber, reasonMatcher } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
@@ -20,6 +21,7 @@ import { ANSWER_MS, type ScatterGatherMethod } from '../../core/cluster/node-cal
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { holdersOf, othersUnlessWhole } from './group-view.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
+import { addKeys, assertKeyCalls, withKey } from './record-keys.ts'
 
 type Method = typeof GroupService.method.listOpenRecords
 
@@ -32,12 +34,16 @@ const CONFIRM_MS = 500
 
 /**
  * A page has `nodesMissing` unless it covers every partition that it spans. The first page spans all, for its reasons.
- * @throws MillraceError INVALID_ARGUMENT
+ * @throws MillraceError INVALID_ARGUMENT; with a key also PERMISSION_DENIED and UNSUPPORTED
  */
 export function listOpenRecords(): Row<Method> {
   const row = onAllNodes(GroupService.method.listOpenRecords, gatherPage)
   const run: Row<Method>['run'] = async (context, request, call) => {
     if (call.forwarded) return row.run(context, request, call)
+    if (request.key !== undefined) {
+      call.access?.require(Permission.READ, request.topic)
+      assertKeyCalls(context)
+    }
     const endMs = Math.min(performance.now() + LEADER_WAIT_MS, call.deadline - ANSWER_MS)
     for (;;) {
       const page = await row.run(context, request, call)
@@ -78,6 +84,7 @@ const gatherPage: ScatterGatherMethod<Method> = {
       records: page,
       reasons: reasons.list(),
       more,
+      isByKey: request.key !== undefined,
       partitions: [...seen].sort((a, b) => a - b),
       nodesMissing: [...new Set(unseen.flatMap(partition => missingFor(context, topic, partition)))].sort(
         (a, b) => a - b,
@@ -127,7 +134,7 @@ function isDown({ nodeId, isConnected }: BrokerContext, node: number): boolean {
 async function listHere(
   context: BrokerContext,
   { topic, group }: GroupInTopic,
-  { state: wanted, error, member, afterPartition, afterOffset }: ListOpenRecordsRequest,
+  { state: wanted, error, member, afterPartition, afterOffset, key }: ListOpenRecordsRequest,
   size: number,
 ): Promise<ListOpenRecordsResponse> {
   const isFirstPage = afterPartition === undefined
@@ -145,17 +152,20 @@ async function listHere(
     const { host } = partition.groups
     const state = host.state(group.id)
     if (state === undefined) continue
-    const open = openRecords(state).filter(record => isWanted(record.state, wanted))
+    const inState = openRecords(state).filter(record => isWanted(record.state, wanted))
+    const open = key === undefined ? inState : await withKey(partition, group, inState, key)
     if (isFirstPage) for (const record of open) reasons.add(record.error, 1, record.sinceMs)
     const after = number === afterPartition ? Number(afterOffset) : -1
     const holders = holdersOf(host, group.id)
-    const page = open
+    const matching = open
       .filter(record => record.offset > after)
       .filter(record => hasReason(record.error))
       .filter(record => member === 0n || record.member === Number(member))
       .sort((a, b) => a.offset - b.offset)
-      .slice(0, size + 1 - records.length)
-    records.push(...page.map(record => openRecordMessage(number, record, holders)))
+    const page = matching.slice(0, size + 1 - records.length)
+    const messages = page.map(record => openRecordMessage(number, record, holders))
+    await addKeys(partition, messages)
+    records.push(...messages)
   }
   return create(ListOpenRecordsResponseSchema, {
     records: records.slice(0, size),

@@ -23,6 +23,8 @@ import {
 export interface OpenRecord {
   readonly offset: number
   readonly state: OpenRecordState
+  /** The key's hash, in a group with the order `key`. */
+  readonly lock: number
   readonly attempts: number
   readonly deaths: number
   readonly dueMs: number | undefined
@@ -66,21 +68,32 @@ export function openRecordAt({ handOuts, listed }: ConsumerGroupState, offset: n
 
 /** A job whose results are in transit counts as handed out, although no member has it any more. */
 export function recordInTransit(offset: number, fence: number): OpenRecord {
-  return heldRecord(offset, { attempts: 0, deaths: 0 }, { fence, member: 0 })
+  return heldRecord(offset, { attempts: 0, deaths: 0, lock: 0 }, { fence, member: 0 })
 }
 
 function heldRecord(
   offset: number,
-  { attempts, deaths }: Pick<OpenRecord, 'attempts' | 'deaths'>,
+  { attempts, deaths, lock }: Pick<OpenRecord, 'attempts' | 'deaths' | 'lock'>,
   { fence, member }: Pick<HandOut, 'fence' | 'member'>,
 ): OpenRecord {
   const state = OpenRecordState.HANDED_OUT
-  return { offset, attempts, deaths, state, dueMs: undefined, error: '', sinceMs: fenceTimeMs(fence), member, fence }
+  return {
+    offset,
+    lock,
+    attempts,
+    deaths,
+    state,
+    dueMs: undefined,
+    error: '',
+    sinceMs: fenceTimeMs(fence),
+    member,
+    fence,
+  }
 }
 
 function listedRecord(offset: number, record: ListedRecord): OpenRecord {
-  const { dueMs, waitMs, error, parkedMs } = record
-  const failed = { offset, ...failureCounts(record), dueMs, error, member: 0, fence: 0 }
+  const { lock, dueMs, waitMs, error, parkedMs } = record
+  const failed = { offset, lock, ...failureCounts(record), dueMs, error, member: 0, fence: 0 }
   if (dueMs === undefined) return { ...failed, state: OpenRecordState.PARKED, sinceMs: parkedMs }
   return { ...failed, state: OpenRecordState.WAITING, sinceMs: dueMs - waitMs }
 }

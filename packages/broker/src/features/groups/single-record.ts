@@ -10,6 +10,7 @@ import { findGroup } from './group-admin.ts'
 import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
+import { addKeys, hasPausedKey } from './record-keys.ts'
 
 type Calls = typeof GroupService.method
 
@@ -30,7 +31,7 @@ export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
     const { host } = partition.groups
     const offset = Number(request.offset)
     checkThere(partition, offset)
-    const cursor = cursorOf(group, partition)
+    const cursor = host.state(group.id)?.past.windowStart ?? cursorOf(group, partition)
     const { offsetsAheadMax } = CONSUMER_LIMITS
     if (offset - cursor >= offsetsAheadMax) {
       const message = `offset ${offset} of ${request.topic}/${request.partition}: group ${group.name} is at ${cursor}, and remembers at most ${offsetsAheadMax} offsets ahead of that; cancel it later`
@@ -58,17 +59,26 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     // The group settles such a record when it reaches it.
     if (isAhead() && (await isCancelled()) && isAhead())
       return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
+    const known = host.state(group.id)
+    const hasPause = known !== undefined && !known.isSettled(offset) && (await hasPausedKey(partition, known, offset))
     const state = host.state(group.id)
+    const paused = hasPause && state?.isSettled(offset) === false
     const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
     const record = job === undefined ? state && openRecordAt(state, offset) : recordInTransit(offset, job.fence)
     if (record !== undefined) {
-      const holders = holdersOf(host, group.id)
-      return { place: RecordPlace.OPEN, record: openRecordMessage(request.partition, record, holders) }
+      const message = openRecordMessage(request.partition, record, holdersOf(host, group.id))
+      await addKeys(partition, [message])
+      return { place: RecordPlace.OPEN, record: message, paused }
     }
     const place = placeOf(offset, partition, group, state)
     const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
     const outcome = state?.outcomeOf(offset)
-    return { place, before: BigInt(before), ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }) }
+    return {
+      place,
+      before: BigInt(before),
+      paused,
+      ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }),
+    }
   },
   join: ([answer]) => answer!,
 }

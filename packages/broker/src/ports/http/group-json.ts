@@ -1,5 +1,7 @@
 /** Consumer groups as the HTTP routes show them. */
 import {
+  type BlockedKey,
+  blockReasonName,
   type ConsumerGroup,
   type FindRecordResponse,
   type GroupMember,
@@ -13,6 +15,7 @@ import {
   RecordPlace,
 } from '@millrace/proto'
 import { fieldsIn, GROUP_FIELDS, plainFields } from '@millrace/record'
+import { keyJson } from './key-json.ts'
 
 export const STATES: Readonly<Record<'all' | keyof typeof OPEN_RECORD_STATES, OpenRecordState>> = {
   all: OpenRecordState.UNSPECIFIED,
@@ -25,15 +28,20 @@ export function groupJson({ topic, group, order, settings }: ConsumerGroup): obj
 }
 
 export function partitionJson(partition: GroupPartition): object {
-  const { members, failed, handedOutRecords, waitingRecords, parkedRecords, ...others } = partition
+  const { members, failed, handedOutRecords, waitingRecords, parkedRecords, blockingKey, ...others } = partition
   return {
     ...plainFields(others),
+    ...(blockingKey !== undefined && { blockingKey: blockedKeyJson(blockingKey) }),
     members: members.map(memberJson),
     failed: failed.map(plainFields),
     handedOutRecords: handedOutRecords.map(recordJson),
     waitingRecords: waitingRecords.map(recordJson),
     parkedRecords: parkedRecords.map(recordJson),
   }
+}
+
+export function blockedKeyJson({ key, reason, ...others }: BlockedKey): object {
+  return { ...keyJson(key), reason: blockReasonName(reason), ...plainFields(others) }
 }
 
 const PLACES = {
@@ -43,10 +51,15 @@ const PLACES = {
 }
 
 /** Renders one record's state in a consumer group. */
-export function foundJson({ place, before, record, outcome }: FindRecordResponse): object {
-  if (record !== undefined) return recordJson(record)
+export function foundJson({ place, before, record, outcome, paused }: FindRecordResponse): object {
+  const pause = paused && { paused }
+  if (record !== undefined) return { ...recordJson(record), ...pause }
   const state = nameIn(PLACES, place)
-  return { state, outcome: outcomeName(outcome), ...(place === RecordPlace.AHEAD && { before: Number(before) }) }
+  return {
+    state,
+    outcome: outcomeName(outcome),
+    ...(place === RecordPlace.AHEAD && { before: Number(before), ...pause }),
+  }
 }
 
 /** Renders a page of open records, with a `next` cursor if more follow. */
@@ -60,11 +73,12 @@ export function openRecordsJson({ records, reasons, more, nodesMissing }: ListOp
   }
 }
 
-function recordJson({ partition, state, record, since, member, report }: OpenRecord): object {
+function recordJson({ partition, state, record, since, member, report, key }: OpenRecord): object {
   return {
     partition,
     state: nameIn(STATES, state),
     ...plainFields({ ...record, since }),
+    ...keyJson(key),
     ...(member !== undefined && { member: memberJson(member) }),
     ...(report !== undefined && { report: plainFields(report) }),
   }

@@ -1,10 +1,12 @@
 /**
  * Cancels erased records that are open in consumer groups, which store failure reasons and never revisit a parked record.
- * Other erased records are cancelled when a group reaches them.
+ * Other erased records are cancelled when a group reaches them. An erased key is resumed, so that its tombstone arrives and
+ * its digest goes.
  */
 
 import { FrameRecords, keyHash, MillraceError } from '@millrace/record'
 import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
+import { type KeyId, keyIdOf } from '../groups/state/paused-keys.ts'
 import { readOrSkip } from './erasable-keys.ts'
 import type { ErasedPartition } from './erased-partition.ts'
 
@@ -13,7 +15,10 @@ type OpenJobs = ReadonlyMap<number, number>
 
 const READ_BYTES = 65_536
 
-/** Cancels the open jobs of keys whose tombstones are stored. @throws MillraceError from reads and proposals */
+/**
+ * Cancels the open jobs of keys whose tombstones are stored, and resumes the keys.
+ * @throws MillraceError from reads and proposals
+ */
 export async function cancelJobsOf(partition: ErasedPartition, keys: readonly Uint8Array[]): Promise<void> {
   if (keys.length === 0) return
   const locks = new Set(keys.map(lockOf))
@@ -24,6 +29,12 @@ export async function cancelJobsOf(partition: ErasedPartition, keys: readonly Ui
       if (key === undefined || offset < partition.core.machine.erasures.erasedBelow(key)) gone.push(offset)
     await cancel(partition, group, gone)
   }
+  for (const [group, paused] of partition.groups.withPausedKeys())
+    await resume(
+      partition,
+      group,
+      keys.map(keyIdOf).filter(key => paused.has(key)),
+    )
 }
 
 /**
@@ -46,10 +57,27 @@ export async function cancelLeftJobs(partition: ErasedPartition): Promise<number
     await cancel(partition, group, left)
     lowest = left.reduce((least, offset) => Math.min(least, offset), lowest)
   }
+  await resumeLeftKeys(partition)
   return erasures.tombstones.reduce(
     (oldest, { offset, time }) => (offset > lowest ? Math.min(oldest, Number(time)) : oldest),
     Number.POSITIVE_INFINITY,
   )
+}
+
+/** Resumes the keys that were erased after their pause began. */
+async function resumeLeftKeys(partition: ErasedPartition): Promise<void> {
+  const groups = partition.groups.withPausedKeys()
+  if (groups.length === 0) return
+  const times = new Map(partition.core.machine.erasures.tombstones.map(({ offset, time }) => [Number(offset), time]))
+  const erasedMs = new Map<string, number>()
+  for await (const [offset, key] of keysAt(partition, [...times.keys()]))
+    if (key != null) erasedMs.set(keyIdOf(key).digest, Number(times.get(offset)))
+  for (const [group, paused] of groups)
+    await resume(
+      partition,
+      group,
+      [...paused.all()].filter(({ digest, sinceMs }) => sinceMs < (erasedMs.get(digest) ?? 0)),
+    )
 }
 
 /**
@@ -111,9 +139,15 @@ async function cancel(
   offsets: readonly number[],
 ): Promise<void> {
   if (offsets.length === 0) return
-  await groups.host.cancelAll(group, offsets).catch((error: unknown) => {
-    if (!(error instanceof MillraceError && error.code === 'GROUP_DELETED')) throw error
-  })
+  await groups.host.cancelAll(group, offsets).catch(ignoreDeletedGroup)
+}
+
+async function resume({ groups }: ErasedPartition, group: ConsumerGroupInfo, keys: readonly KeyId[]): Promise<void> {
+  if (keys.length > 0) await groups.host.setPaused(group, keys, false).catch(ignoreDeletedGroup)
+}
+
+function ignoreDeletedGroup(error: unknown): void {
+  if (!(error instanceof MillraceError && error.code === 'GROUP_DELETED')) throw error
 }
 
 /** The key lock of a group with the order `key`, in which 0 stands for no key. */

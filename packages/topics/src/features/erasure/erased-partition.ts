@@ -19,7 +19,7 @@ export interface ErasedPartition {
   readonly takeMemory: TakeMemory
   readonly losses: Pick<LostRanges, 'isGivenUp'>
   readonly keys: Pick<KeyReads, 'latest'>
-  readonly groups: Pick<PartitionGroups, 'openRecords' | 'host'>
+  readonly groups: Pick<PartitionGroups, 'openRecords' | 'withPausedKeys' | 'host'>
   readonly schedules: Pick<ScheduleHost, 'size' | 'findMatching' | 'cancelMatching'>
   readonly results: Pick<ResultsHost, 'flows'>
   /** Told of each erasing tombstone just before it is proposed, because the key may name a stream. */

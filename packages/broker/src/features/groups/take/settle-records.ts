@@ -1,18 +1,20 @@
 /** Settles records leased through TakeRecords, or renews their leases. */
 import { type GroupService, type ReceiptSettlement, SettledAs, type SettleRecordsRequest } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
-import type { ConsumerHost, Partition } from '@millrace/topics'
-import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import type { Partition } from '@millrace/topics'
+import { type ConsumerGroupInfo, type KeyId, keyIdOf, orderRefusal } from '@millrace/topics/consumers'
 import { isStepEnd, mapped, runSliced } from '../../../base/slicing/run-sliced.ts'
 import { yieldIfDue } from '../../../base/support/yield-if-due.ts'
 import { cutoffsOf, inTime } from '../../../core/calls/in-time.ts'
 import { retryUnknownOutcome } from '../../../core/calls/retry-unknown-outcome.ts'
 import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { PartitionMethod, Run } from '../../../core/cluster/node-call.ts'
 import { ResultsCheck } from '../../results/check-results.ts'
 import { outcomeOf } from '../consume-stream.ts'
 import { findGroup } from '../group-admin.ts'
 import { formatReceipt, parseReceipt } from '../receipts.ts'
+import { assertKeyCalls } from '../record-keys.ts'
 import { checkReport, keepReport } from '../reports.ts'
 import { hasResults } from '../settled-results.ts'
 import { checksumOf, type FirstResults } from './first-results.ts'
@@ -28,7 +30,7 @@ interface Unsettled {
 export const settleRecords: PartitionMethod<Method> = {
   // Validate all settlements first, so that a call with an invalid one settles nothing.
   split: async (context, request) => {
-    let { topic } = await findGroup(context, request)
+    let { topic, group } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
     await checkOneOutcome(request.settlements)
     const check = new ResultsCheck(context)
@@ -39,6 +41,7 @@ export const settleRecords: PartitionMethod<Method> = {
       if (outcome !== SettledAs.UNSPECIFIED) outcomeOf(outcome)
       if (delayMs !== undefined) checkNumber('delayMs', delayMs)
       checkReport(settlement.report)
+      if (settlement.pausesKey) checkPause(context, group, settlement)
       const { partition } = parseReceipt(receipt)
       if (partition >= topic.partitions.length) topic = (await findGroup(context, request, partition)).topic
       checkPartition(topic, partition)
@@ -57,7 +60,7 @@ export const settleRecords: PartitionMethod<Method> = {
           settleFirstResults(context.features.groups.firstResults, partition, group, request.settlements),
           cutoffsOf(call),
         )
-      : settleHere(host, group, request.settlements))
+      : settleHere(partition, group, request.settlements))
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
       keepReport(host, group.id, parseReceipt(receipt), report)
@@ -126,7 +129,7 @@ async function settleFirstResults(
   const late = new Set(other.map(({ settlement }) => settlement))
   const rest = settlements.filter(settlement => !late.has(settlement))
   try {
-    const { lost, inDoubt } = await settleHere(partition.groups.host, group, rest)
+    const { lost, inDoubt } = await settleHere(partition, group, rest)
     return { lost: [...lost, ...Array.from(late, ({ receipt }) => receipt)], inDoubt }
   } catch (error) {
     for (const { key } of first) firstResults.forget(key)
@@ -135,20 +138,52 @@ async function settleFirstResults(
 }
 
 async function settleHere(
-  host: ConsumerHost,
+  partition: Partition,
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
 ): Promise<Unsettled> {
+  const pauses = await pausesOf(partition, settlements)
   const resultOf = ({ receipt, outcome, delayMs, error, results, unstarted, holdsKey }: ReceiptSettlement) => ({
     receipt,
     ...parseReceipt(receipt),
     ...(outcome !== SettledAs.UNSPECIFIED && { outcome: outcomeOf(outcome) }),
     unstarted,
     holdsKey,
+    pauses: pauses.get(receipt),
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
     ...(results.length > 0 && { results }),
   })
-  const { lost, inDoubt } = await host.settleTaken(group, await runSliced(mapped(settlements, resultOf)))
+  const { lost, inDoubt } = await partition.groups.host.settleTaken(
+    group,
+    await runSliced(mapped(settlements, resultOf)),
+  )
   return { lost: lost.map(({ receipt }) => receipt), inDoubt: inDoubt.map(({ receipt }) => receipt) }
+}
+
+/** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
+function checkPause(context: BrokerContext, group: ConsumerGroupInfo, { outcome, delayMs }: ReceiptSettlement): void {
+  if (outcome !== SettledAs.RETURNED || delayMs !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', 'pausesKey: needs the outcome RETURNED, without a delay')
+  const refusal = orderRefusal(group)
+  if (refusal !== undefined) throw refusal
+  assertKeyCalls(context)
+}
+
+/**
+ * The keys to pause, by receipt. A record that the log no longer has pauses nothing.
+ * @throws MillraceError INVALID_ARGUMENT for a record without a key
+ */
+async function pausesOf({ groups }: Partition, settlements: readonly ReceiptSettlement[]): Promise<Map<string, KeyId>> {
+  const pausing = settlements.filter(({ pausesKey }) => pausesKey)
+  const byOffset = Map.groupBy(pausing, ({ receipt }) => parseReceipt(receipt).offset)
+  const pauses = new Map<string, KeyId>()
+  for await (const [offset, key] of groups.readKeys([...byOffset.keys()].sort((a, b) => a - b))) {
+    for (const { receipt } of byOffset.get(offset)!) {
+      if (key === null)
+        throw new MillraceError('INVALID_ARGUMENT', `receipt: the record of ${receipt} has no key to pause`)
+      if (key !== undefined) pauses.set(receipt, keyIdOf(key))
+    }
+  }
+  return pauses
 }

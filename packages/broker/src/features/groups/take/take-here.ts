@@ -273,7 +273,8 @@ async function* recordsOf(link: JoinedPartition, group: ConsumerGroupInfo): Asyn
   for (const handOut of handOuts) {
     const end = ({ trimmed, compacted }: Withheld): Promise<void> =>
       host.endWithheld(group, handOut, trimmed, compacted)
-    for await (const record of handedOutRecords(partition, handOut, end)) yield takenRecord(link, handOut, record)
+    for await (const record of handedOutRecords(partition, group.id, handOut, end))
+      yield takenRecord(link, handOut, record)
   }
 }
 

@@ -7,8 +7,8 @@ import { closedSignal } from '../../../base/support/node-http.ts'
 import { retry } from '../../../base/support/retry.ts'
 import { LEADER_BACKOFF } from '../../../core/cluster/not-leader.ts'
 import { sendJson } from '../http-error.ts'
-import { booleanParameter, keyParameter, parseQuery, type Query } from '../query.ts'
-import { fromBase64 } from '../records/json-records.ts'
+import { parameterBytes } from '../key-json.ts'
+import { booleanParameter, keyParameter, parseQuery } from '../query.ts'
 import type { RouteCall } from '../route-call.ts'
 
 const { erase, eraseKeys, listErasable, describeErasure } = LogService.method
@@ -20,18 +20,18 @@ export async function eraseRoute(route: RouteCall): Promise<void> {
   const now = booleanParameter(parameters, 'now')
   if (prefix === undefined) {
     const key = keyParameter(parameters)
-    const { found } = await call(erase, { topic, key: bytesOf(parameters, 'key', key), now })
+    const { found } = await call(erase, { topic, key: parameterBytes(parameters, 'key', key), now })
     return sendJson(response, 202, { topic, key, keyEncoding, found })
   }
   if (parameters.key !== undefined)
     throw new MillraceError('INVALID_ARGUMENT', 'parameters key and prefix: give only one of them')
-  const erased = await eraseAll(route, bytesOf(parameters, 'prefix', prefix), now)
+  const erased = await eraseAll(route, parameterBytes(parameters, 'prefix', prefix), now)
   sendJson(response, 202, { topic, prefix, keyEncoding, erased })
 }
 
 export async function describeErasureRoute({ topic, query, response, call }: RouteCall): Promise<void> {
   const parameters = parseQuery(query, ['key', 'keyEncoding'])
-  const key = bytesOf(parameters, 'key', keyParameter(parameters))
+  const key = parameterBytes(parameters, 'key', keyParameter(parameters))
   sendJson(response, 200, erasureStatus(await call(describeErasure, { topic, key })))
 }
 
@@ -55,11 +55,4 @@ function step<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
     return mayPass && !signal.aborted && performance.now() < deadline
   }
   return retry(attempt, { ...LEADER_BACKOFF, signal, mayRetry })
-}
-
-function bytesOf({ keyEncoding }: Query, name: string, text: string): Uint8Array {
-  if (keyEncoding === undefined) return Buffer.from(text)
-  // The decoding of a query turns a `+` into a space.
-  if (keyEncoding === 'base64') return fromBase64(text.replaceAll(' ', '+'), `parameter ${name}`)
-  throw new MillraceError('INVALID_ARGUMENT', `parameter keyEncoding: ${JSON.stringify(keyEncoding)} is not base64`)
 }

@@ -17,6 +17,7 @@ import type { StartPosition as Position } from '../../../core/read/start-positio
 import { foundJson, groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
 import { sendJson, sendJsonText, warningsJson } from '../http-error.ts'
 import { membersOf, numberOf, readObject } from '../json-body.ts'
+import { KEY_MEMBERS, keyField, parameterBytes } from '../key-json.ts'
 import { numberParameter, parseQuery } from '../query.ts'
 import type { RouteCall } from '../route-call.ts'
 
@@ -95,8 +96,8 @@ export async function describeGroupRoute({ call, topic, query, response, group }
 
 /** Lists a page of the records that are handed out, awaiting a retry, or parked. */
 export async function openRecordsRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['state', 'reason', 'member', 'after', 'max'])
-  const { state = 'all', reason = '', after = '' } = parameters
+  const parameters = parseQuery(query, ['state', 'reason', 'member', 'key', 'keyEncoding', 'after', 'max'])
+  const { state = 'all', reason = '', after = '', key } = parameters
   if (!Object.hasOwn(STATES, state)) {
     const known = Object.keys(STATES).join(', ')
     throw new MillraceError('INVALID_ARGUMENT', `parameter state: ${JSON.stringify(state)} is none of ${known}`)
@@ -113,6 +114,7 @@ export async function openRecordsRoute({ call, topic, query, response, group }: 
     member: BigInt(numberParameter(parameters, 'member') ?? 0),
     ...(place !== null && { afterPartition: Number(place[1]), afterOffset: BigInt(place[2]!) }),
     size: numberParameter(parameters, 'max') ?? 0,
+    ...(key !== undefined && { key: parameterBytes(parameters, 'key', key) }),
   })
   sendJson(response, 200, openRecordsJson(answer))
 }
@@ -166,6 +168,7 @@ export async function seekRoute(route: RouteCall): Promise<void> {
 const some = { partition: v.optional(numberOf('partition')), offsets: v.optional(v.array(numberOf('offset'))) }
 const parked = {
   ...some,
+  ...KEY_MEMBERS,
   reason: v.optional(v.string('must be text')),
   parkedBefore: v.optional(numberOf('time')),
   max: v.optional(numberOf('releaseMax')),
@@ -197,11 +200,12 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
   parseQuery(query, [])
   const example = '{"partition":0,"offsets":[42]}'
   const list = groups.releaseParked.input.field.offsets
-  const { offsets, reason, parkedBefore, max, ...release } =
+  const { offsets, key, keyEncoding, reason, parkedBefore, max, ...release } =
     drop === undefined
       ? await readObject(route, eitherSchema, example, list)
       : { ...(await readObject(route, parkedSchema, example, list)), drop }
-  if (reason === undefined && parkedBefore === undefined && max === undefined) {
+  const ofKey = keyField({ key, keyEncoding })
+  if (key === undefined && reason === undefined && parkedBefore === undefined && max === undefined) {
     const request = { topic, group, offsets: offsets?.map(BigInt) ?? [], ...release }
     // Skip the call for an empty list, which ReleaseParked would read as all records.
     const answer =
@@ -209,15 +213,18 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
     sendJson(response, 200, { released: answer.released, ...warningsJson(unreadTombstoneWarnings(request, answer)) })
     return
   }
-  if (offsets !== undefined && offsets.length > 0) {
-    const remedy = 'leave out reason, parkedBefore and max'
+  if (offsets !== undefined && (offsets.length > 0 || key !== undefined)) {
+    const remedy = 'leave out key, reason, parkedBefore and max'
     throw new MillraceError('INVALID_ARGUMENT', `offsets: they name the records; ${remedy}`)
   }
   if (release.drop && reason === '')
     throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; leave it out to drop all')
   const matching = { error: reason ?? '', recordsMax: max ?? 0 }
   const before = parkedBefore === undefined ? {} : { parkedBefore: BigInt(parkedBefore) }
-  const answer = await call(groups.releaseMatching, { topic, group, ...matching, ...before, ...release })
+  const request = { topic, group, ...matching, ...before, ...release }
+  const answer = await (key === undefined
+    ? call(groups.releaseMatching, request)
+    : call(groups.releaseKey, { ...request, ...ofKey }))
   const { released, more } = answer
   sendJson(response, 200, { released, more, ...warningsJson(unreadTombstoneWarnings({ topic, group }, answer)) })
 }
@@ -237,14 +244,28 @@ export async function takeBackRoute(route: RouteCall): Promise<void> {
   sendJson(response, 200, { taken })
 }
 
-const retryNowSchema = v.object(some)
+const retryNowSchema = v.object({ ...some, ...KEY_MEMBERS })
 
 /** Redelivers delayed records immediately. */
 export async function retryNowRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   const { retryNow } = ConsoleService.method
   parseQuery(query, [])
-  const body = await readObject(route, retryNowSchema, '{"partition":0,"offsets":[42]}', retryNow.input.field.offsets)
+  const example = '{"partition":0,"offsets":[42]}'
+  const { key, keyEncoding, ...body } = await readObject(route, retryNowSchema, example, retryNow.input.field.offsets)
+  const ofKey = keyField({ key, keyEncoding })
+  if (key !== undefined) {
+    if (body.offsets !== undefined)
+      throw new MillraceError('INVALID_ARGUMENT', 'offsets: they name the records; leave out key')
+    const { released } = await call(groups.releaseKey, {
+      topic,
+      group,
+      partition: body.partition,
+      waiting: true,
+      ...ofKey,
+    })
+    return sendJson(response, 200, { retried: released })
+  }
   const retried = await countOf(
     body.offsets,
     async offsets => (await call(retryNow, { topic, group, ...body, offsets })).retried,

@@ -12,6 +12,7 @@ import { appendRoute } from './append-route.ts'
 import { clusterRoute } from './cluster-route.ts'
 import { describeErasureRoute, eraseRoute } from './erasure-routes.ts'
 import { cancelFlowRoute, describeFlowRoute, finishFlowRoute, listFlowsRoute } from './flow-routes.ts'
+import { blockedKeysRoute, pauseKeyRoute, resumeKeyRoute } from './group-key-routes.ts'
 import {
   alterGroupRoute,
   cancelRoute,
@@ -120,6 +121,9 @@ export const ROUTES: readonly Route[] = [
   { method: 'DELETE', path: GROUP, needs: MANAGE, handle: deleteGroupRoute },
   { method: 'GET', path: `${GROUP}/records`, needs: KNOW_TOPIC, handle: openRecordsRoute },
   { method: 'GET', path: `${GROUP}/record`, needs: KNOW_TOPIC, handle: findRoute },
+  { method: 'GET', path: `${GROUP}/keys`, needs: KNOW_TOPIC, handle: blockedKeysRoute },
+  { method: 'POST', path: `${GROUP}/pause`, needs: MANAGE, hasBody: true, handle: pauseKeyRoute },
+  { method: 'POST', path: `${GROUP}/resume`, needs: MANAGE, hasBody: true, handle: resumeKeyRoute },
   { method: 'POST', path: `${GROUP}/cancel`, needs: CONSUME, hasBody: true, handle: cancelRoute },
   { method: 'POST', path: `${GROUP}/take`, needs: CONSUME, isCountedByMethod: true, handle: takeRoute },
   {

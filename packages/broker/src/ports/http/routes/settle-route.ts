@@ -44,6 +44,7 @@ const settleSchema = v.object({
   extend: v.optional(v.array(receipt), []),
   nack: v.optional(v.array(failure), []),
   park: v.optional(v.array(failure), []),
+  pauseKey: v.optional(v.array(receipt), []),
   release: v.optional(v.array(released), []),
   report: v.optional(v.array(reportObject), []),
 })
@@ -54,7 +55,7 @@ const LATER_MS = 1_000
 export async function settleRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const { ack, nack, park, release, extend, report } = await readObject(
+  const { ack, nack, park, pauseKey, release, extend, report } = await readObject(
     route,
     settleSchema,
     '{"ack":["RECEIPT"],"nack":["RECEIPT"]}',
@@ -77,6 +78,7 @@ export async function settleRoute(route: RouteCall): Promise<void> {
     ...failed(nack, SettledAs.FAILED),
     ...failed(park, SettledAs.PARKED),
     ...failed(release, SettledAs.RETURNED).map(entry => ({ delayMs: LATER_MS, ...entry })),
+    ...pauseKey.map(text => ({ receipt: text, outcome: SettledAs.RETURNED, pausesKey: true })),
     ...extend.map(text => ({ receipt: text, outcome: SettledAs.UNSPECIFIED, error: '' })),
     ...report.map(({ receipt: text, percent, note }) => ({
       receipt: text,

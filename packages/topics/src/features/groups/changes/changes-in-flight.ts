@@ -20,7 +20,7 @@ export interface Proposed {
   readonly lost?: ReadonlyMap<number, Member>
   /** Key locks of the records that the proposal returns for redelivery. */
   readonly returning?: ReadonlySet<number>
-  /** Whether the proposal postpones a key of an unordered consumer group. Nothing is handed out until it is applied. */
+  /** Whether a handler pauses a key, or postpones one of an unordered group. Nothing is handed out until that is applied. */
   readonly holdsKey?: boolean
   /** Stream control records and compaction gaps that the proposal settles. */
   readonly skipped?: SkippedOffsets

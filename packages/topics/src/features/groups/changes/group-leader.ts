@@ -25,9 +25,11 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { GroupTransit } from '../state/jobs-in-transit.ts'
 import { CancelLocks } from './cancel-locks.ts'
 import { ChangesInFlight, type Proposed } from './changes-in-flight.ts'
+import { Deferrals } from './deferrals.ts'
 import { answerRequests, ExclusiveRequests } from './exclusive-requests.ts'
 import { HandOutPlanner, notStarted } from './hand-out-planner.ts'
 import { endWithResults, type GroupOutbox, type JobResults, NO_OUTBOX, QueuedResults } from './job-results.ts'
+import { LatePauses } from './late-pauses.ts'
 import { lostEnds, lostMembers } from './lost-members.ts'
 import { MemberAnswers } from './member-answers.ts'
 import { type Credit, type MemberInfo, type MemberMessage, MemberTable } from './member-table.ts'
@@ -68,10 +70,12 @@ export class GroupLeader {
   readonly #outbox: GroupOutbox
   readonly #inFlight = new ChangesInFlight()
   readonly #handOuts: HandOutPlanner
+  readonly #deferrals: Deferrals
   readonly #answers: MemberAnswers
   readonly #withheld: WithheldAnswers
   readonly #recalls: Recalls
   readonly #cancelLocks: CancelLocks
+  readonly #latePauses: LatePauses
   readonly #keyRates = new KeyRates()
   #dispatcher: Dispatcher
   readonly #releases: Release[] = []
@@ -97,6 +101,7 @@ export class GroupLeader {
     const answers = new MemberAnswers({ state, members, results, withheld })
     const cancelLocks = new CancelLocks(state, timeMs)
     const inFlight = this.#inFlight
+    this.#latePauses = new LatePauses(state)
     this.settlements = new SettlementQueue({
       state,
       dispatcher,
@@ -106,12 +111,14 @@ export class GroupLeader {
       answers,
       withheld,
       cancelLocks,
+      latePauses: this.#latePauses,
       random,
     })
     this.members = members
     this.results = results
     this.takeBacks = new TakeBacks(state)
     this.#handOuts = new HandOutPlanner({ state, dispatcher, members })
+    this.#deferrals = new Deferrals({ state, dispatcher })
     this.#answers = answers
     this.#withheld = withheld
     this.#recalls = new Recalls(state, members)
@@ -128,6 +135,8 @@ export class GroupLeader {
     // Keep the rate limiter state: polling members come and go, and a fresh `GroupLeader` would let each of them exceed
     // the rates.
     if (!this.#keyRates.isIdle || Number.isFinite(this.#handOuts.nextMs)) return false
+    // Each poll would otherwise queue the deferred records again, and read the keys of the paused ones.
+    if (this.state.past.deferred.size > 0 || this.#dispatcher.pauses.hasRecords) return false
     // A polling call without a wait ends before other partitions answer, so only the next call can use their answers.
     if (this.moved?.isNeeded(this.#dispatcher.hasReady) === true) return false
     const waiting = members.size + this.#releases.length + takeBacks.queued.length + this.state.lockedByCancel.size
@@ -138,7 +147,18 @@ export class GroupLeader {
   /** Time until a timer may give `nextChange` work to do. */
   get idleMs(): number {
     const timers = [this.#dispatcher.nextDueMs, this.#withheld.nextDueMs, this.settlements.dueMs, this.#handOuts.nextMs]
-    return Math.min(...timers) - this.members.nowMs
+    if (this.#inFlight.isEmpty) timers.push(this.#deferrals.nextMs)
+    return this.needsDeferred ? 0 : Math.min(...timers) - this.members.nowMs
+  }
+
+  /** Whether the members' credit calls for deferred records that are not queued yet. */
+  get needsDeferred(): boolean {
+    return this.#dispatcher.scan.isInTable && this.#dispatcher.needsRecords(this.members.room + 1)
+  }
+
+  /** Whether the window has moved in the last seconds. */
+  get isWindowMoving(): boolean {
+    return this.#deferrals.isWindowMoving(this.members.nowMs)
   }
 
   /** Whether acknowledgements wait for capacity in the outbox, or jobs for the arrival of their results. */
@@ -171,6 +191,7 @@ export class GroupLeader {
   join(member: number, leaseMs: number, fences: readonly number[], credit: Credit, info?: MemberInfo): void {
     const { state, members } = this
     members.join(member, leaseMs, credit, info)
+    this.#deferrals.joined()
     repeatMissed(member, fences, { state, members, recalls: this.#recalls, keys: this.#dispatcher.queues.keys })
   }
 
@@ -220,13 +241,16 @@ export class GroupLeader {
     results.dropStale()
     const hasResults = !results.isEmpty && !results.isBlocked
 
-    const holdsKey = settled.some(end => end.holdsKey)
+    const holdsKey = settled.some(end => end.holdsKey || end.pauses !== undefined)
     const isAllowed = !results.stopsHandOuts && mayHandOut && !holdsKey && !inFlight.holdsKey
     const starts = this.#handOuts.plan(isAllowed, settings, inFlight.withReturning(returning))
+    if (dispatcher.behind.takeRefused()) this.commitNow()
     const { hasSkipped, isBlocked } = dispatcher.scan
     const interruptsSearch = starts.length === 0 && members.room > 0 && hasSkipped && isBlocked
     this.#scheduleSkipped()
-    const isDue = hasResults || lost.size + unlocks.size > 0 || this.#hasDueRequests
+    const mayDefer = mayHandOut && settings.mayDefer === true && !settings.isPaused && state.stoppedAt === 0
+    const isDeferring = this.#deferrals.isDue(members.nowMs, mayDefer)
+    const isDue = isDeferring || hasResults || lost.size + unlocks.size > 0 || this.#hasDueRequests
     if (starts.length === 0 && !(inFlight.isEmpty && isDue)) return undefined
 
     const jobs = results.take()
@@ -238,8 +262,8 @@ export class GroupLeader {
     this.#handOuts.charge(starts)
     const deadlines = members.takeDeadlines()
     // There is nothing to propose if the settled records were taken back meanwhile.
-    if (ends.length + releases.length + starts.length + deadlines.size + unlocks.size === 0 && skipped.isEmpty)
-      return undefined
+    const count = ends.length + releases.length + starts.length + deadlines.size + unlocks.size
+    if (count === 0 && skipped.isEmpty && !isDeferring) return undefined
     inFlight.add({ ...queued, starts, unlocks, deadlines, skipped, lost, returning, holdsKey, interruptsSearch })
     return {
       group: this.#group,
@@ -250,6 +274,7 @@ export class GroupLeader {
       ...(unlocks.size > 0 && { unlocks: [...unlocks.keys()] }),
       ...(skipped.cancels.length > 0 && { cancels: skipped.cancels }),
       ...(skipped.gaps.length > 0 && { gaps: skipped.gaps }),
+      ...(isDeferring && { defers: this.#deferrals.take(members.nowMs, skipped.gaps) }),
       ...(deadlines.size > 0 && { deadlines: [...deadlines.values()] }),
     }
   }
@@ -276,6 +301,7 @@ export class GroupLeader {
     this.#answers.applied(ended, proposed)
     for (const handOut of started) members.notify(handOut.member, { type: 'handOut', handOut })
     this.#handOuts.rollBack(notStarted(starts, started))
+    this.#followPauses(change, proposed)
   }
 
   /** Called when Raft refused the consumer group's newest proposal. Its contents are requeued for the next one. */
@@ -347,6 +373,21 @@ export class GroupLeader {
     blockers.resultsArrived(this.#inTransit, scan.position)
     this.#answers.sendReady()
     if (isOverdue) this.takeBacks.addLocks(this.#withheld.takeOverdueLocks(nowMs), job => this.results.has(job))
+  }
+
+  /** Follows the keys that an applied change pauses or resumes. Must follow its hand-outs, which may have to be recalled. */
+  #followPauses({ pauses = [], ends = [] }: GroupChange, { exclusive }: Proposed): void {
+    const dispatcher = this.#dispatcher
+    for (const { key, isPaused } of exclusive?.keys ?? []) {
+      if (isPaused) continue
+      this.#latePauses.resumed(key.digest)
+      dispatcher.pauses.resumed(key)
+    }
+    const paused = this.state.paused.size === 0 ? [] : [...pauses, ...ends.flatMap(end => end.pauses ?? [])]
+    if (paused.length === 0) return
+    for (const key of paused) dispatcher.pauses.paused(key)
+    dispatcher.queues.keys?.recallAgain()
+    this.#recalls.ofPausedLocks()
   }
 
   /** Follows the keys that an applied change locks or unlocks. Must precede the ends of its hand-outs. */

@@ -199,7 +199,7 @@ export class QueuedResults {
    * Remembers why a job's results were refused, to report it once the job's hand-out has ended. If notified earlier,
    * the member would start the key's next record.
    */
-  refuse({ fence, offset }: JobResults, refusal: MillraceError): void {
+  refuse({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>, refusal: MillraceError): void {
     this.#refusals.set(jobKey(fence, offset), refusal)
   }
 

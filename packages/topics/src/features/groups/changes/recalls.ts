@@ -1,5 +1,5 @@
 /**
- * Asks members to return records that they have not started, because another record of the key now blocks them. The leader
+ * Asks members to return records that they have not started, because their key is now blocked. The leader
  * cannot just revoke them: only the member knows which have started.
  */
 import type { KeyQueues } from '../dispatch/key-queues.ts'
@@ -7,7 +7,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { MemberTable } from './member-table.ts'
 
-type State = Pick<ConsumerGroupState, 'handOuts' | 'lockedByCancel'>
+type State = Pick<ConsumerGroupState, 'handOuts' | 'lockedByCancel' | 'paused'>
 
 export class Recalls {
   readonly #state: State
@@ -18,12 +18,23 @@ export class Recalls {
     this.#members = members
   }
 
-  /** Recalls the records of the keys that a handler has postponed since the last call. */
+  /** Recalls the records of the keys of an unordered group that were postponed or paused since the last call. */
   ofPostponedKeys(keys: Pick<KeyQueues, 'takeRecalled'> | undefined): void {
     const recalled = keys?.takeRecalled()
     if (recalled === undefined) return
     for (const { fence, member, records } of this.#state.handOuts.values()) {
       const offsets = records.offsets().filter(offset => recalled.has(offset))
+      if (offsets.length > 0) this.#members.notify(member, { type: 'recalled', fence, offsets })
+    }
+  }
+
+  /** Recalls the records of the paused keys of an ordered group. @param only default: from all members */
+  ofPausedLocks(only?: number): void {
+    const { handOuts, paused } = this.#state
+    if (paused.size === 0) return
+    for (const { fence, member, records } of [...handOuts.values()].reverse()) {
+      if (only !== undefined && member !== only) continue
+      const offsets = records.offsets().filter(offset => paused.hasHash(records.lockOf(offset)!))
       if (offsets.length > 0) this.#members.notify(member, { type: 'recalled', fence, offsets })
     }
   }

@@ -29,6 +29,7 @@ export function repeatMissed(member: number, fences: readonly number[], parts: R
   }
   if (own.length > 0) keys?.recallAgain()
   recalls.ofPostponedKeys(keys)
+  recalls.ofPausedLocks(member)
   const cancelled = [...state.lockedByCancel].filter(([, record]) => record.member === member)
   recalls.ofCancelled(cancelled.map(([offset]) => offset))
   for (const fence of fences) {

@@ -2,7 +2,7 @@
  * Receives the settlements of a consumer group's members, and decides when a change must carry them. An acknowledgement for
  * which nothing waits shares a later entry.
  */
-import { isAscending } from '@millrace/record'
+import { isAscending, type MillraceError } from '@millrace/record'
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import type { HandOutEnd } from '../state/consumer-change.ts'
@@ -11,6 +11,7 @@ import type { HandOutRecords } from '../state/hand-out-records.ts'
 import type { CancelLocks } from './cancel-locks.ts'
 import type { ChangesInFlight } from './changes-in-flight.ts'
 import type { JobResults, QueuedResults } from './job-results.ts'
+import type { LatePauses } from './late-pauses.ts'
 import type { MemberAnswers } from './member-answers.ts'
 import type { MemberTable } from './member-table.ts'
 import { endOf } from './retry-policy.ts'
@@ -19,7 +20,7 @@ import type { WithheldAnswers } from './withheld-answers.ts'
 
 /** A settlement or lease renewal from a polling member, which has no stream. */
 export interface TakenResult
-  extends Partial<Pick<Settlement, 'outcome' | 'delayMs' | 'error' | 'unstarted' | 'holdsKey'>> {
+  extends Partial<Pick<Settlement, 'outcome' | 'delayMs' | 'error' | 'unstarted' | 'holdsKey' | 'pauses'>> {
   readonly fence: number
   readonly offset: number
   /** Results to append. Allowed only with the outcome `done`. */
@@ -36,6 +37,7 @@ interface QueueParts {
   readonly answers: Pick<MemberAnswers, 'send' | 'notHeld' | 'isAsSettled'>
   readonly withheld: Pick<WithheldAnswers, 'withhold'>
   readonly cancelLocks: Pick<CancelLocks, 'settled'>
+  readonly latePauses: Pick<LatePauses, 'isLate'>
   /** Returns a number from 0 to 1, for retry jitter. */
   readonly random: () => number
 }
@@ -93,6 +95,14 @@ export class SettlementQueue {
       // At the limit on open records, new hand-outs wait for this settlement.
       this.schedule(isAwaited || blocksOthers || outcome !== 'done' || dispatcher.roomForNew <= 0)
     }
+  }
+
+  /** Fails the attempt of a handler whose key cannot be paused. The member is told why. */
+  refusePause(member: number, { fence, offsets }: Settlement, refusal: MillraceError): void {
+    const handOut = this.#parts.state.handOuts.get(fence)
+    if (handOut?.member === member)
+      for (const offset of handOut.records.among(offsets)) this.#parts.results.refuse({ fence, offset }, refusal)
+    this.settle(member, [{ fence, offsets, outcome: 'failed', error: `its key was not paused: ${refusal.message}` }])
   }
 
   /** Settles a record atomically with its results. The member is notified of the exact outcome. */
@@ -154,10 +164,11 @@ export class SettlementQueue {
 
   /** The ends of hand-outs that the queued settlements ask for. Those with results are not among them. */
   ends(settings: PartitionSettings): HandOutEnd[] {
-    const { state, dispatcher, random } = this.#parts
+    const { state, dispatcher, latePauses, random } = this.#parts
     return this.#queued.ends(state, (one, record, offset) => ({
       ...endOf(one, record, settings, random),
       ...(settings.storesKeys === true && { key: dispatcher().queues.keys?.keyOf(offset) }),
+      ...(one.pauses !== undefined && !latePauses.isLate(one.pauses, one.fence) && { pauses: one.pauses }),
     }))
   }
 

@@ -9,6 +9,7 @@ import { isAscending } from '@millrace/record'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { OpenRecord } from '../state/hand-out-records.ts'
+import type { KeyId } from '../state/paused-keys.ts'
 
 /** The outcome that a member reports for records that it holds. */
 export interface Settlement {
@@ -24,6 +25,8 @@ export interface Settlement {
    * Whether a record that is returned with a delay blocks its whole key meanwhile, even in an unordered consumer group.
    */
   readonly holdsKey?: boolean
+  /** With the outcome `returned`: pauses the record's key, which this identifies. */
+  readonly pauses?: KeyId | undefined
 }
 
 /** The outcome of a single record of a hand-out. */
@@ -103,7 +106,7 @@ export class Settlements {
         const record = records?.get(offset)
         if (record === undefined) continue
         const end = endOf(settlement, record, offset)
-        const key = `${fence} ${end.outcome} ${end.waitMs} ${end.key} ${end.holdsKey} ${end.error}`
+        const key = `${fence} ${end.outcome} ${end.waitMs} ${end.key} ${end.holdsKey} ${end.pauses?.digest} ${end.error}`
         const same = others.get(key)
         if (same === undefined) others.set(key, { ...end, offsets: [offset] })
         else same.offsets.push(offset)

@@ -3,9 +3,11 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holders, MemberCapacity } from './holders.ts'
+import type { KeyPauses } from './key-pauses.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Lock } from './locks.ts'
 import type { MovedKeys } from './moved-keys.ts'
+import type { QueuedBehind } from './queued-behind.ts'
 
 export type HandOutRefusal =
   /** The key leaves its queue until an event offers it again. */
@@ -69,8 +71,10 @@ export interface PlanRound {
 }
 
 export interface RuleParts {
-  readonly state: Pick<ConsumerGroupState, 'listed'>
+  readonly state: Pick<ConsumerGroupState, 'listed' | 'paused'>
   readonly holders: Pick<Holders, 'mayQueue' | 'isTrying'>
+  readonly pauses: Pick<KeyPauses, 'allows'>
+  readonly behind: Pick<QueuedBehind, 'allows' | 'count'>
   readonly rates: Pick<KeyRates, 'allows'>
   readonly share: Pick<FailureShare, 'allows'>
   /** Absent if no record can wait for another partition. */

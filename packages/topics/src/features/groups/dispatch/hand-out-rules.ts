@@ -5,8 +5,10 @@
  * | Rule | Why it stands here |
  * |---|---|
  * | `credit` | It concerns the member alone, and ends the search before any key is examined |
+ * | `pausedKey` | A refusal has the record's key read, which must not wait for a retry or a handler: lists and lag show the result |
  * | `keyOrder`, `earlierRecords`, `postponedKey`, `concurrency` | They only compare counters. The end of the record that is in the way offers the key again |
  * | `rate` | A refusal sets a timer for the key, which would be in vain while a rule above holds it |
+ * | `queuedBehind` | A refusal hastens the member's settlements, which would be in vain while the rate holds the key |
  * | `oldestFirst` | An overtaken key is asked again at once, so it must not hide a block above, nor be remembered by a rule below |
  * | `failureShare` | A refusal is remembered and counted as lag, so it must be the real reason |
  * | `movedKey` | The last rule about the key: a refusal queries other partitions, and their permission excludes them from the key |
@@ -35,11 +37,13 @@ import type { Candidate, HandOutRefusal, RuleParts } from './hand-out-candidate.
 export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRefusal | undefined {
   return (
     credit(candidate, parts) ??
+    pausedKey(candidate, parts) ??
     keyOrder(candidate) ??
     earlierRecords(candidate) ??
     postponedKey(candidate) ??
     concurrency(candidate) ??
     rate(candidate, parts) ??
+    queuedBehind(candidate, parts) ??
     oldestFirst(candidate) ??
     failureShare(candidate, parts) ??
     movedKey(candidate, parts) ??
@@ -59,6 +63,10 @@ export function wasTried({ listed }: RuleParts['state'], offset: number): boolea
 function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): HandOutRefusal | undefined {
   if (taker === undefined || queuedAt === undefined) return undefined
   return holders.mayQueue(taker, taker.room - taker.offsets.length) ? undefined : 'noCredit'
+}
+
+function pausedKey({ key, offset }: Candidate, { pauses }: RuleParts): HandOutRefusal | undefined {
+  return pauses.allows(key, offset) ? undefined : 'blocked'
 }
 
 /**
@@ -86,6 +94,11 @@ function concurrency({ limited, count }: Candidate): HandOutRefusal | undefined 
 
 function rate({ key, count }: Candidate, { rates }: RuleParts): HandOutRefusal | undefined {
   return key === NO_LOCK || rates.allows(key, count) ? undefined : 'blocked'
+}
+
+/** Under a rate, few records wait in a member. The key is offered again when the member has none of them left. */
+function queuedBehind({ ordered, queuedAt }: Candidate, { behind }: RuleParts): HandOutRefusal | undefined {
+  return queuedAt === undefined || behind.allows(ordered!.held) ? undefined : 'blocked'
 }
 
 /**

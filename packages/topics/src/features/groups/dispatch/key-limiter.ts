@@ -5,24 +5,27 @@ import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limi
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
+import type { KeyPauses } from './key-pauses.ts'
 import type { KeyQueues } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { RecordQueues } from './record-queues.ts'
 
 interface LimiterParts {
-  readonly state: Pick<ConsumerGroupState, 'cursor'>
+  readonly state: Pick<ConsumerGroupState, 'cursor' | 'paused'>
   readonly rates: KeyRates
   readonly share: FailureShare
   readonly held: Holdings
   readonly blockers: Pick<Blockers, 'hasPostponedKey' | 'inTransit' | 'cancelled' | 'postponing' | 'hasEnded'>
   readonly queues: RecordQueues
+  readonly pauses: Pick<KeyPauses, 'dropPassed'>
 }
 
 export class KeyLimiter {
   readonly #parts: LimiterParts
-  /** The consumer group's cursor at the last sweep of records that a per-key limit holds back. */
+  /** The consumer group's cursor at the last sweep of records whose keys are blocked. */
   #sweptAt: number
   #nowMs = 0
+  #hasPausedKey = false
 
   constructor(parts: LimiterParts) {
     this.#parts = parts
@@ -45,15 +48,16 @@ export class KeyLimiter {
     // With order `partition`, all records share one lock.
     const shared = order === 'partition' ? Number.POSITIVE_INFINITY : openMax
     const due = [...rates.advance(nowMs, keyRatePerSecond), ...share.follow(shared)]
-    // After a postponed key the queues stay, because rebuilding them would read the keys of the whole backlog.
-    const isLimited = keyConcurrency + keyRatePerSecond > 0 || blockers.hasPostponedKey
+    // After a postponed or paused key the queues stay, because rebuilding them would read the keys of the whole backlog.
+    this.#hasPausedKey ||= order === 'none' && state.paused.size > 0
+    const isLimited = keyConcurrency + keyRatePerSecond > 0 || blockers.hasPostponedKey || this.#hasPausedKey
     if (order !== 'none') {
       // The hand-out times of held records are unknown, so they count against the rate from now.
       if (before === 0 && isLimited) for (const offset of held.offsets()) this.#charge(held.lockOf(offset)!)
     } else if (isLimited) (queues.keys ?? this.#openKeys()).limit(keyConcurrency, keyRatePerSecond !== before)
     else queues.closeKeys()
     for (const key of due) queues.offerAgain(key)
-    if (isLimited && state.cursor - this.#sweptAt >= CONSUMER_LIMITS.offsetsAheadMax) this.#dropPassed()
+    if (state.cursor - this.#sweptAt >= CONSUMER_LIMITS.offsetsAheadMax) this.#dropPassed()
   }
 
   /**
@@ -102,9 +106,10 @@ export class KeyLimiter {
    * continues.
    */
   #dropPassed(): void {
-    const { state, queues } = this.#parts
+    const { state, queues, pauses } = this.#parts
     this.#sweptAt = state.cursor
     queues.keys?.dropPassed()
     queues.locks.dropPassed()
+    pauses.dropPassed()
   }
 }

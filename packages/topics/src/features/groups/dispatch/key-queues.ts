@@ -1,6 +1,6 @@
 /**
  * Per-key queues of an unordered consumer group. A dispatcher has them only while per-key limits are set, or after a
- * handler has postponed a key.
+ * key was postponed or paused.
  *
  * A record that postpones its key counts against the key's concurrency until it is due, and so do a job in transit and
  * a cancelled record whose handler may still run.
@@ -22,7 +22,7 @@ import {
 } from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
-import type { Ready } from './locks.ts'
+import type { QueuedKey, Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
@@ -79,8 +79,8 @@ export class KeyQueues {
   readonly #unreadable = new Set<number>()
   /** Offsets of the postponed records that block their whole key. */
   readonly #postponing: Set<number>
-  /** Whether members must still be asked to return their records of keys that a delayed record blocks. */
-  #isRecallDue = false
+  /** Whether members must still be asked to return their records of keys that are postponed or paused. */
+  #isRecallDue: boolean
   /** Queued records whose keys are not known yet. */
   readonly #unknown = new PendingOffsets()
   /** The limit for each key, less the unreadable records. */
@@ -98,6 +98,7 @@ export class KeyQueues {
     this.#isOpen = isOpen
     this.#countsWithoutKey = countsWithoutKey
     this.#postponing = new Set(postponing)
+    this.#isRecallDue = rules.state.paused.size > 0
     this.#uncounted = new Set([...held, ...postponing])
     this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
@@ -109,6 +110,11 @@ export class KeyQueues {
    */
   get resumed(): number {
     return this.#resumed.length
+  }
+
+  /** Number of keys with held or queued records. */
+  get size(): number {
+    return this.#queues.size
   }
 
   /** Whether the keys of the records that were held or postponed at the start are known. */
@@ -155,6 +161,22 @@ export class KeyQueues {
   /** The key hash of a record that a member holds, if it is known yet. */
   keyOf(offset: number): number | undefined {
     return this.#heldKeys.get(offset)
+  }
+
+  /** The key's lists of queued records, in the order in which they are handed out. Each begins with an open record. */
+  pendingOf(key: number): readonly PendingOffsets[] {
+    const queue = this.#queues.get(key)
+    if (queue === undefined || this.#firstOpen(queue) === undefined) return []
+    return queue.again === undefined ? [queue.fresh] : [queue.again, queue.fresh]
+  }
+
+  /** The keys with queued records of which none can be handed out now. */
+  *blocked(): Generator<QueuedKey> {
+    for (const [key, queue] of this.#queues) {
+      const first = queue.tickets > 0 ? undefined : this.#firstOpen(queue)
+      if (first !== undefined)
+        yield { key, first, last: queue.fresh.last, count: lengthOf(queue), isHeld: queue.held > queue.postponing }
+    }
   }
 
   /** Queues a record to be handed out once the limits of its key allow it. */
@@ -215,21 +237,22 @@ export class KeyQueues {
     else this.#release(offset, isRedelivered)
   }
 
-  /** The records that members should return because their keys were postponed; undefined if nothing has changed. */
+  /** The records that members should return because their keys were postponed or paused; undefined if nothing has changed. */
   takeRecalled(): ReadonlySet<number> | undefined {
     if (!this.#isRecallDue || this.#uncounted.size > 0) return undefined
     this.#isRecallDue = false
     const offsets = new Set<number>()
-    for (const [offset, key] of this.#heldKeys) if ((this.#queues.get(key)?.postponing ?? 0) > 0) offsets.add(offset)
+    for (const [offset, key] of this.#heldKeys)
+      if ((this.#queues.get(key)?.postponing ?? 0) > 0 || this.#state.paused.hasHash(key)) offsets.add(offset)
     return offsets
   }
 
   /**
-   * Asks members again to return their records of keys that a delayed record blocks. A reconnecting member may have
+   * Asks members again to return their records of postponed and paused keys. A reconnecting member may have
    * missed the request.
    */
   recallAgain(): void {
-    this.#isRecallDue = this.#postponing.size > 0
+    this.#isRecallDue = this.#postponing.size + this.#state.paused.size > 0
   }
 
   /**

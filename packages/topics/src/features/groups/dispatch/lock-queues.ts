@@ -11,7 +11,7 @@ import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from
 import { firstRefusal, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
-import { dequeue, type Lock, type Ready } from './locks.ts'
+import { dequeue, type Lock, type QueuedKey, type Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
@@ -35,6 +35,11 @@ export class LockQueues {
     return this.#locks.size === 0
   }
 
+  /** Number of key locks that are held, blocked or awaited. */
+  get size(): number {
+    return this.#locks.size
+  }
+
   /** The member that holds records of the key lock, counting hand-outs in flight. */
   holderOf(lock: number): number | undefined {
     const queue = this.#locks.get(lock)
@@ -51,6 +56,21 @@ export class LockQueues {
     return lock !== NO_LOCK && this.lengthOf(lock) > 0
   }
 
+  /** The key lock's queued records, if there are any. The first one is open. */
+  pendingOf(lock: number): PendingOffsets | undefined {
+    const queue = this.#locks.get(lock)
+    return queue !== undefined && this.#firstOpen(lock, queue) !== undefined ? queue.pending : undefined
+  }
+
+  /** The key locks whose queued records cannot be handed out now. */
+  *blocked(): Generator<QueuedKey> {
+    for (const [key, queue] of this.#locks) {
+      const first = queue.isReady ? undefined : this.#firstOpen(key, queue)
+      if (first !== undefined)
+        yield { key, first, last: queue.pending.last, count: queue.pending.length, isHeld: queue.held > 0 }
+    }
+  }
+
   offer(offset: number, lock: number): void {
     const queue = this.#queueOf(lock)
     queue.pending.add(offset)
@@ -60,7 +80,9 @@ export class LockQueues {
   /** Rechecks a key that a rule has blocked. */
   offerAgain(lock: number): void {
     const queue = this.#locks.get(lock)
-    if (queue !== undefined) this.#enqueue(lock, queue)
+    if (queue === undefined) return
+    this.#enqueue(lock, queue)
+    this.#forgetIfIdle(lock, queue)
   }
 
   /** Counts a record that blocks its key although no member holds it. */
@@ -121,12 +143,15 @@ export class LockQueues {
   hold(offset: number, lock: number, member: number): void {
     const queue = lock === NO_LOCK ? undefined : this.#queueOf(lock)
     if (queue !== undefined) queue.lastHeld = queue.held === 0 ? offset : Math.max(queue.lastHeld, offset)
+    if (queue !== undefined && queue.held > 0) this.#rules.behind.count(1)
     this.#holders.hold(member, lock, queue)
   }
 
   /** Undoes {@link hold}. {@link released} must follow, once the record is queued or blocking if it is not settled. */
   release(offset: number, lock: number, member: number): void {
-    this.#holders.releaseHeld(member, offset, lock === NO_LOCK ? undefined : this.#queueOf(lock))
+    const queue = lock === NO_LOCK ? undefined : this.#queueOf(lock)
+    if (queue !== undefined && queue.held > 1) this.#rules.behind.count(-1)
+    this.#holders.releaseHeld(member, offset, queue)
   }
 
   /** Passes the key lock on if its last held record has ended. */

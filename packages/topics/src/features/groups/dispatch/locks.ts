@@ -29,6 +29,18 @@ export interface Lock {
  */
 export type Ready = number
 
+/** A key with queued records that cannot be handed out now. */
+export interface QueuedKey {
+  /** The key's hash. */
+  readonly key: number
+  /** The offsets of the first and the last of these records, and their number. */
+  readonly first: number
+  readonly last: number | undefined
+  readonly count: number
+  /** Whether a member holds records of the key. */
+  readonly isHeld: boolean
+}
+
 export function dequeue(lock: Lock): void {
   lock.queued?.queue.remove(lock.queued)
   lock.queued = undefined

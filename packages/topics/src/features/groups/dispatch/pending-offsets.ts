@@ -1,4 +1,4 @@
-import { Fifo } from '@millrace/record'
+import { Fifo, firstWhere } from '@millrace/record'
 
 /**
  * The deliverable offsets of one key lock, lowest first. Redeliveries have a separate list: when a member is lost,
@@ -20,6 +20,36 @@ export class PendingOffsets {
     return this.#next.shift()
   }
 
+  get last(): number | undefined {
+    return this.#inOrder.last ?? this.#again?.last
+  }
+
+  /** An offset about `count` after the first one, or the last. */
+  ahead(count: number): number | undefined {
+    return this.#inOrder.at(Math.min(count, this.#inOrder.length - 1)) ?? this.first
+  }
+
+  has(offset: number): boolean {
+    return includes(this.#inOrder, offset) || (this.#again !== undefined && includes(this.#again, offset))
+  }
+
+  /** The lowest offsets, ascending. */
+  lowest(countMax: number): readonly number[] {
+    const lists = this.#again === undefined ? [this.#inOrder] : [this.#inOrder, this.#again]
+    const fronts = lists.flatMap(list => Array.from({ length: Math.min(countMax, list.length) }, (_, i) => list.at(i)!))
+    return fronts.sort((a, b) => a - b).slice(0, countMax)
+  }
+
+  /** Removes and returns the lowest offsets while they pass the test. Those that are not open are dropped on the way. */
+  takeWhile(test: (offset: number) => boolean, isOpen: (offset: number) => boolean): readonly number[] {
+    const taken: number[] = []
+    for (let { first } = this; first !== undefined && (test(first) || !isOpen(first)); { first } = this) {
+      this.shift()
+      if (isOpen(first)) taken.push(first)
+    }
+    return taken
+  }
+
   add(offset: number): void {
     if (offset > (this.#inOrder.last ?? -1)) {
       this.#inOrder.push(offset)
@@ -36,4 +66,8 @@ export class PendingOffsets {
       ? this.#again!
       : this.#inOrder
   }
+}
+
+function includes(ascending: Fifo<number>, offset: number): boolean {
+  return ascending.at(firstWhere(0, ascending.length, i => ascending.at(i)! >= offset)) === offset
 }

@@ -1,21 +1,32 @@
-/** How far the keys of a consumer group have come in this partition: for other partitions, and for the count of lag. */
+/** How far the keys of a consumer group have come in this partition: for other partitions, for the count of lag, and for operators. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
+import type { KeyPauses } from './key-pauses.ts'
 import type { KeyRates } from './key-rates.ts'
-import type { KeyDispatcher, KeyProgress } from './moved-keys.ts'
+import type { QueuedKey } from './locks.ts'
+import type { KeyDispatcher, KeyProgress, MovedKeys } from './moved-keys.ts'
 import type { RecordQueues } from './record-queues.ts'
 
 interface ReportParts {
-  readonly state: Pick<ConsumerGroupState, 'listed'>
+  readonly state: Pick<ConsumerGroupState, 'listed' | 'paused'>
   readonly queues: Pick<RecordQueues, 'keys' | 'locks' | 'offerAgain'>
   readonly held: Pick<Holdings, 'size'>
   readonly blockers: Pick<Blockers, 'inTransit' | 'cancelled' | 'retryingLocks'>
+  readonly pauses: Pick<KeyPauses, 'countAside'>
+  readonly moved: Pick<MovedKeys, 'waits'> | undefined
   readonly rates: Pick<KeyRates, 'isRefilling' | 'hasRefilling' | 'refusedKeys'>
   readonly share: Pick<FailureShare, 'refused'>
   /** Whether other partitions ask about the keys of a group without key locks. */
   readonly isUnordered: boolean
+}
+
+/** What the queued records of a key wait for, unless the key is paused. */
+export type Obstacle = 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+
+export interface BlockedKey extends QueuedKey {
+  readonly obstacle: Obstacle
 }
 
 export class QueueReports implements KeyDispatcher {
@@ -29,18 +40,23 @@ export class QueueReports implements KeyDispatcher {
       for (const { holdsKey, key } of parts.state.listed.values()) if (holdsKey) this.#postponedAtStart.add(key)
   }
 
-  /** A key counts as begun until its rate allows a full burst again, because the next partition starts with one. */
+  /**
+   * A key counts as begun until its rate allows a full burst again, because the next partition starts with one. A paused key
+   * counts too, because partitions that were added later do not know the pause.
+   */
   progressOf(key: number): KeyProgress {
-    const { queues, rates } = this.#parts
+    const { state, queues, rates } = this.#parts
     const progress = (queues.keys ?? queues.locks).progressOf(key)
     const uncounted = this.#uncountedPostponed
-    const hasBegun = rates.isRefilling(key) || this.#holdsUnknownKeys || uncounted.has(key) || uncounted.has(undefined)
+    const isStopped = state.paused.hasHash(key) || uncounted.has(key) || uncounted.has(undefined)
+    const hasBegun = isStopped || rates.isRefilling(key) || this.#holdsUnknownKeys
     return hasBegun ? { ...progress, hasBegun } : progress
   }
 
   /** Whether any key that matches the predicate has begun, or has records that are neither done nor parked. */
   hasOpen(test: (key: number) => boolean): boolean {
-    const { queues, rates } = this.#parts
+    const { state, queues, rates } = this.#parts
+    for (const { hash } of state.paused.all()) if (test(hash)) return true
     if (this.#holdsUnknownKeys || queues.keys?.hasOpen(test) || rates.hasRefilling(test)) return true
     if ([...this.#uncountedPostponed].some(key => key === undefined || test(key))) return true
     return queues.locks.some(lock => {
@@ -50,25 +66,45 @@ export class QueueReports implements KeyDispatcher {
     })
   }
 
+  queuedAhead(key: number, count: number): number | undefined {
+    return this.#parts.queues.locks.pendingOf(key)?.ahead(count)
+  }
+
   offerAgain(key: number): void {
     this.#parts.queues.offerAgain(key)
   }
 
-  /** Counts the scanned records that are blocked by a retry of their key or by a per-key limit. */
+  /** Counts the scanned records that are blocked by a pause or a retry of their key, or by a per-key limit. */
   countBehindWaiting(): number {
-    const { queues, rates } = this.#parts
-    return queues.keys?.countHeldBack() ?? this.countBehindRetries(rates.refusedKeys())
+    const { queues, pauses, rates } = this.#parts
+    if (queues.keys === undefined) return this.countBehindRetries(rates.refusedKeys())
+    return queues.keys.countHeldBack() + pauses.countAside()
   }
 
   /**
-   * Counts the scanned records that are blocked by a retry of their key.
+   * Counts the scanned records that are blocked by a pause or a retry of their key.
    * @param others further locks whose records count
    */
   countBehindRetries(others: Iterable<number> = []): number {
-    const { queues, blockers, share } = this.#parts
-    if (queues.keys !== undefined) return queues.keys.countBehindRetries()
+    const { queues, blockers, pauses, share } = this.#parts
+    if (queues.keys !== undefined) return queues.keys.countBehindRetries() + pauses.countAside()
     const locks = new Set([...others, ...blockers.retryingLocks(), ...share.refused])
-    return [...locks].reduce((sum, lock) => sum + queues.locks.lengthOf(lock), 0)
+    return [...locks].reduce((sum, lock) => sum + queues.locks.lengthOf(lock), pauses.countAside())
+  }
+
+  /** The keys whose scanned records cannot be handed out now, in no order. Records that are set aside do not count. */
+  blockedKeys(): readonly BlockedKey[] {
+    const { state, queues, blockers, rates, share, moved } = this.#parts
+    const retrying = new Set(blockers.retryingLocks())
+    for (const { key, holdsKey } of state.listed.values()) if (holdsKey === true && key !== undefined) retrying.add(key)
+    const limited = new Set(rates.refusedKeys())
+    const obstacleOf = ({ key, isHeld }: QueuedKey): Obstacle => {
+      if (retrying.has(key)) return 'retry'
+      if (moved?.waits(key) === true) return 'otherPartition'
+      if (share.refused.has(key)) return 'failures'
+      return limited.has(key) && (!isHeld || queues.keys !== undefined) ? 'rate' : 'handler'
+    }
+    return Array.from((queues.keys ?? queues.locks).blocked(), key => ({ ...key, obstacle: obstacleOf(key) }))
   }
 
   /** The postponed keys that the per-key queues do not know yet. */

@@ -10,10 +10,12 @@ import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from
 import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
+import type { QueuesByKey } from './key-pauses.ts'
 import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import { LockQueues } from './lock-queues.ts'
 import { lockOf, type Ready } from './locks.ts'
+import type { PendingOffsets } from './pending-offsets.ts'
 
 interface QueueParts {
   readonly ready: Fifo<Ready>
@@ -23,7 +25,7 @@ interface QueueParts {
   readonly rules: RuleParts
 }
 
-export class RecordQueues {
+export class RecordQueues implements QueuesByKey {
   readonly locks: LockQueues
   readonly #ready: Fifo<Ready>
   readonly #held: Holdings
@@ -42,9 +44,13 @@ export class RecordQueues {
     this.#rules = rules
   }
 
-  /** Undefined if the consumer group is ordered, or has no per-key limits and never postponed a key. */
+  /** Undefined if the consumer group is ordered, or has no per-key limits and never postponed or paused a key. */
   get keys(): KeyQueues | undefined {
     return this.#keys
+  }
+
+  get keyCount(): number {
+    return (this.#keys ?? this.locks).size
   }
 
   /** Number of records and keys that can probably be handed out as soon as a member has credit. */
@@ -69,6 +75,18 @@ export class RecordQueues {
     if (this.#keys !== undefined) this.#keys.offer(offset, key)
     else if (lock === NO_LOCK) this.#ready.push(offset)
     else this.locks.offer(offset, lock)
+  }
+
+  requeue(offset: number, key: number): void {
+    this.offer(offset, this.#keys === undefined ? key : NO_LOCK, key)
+  }
+
+  firstQueued(key: number, countMax: number): readonly number[] {
+    return this.#pendingOf(key).flatMap(pending => pending.lowest(countMax).filter(offset => this.#held.isOpen(offset)))
+  }
+
+  takeQueued(key: number, test: (offset: number) => boolean): readonly number[] {
+    return this.#pendingOf(key).flatMap(pending => pending.takeWhile(test, offset => this.#held.isOpen(offset)))
   }
 
   /** Rechecks a key that a rule has blocked. */
@@ -110,6 +128,10 @@ export class RecordQueues {
     this.#held.add(offset, lock, this.#rates.perSecond > 0 ? nowMs : undefined)
     this.locks.hold(offset, lock, member)
     if (deaths > 0) this.#holders.suspect(member, offset, deaths, nowMs)
+  }
+
+  #pendingOf(key: number): readonly PendingOffsets[] {
+    return this.#keys?.pendingOf(key) ?? [this.locks.pendingOf(key) ?? []].flat()
   }
 
   /** The offset for an item of the ready queue, which is a record or a key. */

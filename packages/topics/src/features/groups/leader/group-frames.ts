@@ -22,11 +22,11 @@ export class GroupFrames {
    * Reads consecutive frames, from the one that contains `offset`.
    * @throws MillraceError if the partition cannot be read
    */
-  async read(offset: number, isCached = true): Promise<readonly Frame[]> {
+  async read(offset: number, isCached = true, bytesMax: number = READ_BYTES): Promise<readonly Frame[]> {
     const { compactedBelow } = this.#replica
-    const { frames } = await this.#replica.read(offset, READ_BYTES)
+    const { frames } = await this.#replica.read(offset, bytesMax)
     // Read again if a fold finished meanwhile: the frames may predate it.
-    if (compactedBelow !== this.#replica.compactedBelow) return await this.read(offset, isCached)
+    if (compactedBelow !== this.#replica.compactedBelow) return await this.read(offset, isCached, bytesMax)
     if (isCached) RECENT.add(this.#replica, frames)
     return frames
   }
@@ -38,10 +38,11 @@ export class GroupFrames {
 
   /**
    * Reads the frame that contains `offset`.
+   * @param isAlone whether the frames after it are probably not needed
    * @throws MillraceError if the partition cannot be read
    */
-  async open(offset: number): Promise<OpenedFrame> {
-    const frames = await this.read(offset)
+  async open(offset: number, isAlone = false): Promise<OpenedFrame> {
+    const frames = await this.read(offset, true, isAlone ? 1 : READ_BYTES)
     return this.cached(offset) ?? new OpenedFrame(frames[0]!)
   }
 

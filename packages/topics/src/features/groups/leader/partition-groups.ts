@@ -1,5 +1,6 @@
 /** The consumer groups of one replica: their progress, the records that they still need, and the host that runs them. */
 
+import { ConsumerGroupChangeSchema } from '@millrace/proto'
 import type { CatalogueMachine } from '../../../catalogue/catalogue-machine.ts'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import type { ProposalListener } from '../../../partition/admission.ts'
@@ -11,7 +12,8 @@ import { firstOffset } from './first-offset.ts'
 import { GroupFrames } from './group-frames.ts'
 import type { GroupsReplica } from './groups-replica.ts'
 import { KafkaFetches } from './kafka-fetches.ts'
-import { openMax } from './open-max.ts'
+import { hasRoomToDefer, openMax } from './memory-bounds.ts'
+import { storedKeys } from './stored-keys.ts'
 
 /** A consumer group in one partition. */
 export interface GroupProgress {
@@ -32,14 +34,16 @@ export interface GroupProgress {
   readonly heldSinceMs: number | undefined
   /** Number of records that await a retry. */
   readonly waiting: number
-  /** Number of retries that are not due yet, plus the records blocked behind them. */
+  /** Number of retries that are not due yet, plus the records blocked behind them or by a pause of their key. */
   readonly delayed: number
   readonly isPaused: boolean
   readonly highWatermark: number
   /** An entry contradicted the consumer group's state, so nothing is handed out until a seek. */
   readonly isStopped: boolean
-  /** No new records are handed out: too many are open, or the group is stopped. */
+  /** No new records are handed out: too many are open or deferred, or the group is stopped. */
   readonly isHeldBack: boolean
+  /** See {@link PartitionGroups.isWindowStuck}. */
+  readonly isWindowStuck: boolean
   /** Ids of the connected members. */
   readonly members: readonly number[]
 }
@@ -149,6 +153,33 @@ export class PartitionGroups implements ProposalListener {
     return topicId === undefined ? [] : this.#ofTopic(topicId).map(info => this.#progressOf(info))
   }
 
+  /** Whether later records wait because blocked ones have used up the node's memory for deferred records. */
+  isWindowStuck(id: number): boolean {
+    const state = this.#replica.machine.consumers.get(id)
+    if (state === undefined || this.#replica.highWatermark <= state.past.reach) return false
+    return !hasRoomToDefer(state, this.#options.memory) && this.#host?.isWindowMoving(id) !== true
+  }
+
+  /** Whether all nodes know paused keys, and keys in lists. */
+  get hasKeyCalls(): boolean {
+    return this.#replica.level.allows(ConsumerGroupChangeSchema.field.pauses)
+  }
+
+  /** See {@link storedKeys}. */
+  readKeys(ascending: readonly number[], isDamageSkipped = false): ReturnType<typeof storedKeys> {
+    return storedKeys(this.#replica, ascending, isDamageSkipped)
+  }
+
+  /** The consumer groups that have paused keys here, with those keys. */
+  withPausedKeys(): readonly (readonly [ConsumerGroupInfo, ConsumerGroupState['paused']])[] {
+    const { consumers } = this.#replica.machine
+    return consumers.ids().flatMap(id => {
+      const group = this.#options.groupOf(id)
+      const paused = consumers.get(id)?.paused
+      return typeof group === 'object' && paused !== undefined && paused.size > 0 ? [[group, paused] as const] : []
+    })
+  }
+
   catalogueChanged(): void {
     const { leading, machine } = this.#replica
     if (!leading) return
@@ -166,6 +197,8 @@ export class PartitionGroups implements ProposalListener {
     const { parked, notDue } = countListed(state, this.#options.timeMs())
     const [firstFence] = state?.handOuts.keys() ?? []
     const isStopped = state !== undefined && state.stoppedAt > 0
+    const isWindowStuck = this.isWindowStuck(info.id)
+    const isFull = state !== undefined && state.handedOut + state.listed.size >= openMax(this.#options.memory)
     return {
       topic,
       partition,
@@ -179,12 +212,12 @@ export class PartitionGroups implements ProposalListener {
       handedOut: state?.handedOut ?? 0,
       heldSinceMs: firstFence === undefined ? undefined : fenceTimeMs(firstFence),
       waiting: (state?.listed.size ?? 0) - parked,
-      delayed: notDue + (this.#host?.countBehindWaiting(info.id) ?? 0),
+      delayed: notDue + (this.#host?.queues(info.id)?.reports.countBehindWaiting() ?? 0),
       isPaused: info.isPaused,
       highWatermark,
       isStopped,
-      isHeldBack:
-        isStopped || (state !== undefined && state.handedOut + state.listed.size >= openMax(this.#options.memory)),
+      isHeldBack: isStopped || isFull || isWindowStuck,
+      isWindowStuck,
       members: members.flatMap(({ member, connection }) => (connection === 'open' ? [member] : [])),
     }
   }

@@ -2,7 +2,6 @@
 import { FrameRecords, MillraceError } from '@millrace/record'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
 import type { GroupsReplica } from './groups-replica.ts'
 
 const READ_BYTES = 262_144
@@ -16,11 +15,13 @@ export async function removedRecordsFrom(
 ): Promise<readonly number[]> {
   const { erasures } = replica.machine
   const removedBelow = Math.max(erasures.endOffset, replica.compactedBelow)
-  const end = Math.min(removedBelow, state.cursor + CONSUMER_LIMITS.offsetsAheadMax)
+  const end = Math.min(removedBelow, state.past.reach)
   const found: number[] = []
   let offset = from
   for (let reads = 0; reads < READS_MAX && offset < end && found.length < WORK_SIZES.plannedRecords; reads++) {
     const before = found.length
+    offset = state.past.firstAbsent(offset)
+    if (offset >= end) break
     for (const records of await readIfPossible(replica, offset)) {
       for (; offset < Math.min(end, records.end) && found.length < WORK_SIZES.plannedRecords; offset++) {
         if (erasures.isRemoved(records, offset) && state.isFree(offset)) found.push(offset)

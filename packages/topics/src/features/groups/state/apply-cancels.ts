@@ -2,7 +2,6 @@
 import type { OffsetSpan } from '@millrace/proto'
 import type { EndedRecords } from './change-effect.ts'
 import type { ChangePosition } from './consumer-change.ts'
-import { CONSUMER_LIMITS } from './consumer-limits.ts'
 import type { RecordLedger } from './record-ledger.ts'
 
 type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'outcomes' | 'settleAs'>
@@ -23,7 +22,7 @@ export function applyCancel(ledger: Ledger, offset: number, at: ChangePosition, 
 
 /**
  * Settles the offsets that compaction has removed as `cancelled`, except for open or already settled records. A gap that
- * starts at the cursor is settled whole; others only up to `offsetsAheadMax` above the cursor.
+ * starts with the window is settled whole; others only up to the window's end.
  *
  * @returns the ranges that were settled
  */
@@ -38,7 +37,7 @@ export function applyGaps(
   for (const [first, end] of gaps) {
     for (let from = past.firstAbsent(first); from < end; ) {
       while (held.length > 0 && held.at(-1)! < from) held.pop()
-      const reach = from === past.start ? end : past.start + CONSUMER_LIMITS.offsetsAheadMax
+      const reach = from === past.windowStart ? end : past.reach
       const limit = Math.min(end, reach, nextOffset)
       if (from >= limit) break
       const to = past.firstPresent(from, Math.min(limit, held.at(-1) ?? limit))
@@ -53,8 +52,8 @@ export function applyGaps(
   return cancelled
 }
 
-/** A record that is neither held nor listed must exist, be unsettled, and lie close enough to the cursor. */
+/** A record that is neither held nor listed must exist, be unsettled, and lie below the window's end. */
 function mayCancel({ past }: Ledger, offset: number, { logStartOffset, nextOffset }: ChangePosition): boolean {
   const isThere = offset >= logStartOffset && offset < nextOffset && !past.has(offset)
-  return isThere && offset - past.start < CONSUMER_LIMITS.offsetsAheadMax
+  return isThere && offset < past.reach
 }

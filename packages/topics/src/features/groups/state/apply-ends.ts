@@ -9,19 +9,22 @@ import type { RecordLedger } from './record-ledger.ts'
 
 type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'settleAs'>
 
-/** @param ended gets the records whose hand-outs have ended, in the order in which their members must hear of it */
+/**
+ * @param ended gets the records whose hand-outs have ended, in the order in which their members must hear of it
+ * @returns whether the hand-out still had one of the records
+ */
 export function applyEnd(
   ledger: Ledger,
   group: number,
   end: HandOutEnd,
   at: ChangePosition,
   ended: EndedRecords[],
-): void {
+): boolean {
   const handOut = ledger.handOuts.all.get(end.fence)
-  if (handOut === undefined) return
+  if (handOut === undefined) return false
   const { records } = handOut
   const offsets = end.offsets === undefined ? records.offsets() : records.among(end.offsets)
-  if (offsets.length === 0) return
+  if (offsets.length === 0) return false
   if (end.results !== undefined)
     at.onResults?.({ group, fence: end.fence, offset: offsets[0]!, lock: records.lockOf(offsets[0]!)! }, end.results)
   if (end.outcome === 'done') finish(ledger, handOut, offsets)
@@ -31,6 +34,7 @@ export function applyEnd(
     if (failed.size > 0) ended.push(...revokeLater(ledger, failed, at))
   }
   ended.push({ fence: end.fence, member: handOut.member, offsets, outcome: end.outcome })
+  return true
 }
 
 /** Retries or drops parked records, or makes pending retries due. */

@@ -11,12 +11,12 @@ type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'isFree' | 'ar
 
 /**
  * Whether a hand-out is valid: its offsets ascend, none is held, parked or settled, and it respects the limits on open
- * records and on the distance from the cursor.
+ * records and the window's end.
  */
 export function isValidStart(ledger: Ledger, { offsets, locks }: HandOutStart, at: ChangePosition): boolean {
   if (offsets.length === 0 || offsets.length !== locks.length) return false
   const listed = ledger.listed.all
-  const reach = ledger.past.start + CONSUMER_LIMITS.offsetsAheadMax
+  const { reach } = ledger.past
   let open = ledger.handOuts.held.size + listed.size
   if (isRun(offsets) && open + offsets.length <= CONSUMER_LIMITS.openMax) {
     const from = offsets[0]!

@@ -1,6 +1,8 @@
 /** The decoded form of `cursor` entries, which change consumer groups. */
 import type { AddressedRecords, OffsetSpan } from '@millrace/proto'
+import type { KeyedOffsets } from './deferred-records.ts'
 import type { KeyMarks } from './key-marks.ts'
+import type { KeyId, PausedKey } from './paused-keys.ts'
 
 /** How a hand-out ends for some of its records. `postponed` is `returned` with a delay. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'
@@ -16,6 +18,8 @@ export interface HandOutEnd extends KeyMarks {
   readonly error?: string
   /** Whether parked records store the entry's timestamp as their park time. */
   readonly keepsTime?: boolean
+  /** Pauses this key, if the hand-out still has one of the records. */
+  readonly pauses?: KeyId | undefined
   /** The results of a single completed record. They take effect only if it is still in the hand-out. */
   readonly results?: readonly AddressedRecords[]
 }
@@ -104,6 +108,12 @@ export interface GroupChange {
    * open or already settled records.
    */
   readonly gaps?: readonly OffsetSpan[]
+  /** Each of these records is deferred if the window then begins with it. */
+  readonly defers?: KeyedOffsets
+  /** The digests of keys that are no longer paused. */
+  readonly resumes?: readonly string[]
+  /** Keys to pause. Without a time, or with 0, they get the entry's. */
+  readonly pauses?: readonly (KeyId & Partial<PausedKey>)[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
   /** Deadlines of consumer group members, applied after the new hand-outs of the same entry. */

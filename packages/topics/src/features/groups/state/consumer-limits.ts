@@ -3,13 +3,21 @@
  * change.
  */
 export const CONSUMER_LIMITS = {
-  /** How far above the first unsettled record others may be settled. */
+  /** The size of the window: how far above the first unsettled record that is not deferred others may be settled. */
   offsetsAheadMax: 262_144,
+  /** Consecutive offsets whose deferred records share a checkpoint entry. */
+  deferredRowOffsets: 4_096,
+  /** Deferred records that a group may have even if the node's memory for them is used up. */
+  deferredAlways: 65_536,
+  /** The leader defers nothing while it has queues for more keys. A queue takes about 750 bytes, which no account counts. */
+  deferringKeysMax: 65_536,
   /**
    * Maximum records that are held, awaiting a retry or parked. At the limit no new record is handed out, since each may
    * fail.
    */
   openMax: 16_384,
+  /** The leader pauses no further key at this number. Apply does not check it. */
+  pausedKeysMax: 65_536,
   /** Maximum remembered ranges of records that were cancelled, dropped or removed. */
   outcomeRangesMax: 1_024,
   /** Maximum length of a record's failure reason. */

@@ -66,6 +66,10 @@ test('a group that was opened without a member has no position until it changes,
   expect(opened(8).positionOf(GROUP)).toEqual({ offset: 5, metadata: '' })
   const consumers = opened(9)
   expect(consumers.positionOf(GROUP)).toBeUndefined()
+  const key = { hash: 1, digest: '0'.repeat(32) }
+  for (const change of [{ pauses: [key] }, { resumes: [key.digest] }])
+    consumers.apply(encodeConsumersEntry([{ group: GROUP, epoch: 1, ...change }], 22), AT)
+  expect(consumers.positionOf(GROUP)).toBeUndefined()
   consumers.apply(encodeConsumersEntry([{ group: GROUP, epoch: 1, seek: 7 }], 9), AT)
   expect(consumers.positionOf(GROUP)).toEqual({ offset: 7, metadata: '' })
   // Without a position a consumer might begin at the end.

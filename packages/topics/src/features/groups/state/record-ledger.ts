@@ -2,18 +2,24 @@
  * Where each record of a partition stands for one consumer group. Part of the replicated state.
  *
  * Invariant: each record is settled, listed (parked or awaiting a retry), held by one member, or free (available for a
- * hand-out). `past` has the settled and the listed records, and a listed one stays there when it is handed out again.
+ * hand-out). `past` has the settled and the listed records, and a listed one stays there when it is handed out again. A
+ * deferred record is still free, or still held.
  */
 import type { OutcomeName } from '@millrace/proto'
 import type { ChangeEffect, EndedRecords } from './change-effect.ts'
+import { CONSUMER_LIMITS } from './consumer-limits.ts'
+import type { KeyedOffsets } from './deferred-records.ts'
 import { copyOf, type HandOut, HandOutTable } from './hand-out-table.ts'
 import { type ListedRecord, ListedRecords } from './listed-records.ts'
-import { OffsetWindow } from './offset-window.ts'
+import { PassedOffsets } from './passed-offsets.ts'
 import { OUTCOMES_LEVEL, type OutcomesSnapshot, RecordOutcomes } from './record-outcomes.ts'
 
+/** The deferred records are not part of it, because a checkpoint writes only their changed rows. */
 export interface LedgerSnapshot {
   readonly removed: number
   readonly cursor: number
+  /** Defaults to the cursor. */
+  readonly windowStart?: number | undefined
   readonly pastAbove: readonly number[]
   readonly handOuts: readonly HandOut[]
   readonly listed: readonly (readonly [number, ListedRecord])[]
@@ -23,23 +29,17 @@ export interface LedgerSnapshot {
 export class RecordLedger {
   readonly handOuts: HandOutTable = new HandOutTable()
   readonly listed: ListedRecords = new ListedRecords()
+  readonly past: PassedOffsets
   readonly #held = this.handOuts.held
-  #past: OffsetWindow
   #removed: number
   #outcomes: RecordOutcomes | undefined
 
-  constructor(snapshot: LedgerSnapshot) {
+  constructor(snapshot: LedgerSnapshot, deferred?: readonly KeyedOffsets[]) {
     this.#removed = snapshot.removed
-    this.#past = new OffsetWindow(snapshot.cursor)
-    for (const offset of snapshot.pastAbove) this.#past.add(offset)
+    this.past = new PassedOffsets(snapshot.windowStart ?? snapshot.cursor, snapshot.pastAbove, deferred)
     for (const handOut of snapshot.handOuts) this.handOuts.add(copyOf(handOut))
     for (const [offset, record] of snapshot.listed) this.listed.set(offset, record)
     this.#outcomes = snapshot.outcomes && new RecordOutcomes(snapshot.outcomes)
-  }
-
-  /** {@link restartAt} replaces this object. */
-  get past(): OffsetWindow {
-    return this.#past
   }
 
   /** Number of records that retention removed before they were settled. */
@@ -53,37 +53,36 @@ export class RecordLedger {
   }
 
   get firstUnsettled(): number {
-    let first = this.#past.start
+    let first = this.past.start
     for (const offset of this.#held.keys()) if (offset < first) first = offset
     for (const offset of this.listed.all.keys()) if (offset < first) first = offset
     return first
   }
 
   get firstOpen(): number {
-    let first = this.#past.start
+    let first = this.past.start
     for (const offset of this.#held.keys()) if (offset < first) first = offset
     for (const [offset, { dueMs }] of this.listed.all) if (dueMs !== undefined && offset < first) first = offset
     return first
   }
 
   unsettledBelow(offset: number): number {
-    let count = Math.max(0, offset - this.#past.start)
-    for (const at of this.#past.above()) if (at < offset) count--
-    for (const at of this.#held.keys()) if (at < offset && this.#past.has(at)) count++
+    let count = this.past.countAbsentBelow(offset)
+    for (const at of this.#held.keys()) if (at < offset && this.past.has(at)) count++
     for (const at of this.listed.all.keys()) if (at < offset) count++
     return count
   }
 
   isFree(offset: number): boolean {
-    return !this.#past.has(offset) && !this.#held.has(offset)
+    return !this.past.has(offset) && !this.#held.has(offset)
   }
 
   areFree(from: number, to: number): boolean {
-    return this.#past.firstPresent(from, to) === to && this.#held.countIn(from, to) === 0
+    return this.past.firstPresent(from, to) === to && this.#held.countIn(from, to) === 0
   }
 
   isSettled(offset: number): boolean {
-    return this.#past.has(offset) && !this.#held.has(offset) && !this.listed.all.has(offset)
+    return this.past.has(offset) && !this.#held.has(offset) && !this.listed.all.has(offset)
   }
 
   /**
@@ -99,8 +98,9 @@ export class RecordLedger {
   snapshot(): LedgerSnapshot {
     return {
       removed: this.#removed,
-      cursor: this.#past.start,
-      pastAbove: [...this.#past.above()],
+      cursor: this.past.start,
+      ...(this.past.deferred.size > 0 && { windowStart: this.past.windowStart }),
+      pastAbove: this.past.inWindow(),
       handOuts: Array.from(this.handOuts.all.values(), copyOf),
       listed: [...this.listed.all],
       ...(this.#outcomes !== undefined && { outcomes: this.#outcomes.snapshot() }),
@@ -110,13 +110,12 @@ export class RecordLedger {
   /** Starts to store outcomes, if the feature level of an entry allows it. */
   beginOutcomes(level: number): void {
     if (this.#outcomes !== undefined || level < OUTCOMES_LEVEL) return
-    const lastPast = [...this.#past.above()].at(-1) ?? this.#past.start - 1
-    this.#outcomes = new RecordOutcomes({ completeFrom: lastPast + 1, ranges: [] })
+    this.#outcomes = new RecordOutcomes({ completeFrom: this.past.end, ranges: [] })
   }
 
   /** Settles a record that is neither held nor listed any more, and that no handler has completed. */
   settleAs(outcome: 'cancelled' | 'dropped' | 'removed', offset: number): void {
-    this.#past.add(offset)
+    this.past.add(offset)
     this.#outcomes?.add(outcome, offset)
     if (outcome === 'removed') this.#removed++
   }
@@ -124,17 +123,15 @@ export class RecordLedger {
   /** Settles the records below `offset` as removed. Members may still finish those that they hold. */
   removeBelow(offset: number): void {
     this.#noteUnheldBelow(offset, 'removed')
-    const { start } = this.#past
-    let untouched = Math.max(0, offset - start)
-    for (const at of this.#past.above()) if (at < offset) untouched--
-    for (const at of this.#held.keys()) if (at < offset && !this.#past.has(at)) untouched--
+    let untouched = this.past.countAbsentBelow(offset)
+    for (const at of this.#held.keys()) if (at < offset && !this.past.has(at)) untouched--
     this.#removed += untouched
     for (const at of this.listed.all.keys()) {
       if (at >= offset) continue
       this.listed.delete(at)
       this.#removed++
     }
-    if (offset > start) this.#past.moveTo(offset)
+    this.past.addRange(0, offset)
   }
 
   /** Applies a seek: the open records below the cursor are cancelled, and all from there on are free. */
@@ -144,7 +141,7 @@ export class RecordLedger {
     for (const held of risingBelow(this.#held.keys(), cursor)) this.#outcomes?.add('cancelled', held)
     this.handOuts.clear()
     this.listed.clear()
-    this.#past = new OffsetWindow(cursor)
+    this.past.restartAt(cursor)
   }
 
   /** Applies a Kafka commit that moves forward: the records below its offset are done, except parked ones. */
@@ -163,7 +160,7 @@ export class RecordLedger {
     for (const [waiting, { dueMs }] of this.listed.all)
       if (waiting < offset && dueMs !== undefined) cancelled.push(waiting)
     for (const waiting of cancelled) this.listed.delete(waiting)
-    if (offset > this.#past.start) this.#past.moveTo(offset)
+    this.past.addRange(0, offset)
     return { ended, started: [], cancelled, passed: unsettled - this.unsettledBelow(offset) }
   }
 
@@ -172,12 +169,18 @@ export class RecordLedger {
     const outcomes = this.#outcomes
     if (outcomes === undefined) return
     for (const offset of risingBelow(this.listed.all.keys(), end)) outcomes.add(outcome, offset)
-    let from = this.#past.start
-    for (const taken of risingBelow([...this.#past.above(), ...this.#held.keys()], end)) {
-      outcomes.add(outcome, from, taken)
-      from = Math.max(from, taken + 1)
+    // Further runs would only displace each other, and there may be millions.
+    const deferred = this.past.deferred.lastRuns(end, CONSUMER_LIMITS.outcomeRangesMax)
+    if (deferred.length > 0 && deferred[0]![0] > this.past.start) outcomes.markIncompleteBelow(deferred[0]![0])
+    const held = risingBelow(this.#held.keys(), end).toReversed()
+    for (const [first, to] of [...deferred, ...this.past.absentInWindow(end)]) {
+      let from = first
+      for (; held.length > 0 && held.at(-1)! < to; held.pop()) {
+        outcomes.add(outcome, from, held.at(-1)!)
+        from = Math.max(from, held.at(-1)! + 1)
+      }
+      outcomes.add(outcome, from, to)
     }
-    outcomes.add(outcome, from, end)
   }
 }
 

@@ -1,7 +1,6 @@
 /** Finds the settled records of a consumer group as ranges, so that a seek over millions of jobs does not visit each one. */
 import { firstWhere } from '@millrace/record'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
-import { CONSUMER_LIMITS } from '../../groups/state/consumer-limits.ts'
 
 /** For an offset range shorter than this, checking each offset is cheaper than sorting the open records. */
 const LONG_RANGE = 256
@@ -22,19 +21,27 @@ export class SettledRanges {
 
   /** Visits the settled records in [from, to), rising. */
   each(from: number, to: number, visit: (first: number, end: number) => void): void {
-    const { cursor } = this.#state
-    const passed = Math.min(to, cursor)
-    const isLong = passed - from >= LONG_RANGE
-    if (isLong) this.#eachPassed(from, passed, visit)
-    const end = Math.min(to, cursor + CONSUMER_LIMITS.offsetsAheadMax)
-    for (let offset = isLong ? passed : from; offset < end; offset++) {
+    if (to - from < LONG_RANGE) {
+      this.#eachShort(from, to, visit)
+      return
+    }
+    const { past } = this.#state
+    for (let first = past.firstPresent(from, to); first < to; ) {
+      const end = Math.min(to, past.firstAbsent(first))
+      this.#eachPassed(first, end, visit)
+      first = past.firstPresent(end, to)
+    }
+  }
+
+  #eachShort(from: number, end: number, visit: (first: number, end: number) => void): void {
+    for (let offset = from; offset < end; offset++) {
       const first = offset
       while (offset < end && this.#state.isSettled(offset)) offset++
       if (offset > first) visit(first, offset)
     }
   }
 
-  /** Below the cursor, every record that is not open is settled. */
+  /** Among passed offsets, every record that is not open is settled. */
   #eachPassed(from: number, to: number, visit: (first: number, end: number) => void): void {
     this.#open ??= openOffsets(this.#state).sort((a, b) => a - b)
     const open = this.#open

@@ -3,7 +3,7 @@ import { GroupService, ReleaseMatchingRequestSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { expect, test } from 'vitest'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { releaseMatching } from './group-moves.ts'
+import { releaseMatching } from './release-matching.ts'
 
 type Call = Parameters<typeof releaseMatching>[2]
 

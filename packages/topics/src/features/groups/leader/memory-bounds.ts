@@ -1,4 +1,6 @@
+/** How far the node's memory lets a consumer group's state grow in one partition. */
 import type { MemoryAccount } from '../../../base/memory-account.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
 
 /**
@@ -9,4 +11,12 @@ const OPEN_WITHOUT_MEMORY_MAX = 256
 /** How many records of a group may be open in a partition before no new one is handed out. */
 export function openMax(memory: Pick<MemoryAccount, 'isOverShare'> | undefined): number {
   return memory?.isOverShare('openRecords') === true ? OPEN_WITHOUT_MEMORY_MAX : CONSUMER_LIMITS.openMax
+}
+
+/** Whether the group may defer further records. A few always fit, so that one group's backlog cannot stop another group. */
+export function hasRoomToDefer(
+  { past }: Pick<ConsumerGroupState, 'past'>,
+  memory: Pick<MemoryAccount, 'exceedsShare'> | undefined,
+): boolean {
+  return past.deferred.size < CONSUMER_LIMITS.deferredAlways || memory?.exceedsShare('deferredRecords') !== true
 }

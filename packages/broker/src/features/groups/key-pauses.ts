@@ -1,0 +1,85 @@
+/** Pauses and resumes one key of a consumer group. Producers may place keys themselves, so every partition stores the pause. */
+import { GroupService } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { DIGEST_BYTES, type KeyId, keyIdOf, orderRefusal } from '@millrace/topics/consumers'
+import { onPartitionLeaders } from '../../core/calls/routing.ts'
+import type { Row } from '../../core/calls/row.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+import { ensureGroup, findGroup } from './group-admin.ts'
+import { inOneOrAll } from './group-moves.ts'
+import { assertKeyCalls } from './record-keys.ts'
+
+type Calls = typeof GroupService.method
+
+const HASH_DIGITS = 8
+const ID = new RegExp(`^[0-9a-f]{${HASH_DIGITS + 2 * DIGEST_BYTES}}$`)
+
+/** The text by which callers name a paused key whose bytes are unknown. */
+export function formatKeyId({ hash, digest }: KeyId): string {
+  return `${hash.toString(16).padStart(HASH_DIGITS, '0')}${digest}`
+}
+
+/**
+ * Asks all partitions first, so that a refusal in one pauses the key in none.
+ * @throws MillraceError INVALID_ARGUMENT, THROTTLED, UNSUPPORTED
+ */
+export function pauseKey(): Row<Calls['pauseKey']> {
+  const row = onPartitionLeaders(GroupService.method.pauseKey, pauseInPartitions)
+  const run: typeof row.run = async (context, request, call) => {
+    if (call.forwarded || request.dryRun) return await row.run(context, request, call)
+    await row.run(context, { ...request, dryRun: true }, call)
+    // A group that only Kafka clients have used would otherwise expire with its pauses.
+    await ensureGroup(context, (await findGroup(context, request)).topic, request.group, undefined)
+    return await row.run(context, request, call)
+  }
+  return { ...row, run }
+}
+
+const pauseInPartitions: PartitionMethod<Calls['pauseKey']> = {
+  split: async (context, request) => {
+    await checkGroup(context, request)
+    idOfKey(request.key)
+    return await inOneOrAll(context, request)
+  },
+  handle: async (context, { groups: { host } }, request) => {
+    const { group } = await findGroup(context, request)
+    const key = idOfKey(request.key)
+    if (!request.dryRun) return { changed: await host.setPaused(group, [key], true) }
+    const refusal = host.pauseRefusal(group, key)
+    if (refusal !== undefined) throw refusal
+    return {}
+  },
+  join: answers => ({ changed: answers.some(({ changed }) => changed) }),
+}
+
+/** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
+export const resumeKey: PartitionMethod<Calls['resumeKey']> = {
+  split: async (context, request) => {
+    await checkGroup(context, request)
+    namedKey(request)
+    return await inOneOrAll(context, request)
+  },
+  handle: async (context, { groups: { host } }, request) => {
+    const { group } = await findGroup(context, request)
+    return { changed: await host.setPaused(group, [namedKey(request)], false) }
+  },
+  join: answers => ({ changed: answers.some(({ changed }) => changed) }),
+}
+
+async function checkGroup(context: BrokerContext, request: { topic: string; group: string }): Promise<void> {
+  const refusal = orderRefusal((await findGroup(context, request)).group)
+  if (refusal !== undefined) throw refusal
+  assertKeyCalls(context)
+}
+
+function idOfKey(key: Uint8Array | undefined): KeyId {
+  if (key === undefined) throw new MillraceError('INVALID_ARGUMENT', 'key: is missing')
+  return keyIdOf(key)
+}
+
+function namedKey({ key, id }: { readonly key?: Uint8Array | undefined; readonly id: string }): KeyId {
+  if (key !== undefined || id === '') return idOfKey(key)
+  if (!ID.test(id)) throw new MillraceError('INVALID_ARGUMENT', 'id: is not from the list of paused keys')
+  return { hash: Number.parseInt(id.slice(0, HASH_DIGITS), 16), digest: id.slice(HASH_DIGITS) }
+}

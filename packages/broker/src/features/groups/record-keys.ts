@@ -1,0 +1,68 @@
+/** The keys of a consumer group's records, for lists and filters. The group's state has only hashes, so they are read from the log. */
+import { ConsumerGroupChangeSchema, type OpenRecord as OpenRecordMessage } from '@millrace/proto'
+import type { Partition } from '@millrace/topics'
+import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf } from '@millrace/topics/consumers'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { OpenRecord } from './open-records.ts'
+
+const KEYS = ConsumerGroupChangeSchema.field.pauses
+
+/** Longer keys are left out of lists, which would otherwise have no bound in bytes. */
+export const LISTED_KEY_BYTES_MAX = 1_024
+
+/** @throws MillraceError UNSUPPORTED or CHANGE_IN_PROGRESS unless all nodes know calls by key */
+export function assertKeyCalls({ topics }: BrokerContext): void {
+  topics.level.assert(KEYS)
+}
+
+/** The keys to list, by offset. There are none while an earlier node might pass them on to any caller. */
+export async function listedKeys(
+  { groups }: Partition,
+  offsets: readonly number[],
+): Promise<ReadonlyMap<number, Uint8Array>> {
+  const keys = new Map<number, Uint8Array>()
+  if (!groups.hasKeyCalls) return keys
+  const ascending = offsets.toSorted((a, b) => a - b)
+  for await (const [offset, key] of groups.readKeys(ascending, true))
+    if (key != null && key.length <= LISTED_KEY_BYTES_MAX) keys.set(offset, key)
+  return keys
+}
+
+export async function addKeys(partition: Partition, records: readonly OpenRecordMessage[]): Promise<void> {
+  const offsetOf = ({ record }: OpenRecordMessage): number => Number(record!.offset)
+  const keys = await listedKeys(partition, records.map(offsetOf))
+  for (const record of records) {
+    const key = keys.get(offsetOf(record))
+    if (key !== undefined) record.key = key
+  }
+}
+
+/**
+ * The records that have exactly this key. A stored hash only saves reads.
+ *
+ * @throws MillraceError if the log cannot be read
+ */
+export async function withKey(
+  { groups }: Partition,
+  { order }: ConsumerGroupInfo,
+  records: readonly OpenRecord[],
+  key: Uint8Array,
+): Promise<readonly OpenRecord[]> {
+  const { hash } = keyIdOf(key)
+  const candidates = new Map(records.flatMap(one => (order !== 'key' || one.lock === hash ? [[one.offset, one]] : [])))
+  const found: OpenRecord[] = []
+  for await (const [offset, stored] of groups.readKeys([...candidates.keys()].sort((a, b) => a - b)))
+    if (stored != null && Buffer.compare(stored, key) === 0) found.push(candidates.get(offset)!)
+  return found
+}
+
+/** Whether the record's key is paused. False if the record cannot be read. */
+export async function hasPausedKey(
+  { groups }: Partition,
+  { paused }: ConsumerGroupState,
+  offset: number,
+): Promise<boolean> {
+  if (paused.size === 0) return false
+  for await (const [, key] of groups.readKeys([offset], true)) if (key != null && paused.has(keyIdOf(key))) return true
+  return false
+}

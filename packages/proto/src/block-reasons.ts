@@ -1,0 +1,18 @@
+/** The names of the reasons for which a key's records are not handed out. */
+import { BlockReason } from './gen/millrace/v1alpha1/groups_pb.ts'
+
+export type BlockReasonName = 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+
+export const BLOCK_REASONS: Readonly<Record<BlockReasonName, BlockReason>> = {
+  paused: BlockReason.PAUSED,
+  retry: BlockReason.RETRY,
+  rate: BlockReason.RATE,
+  failures: BlockReason.FAILURES,
+  otherPartition: BlockReason.OTHER_PARTITION,
+  handler: BlockReason.HANDLER,
+}
+
+/** A reason that only a later version knows counts as `handler`. */
+export function blockReasonName(reason: BlockReason): BlockReasonName {
+  return (Object.keys(BLOCK_REASONS) as BlockReasonName[]).find(name => BLOCK_REASONS[name] === reason) ?? 'handler'
+}
