@@ -27,6 +27,7 @@ export type { ClientStatus } from './cluster/client-status.ts'
 export type { ClusterDescription, ClusterNode } from './cluster/cluster-admin.ts'
 export type { Routing } from './cluster/cluster-directory.ts'
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
+export type { BlockedKey, PauseOptions } from './features/groups/admin/blocked-keys.ts'
 export type { FoundRecord, RecordName } from './features/groups/admin/found-record.ts'
 export type {
   ConsumerGroup,
@@ -42,6 +43,7 @@ export type {
 export type {
   FailedRecord,
   GroupMember,
+  ListedKey,
   OpenRecord,
   OpenRecordsOptions,
   OpenRecordsPage,

@@ -1,5 +1,6 @@
 /** Implements `topic.consume()` and `client.consume()`. The browser bundle has no workers and omits this module. */
 import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
+import { warnOnce } from './base/warning.ts'
 import { Consumption } from './features/groups/consumer/consumption.ts'
 import {
   CONSUME_OPTIONS,
@@ -51,10 +52,23 @@ export function consumeTopics(
     names.add(name)
     return joinTopic(scope, consumed.topic, topicOptions)
   })
+  if (topics.length > 1) warnOfLimits(topicOptions, [...names])
   return new Consumption(
     scope,
     joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)),
     topicOptions,
+  )
+}
+
+/** Each topic has a group of its own, and so the whole limit. */
+function warnOfLimits(options: ConsumeTopicsOptions, topics: readonly string[]): void {
+  const limits = (['ratePerSecond', 'keyRatePerSecond', 'keyConcurrency'] as const).filter(
+    name => (options[name] ?? 0) > 0,
+  )
+  if (limits.length === 0) return
+  const times = `each of ${topics.join(', ')} has it separately, so the worker may get ${topics.length} times as much`
+  warnOnce(
+    `${limits.join(', ')} of group ${options.group}: ${times}. Divide it among the topics with groups.ensure(), and leave it out here`,
   )
 }
 

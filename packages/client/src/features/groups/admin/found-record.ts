@@ -14,10 +14,11 @@ export interface RecordName {
 export type FoundRecord =
   /**
    * The record has not been handed out yet. `before` counts the unfinished records that precede it in its partition.
+   * `paused` is set while the record's key is paused.
    */
-  | { readonly state: 'ahead'; readonly before: number }
+  | { readonly state: 'ahead'; readonly before: number; readonly paused?: true }
   /** The record is held by a member, has results in transit, awaits redelivery, or is parked. */
-  | OpenRecord
+  | (OpenRecord & { readonly paused?: true })
   /** The record will not be redelivered; an erased one is `cancelled`. `outcome` is absent if the node does not know it. */
   | { readonly state: 'done'; readonly outcome?: OutcomeName }
   /** Retention removed the record, or the consumer group started after it. */
@@ -48,9 +49,10 @@ export async function* followRecord(
   }
 }
 
-export function foundRecord({ place, before, record, outcome: wire }: FindRecordResponse): FoundRecord {
-  if (record !== undefined) return openRecord(record)
-  if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before) }
+export function foundRecord({ place, before, record, outcome: wire, paused }: FindRecordResponse): FoundRecord {
+  const pause = paused ? { paused } : {}
+  if (record !== undefined) return Object.assign(openRecord(record), pause)
+  if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before), ...pause }
   const outcome = outcomeName(wire)
   return { state: place === RecordPlace.REMOVED ? 'removed' : 'done', ...(outcome && { outcome }) }
 }

@@ -29,6 +29,7 @@ import {
   startPosition,
   warnOfOtherSettings,
 } from '../group-options.ts'
+import { type BlockedKey, blockedKey, type PauseOptions } from './blocked-keys.ts'
 import { type FoundRecord, followRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
 import {
   type FailedRecord,
@@ -40,6 +41,7 @@ import {
   type OpenRecordsOptions,
   type OpenRecordsPage,
   openRecord,
+  wireKey,
   wireState,
 } from './open-records.ts'
 
@@ -80,8 +82,14 @@ export interface GroupPartition {
    * until a seek.
    */
   readonly stoppedAt: number
-  /** Whether hand-outs of new records have stopped because too many records have failed or are held by members. */
+  /** Whether hand-outs of new records have stopped because too many records have failed, are held by members, or wait for blocked keys. */
   readonly full: boolean
+  /** Number of records that wait for their keys although the group has gone far past them. */
+  readonly deferred: number
+  /** Set if `full` is due to these records: the key that has most of them. */
+  readonly blockingKey?: BlockedKey
+  /** Number of keys that are paused in this partition. */
+  readonly pausedKeys: number
   readonly members: readonly GroupMember[]
   /** The oldest records that failed. */
   readonly failed: readonly FailedRecord[]
@@ -126,8 +134,10 @@ export interface ParkedOptions extends CallOptions {
   readonly offsets?: readonly number[] | undefined
 }
 
-/** Chooses parked records by why and when they were parked, instead of by `offsets`. */
+/** Chooses parked records by their key, and by why and when they were parked, instead of by `offsets`. */
 export interface MatchingOptions extends Omit<ParkedOptions, 'offsets'> {
+  /** Selects only records with this key: its text, or a record's `keyBytes`. Needs the permission `read`, and feature level 22. */
+  readonly key?: string | Uint8Array
   /**
    * Selects only records that failed with this reason; `#` matches any number. `drop` compares all other numbers
    * exactly, while `retry` compares only status codes, as in `HTTP 404`.
@@ -150,7 +160,7 @@ export interface ReleaseOptions extends ParkedOptions {
 }
 
 const SETTINGS = Object.keys(numbersOf(GROUP_FIELDS))
-const PARKED = ['partition', 'offsets', 'reason', 'parkedBefore', 'max', 'signal']
+const PARKED = ['partition', 'offsets', 'key', 'reason', 'parkedBefore', 'max', 'signal']
 /** The other properties of appended, received and listed records, which `retry` ignores. */
 const RECORD = [
   'timestamp',
@@ -163,6 +173,8 @@ const RECORD = [
   'since',
   'member',
   'report',
+  'key',
+  'paused',
 ]
 const SIGNAL = ['signal']
 
@@ -221,9 +233,10 @@ export class GroupAdmin {
     group: string,
     options: OpenRecordsOptions & { readonly after?: OpenRecordsPage['next']; readonly max?: number | undefined } = {},
   ): Promise<OpenRecordsPage> {
-    checkOptions('groups.openRecords()', options, ['state', 'reason', 'member', 'after', 'max', 'signal'])
+    checkOptions('groups.openRecords()', options, ['state', 'reason', 'member', 'key', 'after', 'max', 'signal'])
     const { state, reason = '', member = 0, after, max = 0, signal } = options
     checkNumber('pageMax', max, 'max')
+    const key = wireKey(options)
     if (after !== undefined) {
       checkNumber('partition', after.partition, 'after.partition')
       checkNumber('offset', after.offset, 'after.offset')
@@ -236,8 +249,10 @@ export class GroupAdmin {
       member: BigInt(checkNumber('member', member)),
       ...(after !== undefined && { afterPartition: after.partition, afterOffset: BigInt(after.offset) }),
       size: max,
+      ...(key && { key }),
     }
     const answer = await this.#directory.call(({ groups }, call) => groups.listOpenRecords(request, call), signal)
+    if (key !== undefined && !answer.isByKey) throw unknownToNode('key')
     const records = answer.records.map(openRecord)
     return {
       records,
@@ -260,7 +275,7 @@ export class GroupAdmin {
     group: string,
     options: OpenRecordsOptions = {},
   ): AsyncGenerator<OpenRecord, void, undefined> {
-    checkOptions('groups.allOpenRecords()', options, ['state', 'reason', 'member', 'signal'])
+    checkOptions('groups.allOpenRecords()', options, ['state', 'reason', 'member', 'key', 'signal'])
     let next: OpenRecordsPage['next']
     do {
       const page = await this.openRecords(topic, group, { ...options, max: 1_000, ...(next && { after: next }) })
@@ -288,16 +303,51 @@ export class GroupAdmin {
     return described(present(answer.group))
   }
 
-  /** Stops hand-outs until `resume`. Members keep the records that they hold. */
-  async pause(topic: string, group: string, options: CallOptions = {}): Promise<void> {
-    checkOptions('groups.pause()', options, SIGNAL)
-    await this.alter(topic, group, { paused: true }, options)
+  /**
+   * Stops hand-outs until `resume`, for the whole group or for one key. Running handlers finish. Workers return the key's
+   * other records, but keep those of a paused group. After a failure, some partitions may have paused the key: call again.
+   *
+   * @throws INVALID_ARGUMENT for a key of a group with the order `partition`; THROTTLED at 65,536 paused keys
+   */
+  async pause(topic: string, group: string, options: PauseOptions = {}): Promise<void> {
+    checkOptions('groups.pause()', options, ['key', 'signal'])
+    const { signal } = options
+    const key = wireKey(options)
+    if (key === undefined) await this.alter(topic, group, { paused: true }, { signal })
+    else await this.#directory.change(({ groups }, call) => groups.pauseKey({ topic, group, key }, call), signal)
   }
 
-  /** Resumes hand-outs after `pause`. */
-  async resume(topic: string, group: string, options: CallOptions = {}): Promise<void> {
-    checkOptions('groups.resume()', options, SIGNAL)
-    await this.alter(topic, group, { paused: false }, options)
+  /**
+   * Resumes the group, one key, or an item of `pausedKeys`. A key continues in order, with its oldest record. The pauses of the
+   * group and of its keys are independent.
+   */
+  async resume(topic: string, group: string, options: PauseOptions | (BlockedKey & CallOptions) = {}): Promise<void> {
+    checkOptions('groups.resume()', options, ['key', 'id', 'signal'], ['reason', 'records', 'oldestTime', 'pausedTime'])
+    const { signal } = options
+    const key = 'id' in options ? { id: String(options.id) } : 'key' in options && { key: wireKey(options)! }
+    if (key === false) await this.alter(topic, group, { paused: false }, { signal })
+    else await this.#directory.change(({ groups }, call) => groups.resumeKey({ topic, group, ...key }, call), signal)
+  }
+
+  /** Lists all paused keys, those with the oldest pause first. Needs feature level 22. */
+  async pausedKeys(topic: string, group: string, options: CallOptions = {}): Promise<BlockedKey[]> {
+    checkOptions('groups.pausedKeys()', options, SIGNAL)
+    const keys: BlockedKey[] = []
+    for (let more = true; more; ) {
+      const request = { topic, group, onlyPaused: true, after: keys.at(-1)?.id ?? '', size: 1_000 }
+      const page = await this.#directory.call(
+        ({ groups }, call) => groups.listBlockedKeys(request, call),
+        options.signal,
+      )
+      keys.push(...page.keys.map(blockedKey))
+      more = page.more
+      if (more && keys.at(-1)!.id === '')
+        throw new MillraceError(
+          'PERMISSION_DENIED',
+          `listing over 1,000 paused keys needs read, consume or manage on ${topic}`,
+        )
+    }
+    return keys.sort((a, b) => a.pausedTime! - b.pausedTime!)
   }
 
   /**
@@ -336,6 +386,24 @@ export class GroupAdmin {
   ): Promise<number> {
     const selection = isRecord(options) ? selectRecord(topic, options) : options
     return await this.#release('retry', { topic, group, drop: false }, selection)
+  }
+
+  /**
+   * Ends the delay of failed and released records: all, or those of one key or partition. They keep their counts of
+   * attempts.
+   *
+   * @returns the number of records
+   */
+  async retryNow(
+    topic: string,
+    group: string,
+    options: Pick<MatchingOptions, 'key' | 'partition' | 'signal'> = {},
+  ): Promise<number> {
+    checkOptions('groups.retryNow()', options, ['partition', 'key', 'signal'])
+    const key = wireKey(options)
+    const request = { topic, group, waiting: true, ...(key && { key }), ...wireMatching(options) }
+    return (await this.#directory.change(({ groups }, call) => groups.releaseKey(request, call), options.signal))
+      .released
   }
 
   /**
@@ -425,9 +493,14 @@ export class GroupAdmin {
     const { reason, parkedBefore, max }: MatchingOptions = options
     if (what.drop && reason === '')
       throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; leave it out to drop all')
-    if (reason !== undefined || parkedBefore !== undefined || max !== undefined) {
+    const key = wireKey(options as MatchingOptions)
+    if (key !== undefined || reason !== undefined || parkedBefore !== undefined || max !== undefined) {
       const matched = { ...what, ...wireMatching(options) }
-      const answer = await this.#directory.callOnce(({ groups }, call) => groups.releaseMatching(matched, call), signal)
+      const answer = await this.#directory.callOnce<{ released: number; unreadTombstones: number }>(
+        ({ groups }, call) =>
+          key ? groups.releaseKey({ ...matched, key }, call) : groups.releaseMatching(matched, call),
+        signal,
+      )
       warnOfTombstones(what, answer)
       return answer.released
     }
@@ -475,7 +548,7 @@ function wireMatching(options: MatchingOptions & Pick<ParkedOptions, 'offsets'>)
 } {
   const { partition, offsets, reason = '', parkedBefore, max } = options
   if (offsets !== undefined)
-    throw new MillraceError('INVALID_ARGUMENT', 'offsets: leave out reason, parkedBefore and max')
+    throw new MillraceError('INVALID_ARGUMENT', 'offsets: leave out key, reason, parkedBefore and max')
   if (partition !== undefined) checkNumber('partition', partition)
   return {
     error: reason,
@@ -499,7 +572,11 @@ function checkKnown(settings: GroupSettings, group: WireGroup | undefined): void
   const answered = fieldsIn(GROUP_FIELDS, group?.settings ?? {})
   const unknown = Object.keys(groupSettings(settings)).find(name => !Object.hasOwn(answered, name))
   if (unknown === undefined) return
-  throw new MillraceError('UNSUPPORTED', `${unknown}: the responding node does not support it; upgrade all nodes`)
+  throw unknownToNode(unknown)
+}
+
+function unknownToNode(option: string): MillraceError {
+  return new MillraceError('UNSUPPORTED', `${option}: the responding node does not support it; upgrade all nodes`)
 }
 
 function present(group: WireGroup | undefined): WireGroup {
@@ -529,6 +606,9 @@ function partitionOf(partition: WirePartition): GroupPartition {
     removed: Number(partition.removed),
     stoppedAt: Number(partition.stoppedAt),
     full: partition.full,
+    deferred: Number(partition.deferred),
+    ...(partition.blockingKey && { blockingKey: blockedKey(partition.blockingKey) }),
+    pausedKeys: partition.pausedKeys,
     members: partition.members.map(groupMember),
     failed: partition.failed.map(failedRecord),
     handedOutRecords: partition.handedOutRecords.map(openRecord),

@@ -57,8 +57,19 @@ export interface RecordReport {
   readonly time: number
 }
 
+/**
+ * A key in a list. It is absent if the record has none or is erased, above 1,024 bytes, below feature level 22, and for
+ * callers that may neither read the topic nor consume it as this group.
+ */
+export interface ListedKey {
+  /** The key, if it is UTF-8 text. */
+  readonly key?: string
+  /** The key's bytes. This property is not enumerable, so JSON leaves it out. */
+  readonly keyBytes?: Uint8Array
+}
+
 /** A record that a consumer group has handed out at least once and has not finished. */
-export interface OpenRecord extends FailedRecord {
+export interface OpenRecord extends FailedRecord, ListedKey {
   readonly partition: number
   /** `handedOut`: held by a member. `waiting`: awaits redelivery. `parked`: stays until it is retried or dropped. */
   readonly state: 'handedOut' | 'waiting' | 'parked'
@@ -83,6 +94,8 @@ export interface OpenRecordsOptions extends CallOptions {
   readonly reason?: string | undefined
   /** Lists only records held by this member. */
   readonly member?: number | undefined
+  /** Lists only records with this key: its text, or a record's `keyBytes`. Needs the permission `read`, and feature level 22. */
+  readonly key?: string | Uint8Array
 }
 
 /** One page of `groups.openRecords()`. */
@@ -112,9 +125,9 @@ export function wireState(state: OpenRecord['state'] | undefined): OpenRecordSta
   throw new MillraceError('INVALID_ARGUMENT', `state: ${JSON.stringify(state)} is none of ${known}`)
 }
 
-export function openRecord({ partition, record, state, since, member, report }: WireRecord): OpenRecord {
+export function openRecord({ partition, record, state, since, member, report, key }: WireRecord): OpenRecord {
   const [name] = Object.entries(OPEN_RECORD_STATES).find(([, value]) => value === state) ?? ['parked']
-  return {
+  const open = {
     partition,
     ...failedRecord(record!),
     state: name as OpenRecord['state'],
@@ -122,6 +135,35 @@ export function openRecord({ partition, record, state, since, member, report }: 
     member: member && groupMember(member),
     ...(report && { report: { percent: report.percent, note: report.note, time: Number(report.time) } }),
   }
+  return withKey(open, key)
+}
+
+export function withKey<T extends object>(item: T, keyBytes: Uint8Array | undefined): T & ListedKey {
+  if (keyBytes === undefined) return item
+  const key = decodeText(keyBytes)
+  return Object.defineProperty({ ...item, ...(key !== undefined && { key }) }, 'keyBytes', { value: keyBytes })
+}
+
+function decodeText(bytes: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+  } catch {
+    // The key is binary.
+    return undefined
+  }
+}
+
+/**
+ * The bytes of the option `key`; undefined if the options lack it. A key that is undefined is refused, because the call would
+ * then affect all keys.
+ *
+ * @throws INVALID_ARGUMENT
+ */
+export function wireKey(options: { readonly key?: unknown }): Uint8Array | undefined {
+  const { key } = options
+  if (typeof key === 'string') return new TextEncoder().encode(key)
+  if (ArrayBuffer.isView(key) || !('key' in options)) return key as Uint8Array | undefined
+  throw new MillraceError('INVALID_ARGUMENT', 'key: must be text or bytes; leave it out to select all keys')
 }
 
 export function failedRecord({ offset, attempts, deaths, dueTime, error }: WireFailure): FailedRecord {

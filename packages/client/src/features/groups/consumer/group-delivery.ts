@@ -48,7 +48,7 @@ export interface RecordHolder {
   confirmed(held: HandedOutRecord): Promise<void>
 }
 
-/** A record handed out by a consumer group. Settle it with `ack`, `nack`, `park` or `release`. */
+/** A record handed out by a consumer group. Settle it with `ack`, `nack`, `park`, `release` or `pauseKey`. */
 export class GroupDelivery<T, K = string> implements Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
   /** The number of this attempt, starting at 1. */
@@ -85,7 +85,7 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     return this.#held.isParked
   }
 
-  /** Whether `ack`, `nack`, `park` or `release` was called. Later calls do nothing. */
+  /** Whether `ack`, `nack`, `park`, `release` or `pauseKey` was called. Later calls do nothing. */
   get settled(): boolean {
     return this.#confirmation !== undefined
   }
@@ -180,6 +180,25 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     if (refusal === undefined) return this.#end('returned', details)
     if (!this.settled) this.#refusal = refusal
     return refused(refusal, this.#end('returned', details))
+  }
+
+  /**
+   * Returns the record without counting an attempt, and pauses its key until `groups.resume`. The key then continues with
+   * this record. If the key was resumed, or the leader has changed, since this record was handed out, the record is only
+   * returned, and its next handler decides again. Needs feature level 22.
+   *
+   * If the key cannot be paused, the attempt fails with that reason, `onFailure` receives the error, and awaiting rejects
+   * with it.
+   *
+   * @throws INVALID_ARGUMENT without a key or with the order `partition`; THROTTLED at 65,536 paused keys;
+   * RECORD_TAKEN_BACK; all only when awaited
+   */
+  pauseKey(): Confirmation {
+    const putOffKey = this.record.keyBytes
+    if (putOffKey !== null) return this.#end('returned', { putOffKey, isPause: true })
+    const refusal = new MillraceError('INVALID_ARGUMENT', 'pauseKey(): the record has no key')
+    if (!this.settled) this.#refusal = refusal
+    return refused(refusal, this.#end('failed', { error: refusal.message }))
   }
 
   /**

@@ -19,6 +19,8 @@ export interface SettleDetails {
   readonly error?: string
   /** The key that `release({ key: true })` delays together with this record. */
   readonly putOffKey?: Uint8Array
+  /** Whether that key is paused instead, until it is resumed. */
+  readonly isPause?: boolean
   /** The results of an acknowledged record. */
   readonly results?: SettledResults
 }

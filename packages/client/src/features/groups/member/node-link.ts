@@ -58,7 +58,12 @@ const DONE_MS = 5
 /** How long to wait for a node to confirm that the member leaves. After that, the node detects the closed stream. */
 const LEAVE_MS = 1_000
 
+/** An earlier node ignores a pause, and fails the attempt with this reason. */
+export const NO_PAUSES = 'pauseKey() needs feature level 22: upgrade all nodes'
+
 export class NodeLink {
+  /** Whether the node knows `pauseKey()`. */
+  pausesKeys = false
   /** Remaining credit: the number of records that the node may still send. */
   granted = 0
   /** Whether the node has reported a backlog and no credit. */
@@ -146,6 +151,10 @@ export class NodeLink {
     const { delayMs, error = '', putOffKey } = details ?? {}
     // A returned record without a delay or reason was never started, so it is batched with the other unstarted ones.
     if (outcome === 'returned' && details === undefined) this.#returned.add(partition, fence, offset)
+    else if (details?.isPause === true)
+      this.#next.settlements.push(
+        settlement(partition, fence, [offset], 'failed', { error: NO_PAUSES, pausedKey: putOffKey! }),
+      )
     else {
       const sent = {
         error,
@@ -353,6 +362,7 @@ export class NodeLink {
     const { hello, groupId, events, withdrawn, waiting, pong } = response
     if (hello !== undefined) {
       const timelines = response.timelines.map(({ id, offsets }) => ({ id, offsets: offsets.map(Number) }))
+      this.pausesKeys = response.pausesKeys
       this.#events.opened(groupId, timelines)
     }
     if (pong !== 0n) {
@@ -396,6 +406,7 @@ function settlement(
     readonly delayMs?: number
     readonly unstarted?: boolean
     readonly holdsKey?: boolean
+    readonly pausedKey?: Uint8Array
   },
 ): SettledRecords {
   return create(SettledRecordsSchema, {
