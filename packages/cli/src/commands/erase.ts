@@ -2,7 +2,6 @@
 
 import { isUtf8 } from 'node:buffer'
 import { createInterface } from 'node:readline'
-import { parseBase64 } from '@millrace/broker/text'
 import type { ErasureStatus, Topic } from '@millrace/client'
 import { ERASE_LIMIT_MS, erasableBatches, erasureStatus, LogService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -11,6 +10,7 @@ import { Command, Option } from 'commander'
 import { ask, change } from '../cluster/node-api.ts'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, clusterOf, type JsonFlags, jsonOption } from '../options/common-options.ts'
+import { keyBytes } from '../options/key-options.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { formatCounted } from '../terminal/quantities.ts'
@@ -70,7 +70,7 @@ export function eraseCommand(terminal: Terminal): Command {
 async function eraseKey(terminal: Terminal, name: string, key: string, flags: EraseFlags): Promise<void> {
   const { keyEncoding, now } = flags
   if (flags.yes === true) throw new CliError('--yes needs --prefix', EXIT.usage)
-  const bytes = bytesOf('KEY', key, flags)
+  const bytes = keyBytes('KEY', key, flags)
   if (flags.status !== true) await refuseFirstGaps(name, flags)
   const result = await withBinaryKeys(terminal, name, flags, async (topic, signal) => {
     const { found } = flags.status === true ? { found: undefined } : await topic.erase(bytes, { now, signal })
@@ -83,7 +83,7 @@ async function eraseKey(terminal: Terminal, name: string, key: string, flags: Er
 
 async function erasePrefix(terminal: Terminal, name: string, prefix: string, flags: EraseFlags): Promise<void> {
   const { keyEncoding, now } = flags
-  const bytes = bytesOf('--prefix', prefix, flags)
+  const bytes = keyBytes('--prefix', prefix, flags)
   if (bytes.length === 0) throw new CliError('--prefix must not be empty, since that would erase every key', EXIT.usage)
   await refuseFirstGaps(name, flags)
   const { count, shown, last } = await preview(name, bytes, flags)
@@ -147,12 +147,6 @@ async function isConfirmed(terminal: Terminal, count: number): Promise<boolean> 
   } finally {
     lines.close()
   }
-}
-
-function bytesOf(what: string, text: string, { keyEncoding }: EraseFlags): Uint8Array {
-  const bytes = keyEncoding === undefined ? Buffer.from(text) : parseBase64(text)
-  if (bytes !== undefined) return bytes
-  throw new CliError(`${what} is not base64`, EXIT.usage)
 }
 
 function withBinaryKeys<T>(

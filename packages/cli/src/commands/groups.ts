@@ -1,5 +1,5 @@
 /** `millrace groups`: inspects and manages consumer groups and their parked records. */
-import type { Client, FoundRecord, OpenRecord, OpenRecordsPage } from '@millrace/client'
+import type { Client, FoundRecord, OpenRecord, OpenRecordsOptions, OpenRecordsPage } from '@millrace/client'
 import { ConsoleService } from '@millrace/proto'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
@@ -13,6 +13,7 @@ import {
   startOption,
 } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
+import { addKeyOptions, type KeyFlags, keyOf } from '../options/key-options.ts'
 import { releaseParked } from '../records/release-parked.ts'
 import { type From, parseFrom } from '../records/start-position.ts'
 import { printFoundRecord, printGroup, printGroups, printOpenRecords } from '../reports/group-report.ts'
@@ -21,6 +22,8 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { formatCount, formatCounted, parseCount } from '../terminal/quantities.ts'
 import { tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { inGroup, withClient } from './group-command.ts'
+import { keysCommand, pauseCommand, resumeCommand } from './group-keys.ts'
 
 interface CreateFlags extends JsonFlags {
   readonly start?: From
@@ -32,13 +35,13 @@ interface SeekFlags extends JsonFlags {
   readonly dryRun?: boolean
 }
 
-interface RecordsFlags extends JsonFlags {
+interface RecordsFlags extends JsonFlags, KeyFlags {
   readonly state?: OpenRecord['state']
   readonly reason?: string
   readonly count?: number
 }
 
-interface ReleaseFlags extends JsonFlags {
+interface ReleaseFlags extends JsonFlags, KeyFlags {
   readonly partition?: number
   readonly offset?: number
   readonly reason?: string
@@ -72,6 +75,7 @@ export function groupsCommand(terminal: Terminal): Command {
     ),
   )
   groups.addCommand(recordsCommand(terminal))
+  groups.addCommand(keysCommand(terminal))
   groups.addCommand(findCommand(terminal))
   groups.addCommand(cancelCommand(terminal))
   groups.addCommand(createCommand(terminal))
@@ -81,10 +85,8 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(retryNowCommand(terminal))
   groups.addCommand(releaseCommand(terminal, 'drop', 'drop parked records permanently', true))
   groups.addCommand(takeBackCommand(terminal))
-  groups.addCommand(
-    pauseCommand(terminal, 'pause', 'stop handing out records; workers finish those that they hold', true),
-  )
-  groups.addCommand(pauseCommand(terminal, 'resume', 'hand out records again', false))
+  groups.addCommand(pauseCommand(terminal))
+  groups.addCommand(resumeCommand(terminal))
   groups.addCommand(
     inGroup('delete', 'delete a group; its members end').action(
       async (topic: string, group: string, flags: JsonFlags) => {
@@ -97,20 +99,8 @@ export function groupsCommand(terminal: Terminal): Command {
   return groups
 }
 
-function inGroup(name: string, description: string): Command {
-  return clusterCommand(name, description).argument('<TOPIC>').argument('<GROUP>')
-}
-
-/** Imports the SDK lazily, so that other commands start without loading it. */
-async function withClient<T>(flags: JsonFlags, run: (client: Client) => Promise<T>): Promise<T> {
-  const { connect } = await import('@millrace/client')
-  const { urls, clientOptions } = clusterOf(flags)
-  await using client = connect(urls, clientOptions)
-  return await run(client)
-}
-
 function recordsCommand(terminal: Terminal): Command {
-  return inGroup('records', 'list records that are handed out, waiting for a retry, or parked')
+  return addKeyOptions(inGroup('records', 'list records that are handed out, waiting for a retry, or parked'))
     .addOption(
       new Option('--state <STATE>', 'only records in this state (default: all)').choices([
         'handedOut',
@@ -121,7 +111,7 @@ function recordsCommand(terminal: Terminal): Command {
     .option('--reason <TEXT>', 'only records that failed for this reason; # stands for any number')
     .option('-n, --count <N>', 'at most this many (default: all)', text => parseCount(text, '--count', 1))
     .action(async (topic: string, group: string, { state, reason, count, ...flags }: RecordsFlags) => {
-      const wanted = { ...(state !== undefined && { state }), ...(reason !== undefined && { reason }) }
+      const wanted = { ...(state !== undefined && { state }), ...(reason !== undefined && { reason }), ...keyOf(flags) }
       const found = await withClient(flags, client => allPages(client, topic, group, wanted, count))
       if (flags.json === true) terminal.print(JSON.stringify(found))
       else printOpenRecords(terminal, found)
@@ -172,7 +162,7 @@ async function allPages(
   client: Client,
   topic: string,
   group: string,
-  wanted: Pick<RecordsFlags, 'state' | 'reason'>,
+  wanted: Pick<OpenRecordsOptions, 'state' | 'reason' | 'key'>,
   count: number = Number.POSITIVE_INFINITY,
 ): Promise<Omit<OpenRecordsPage, 'next' | 'partitions'>> {
   const records: OpenRecord[] = []
@@ -216,14 +206,6 @@ function alterCommand(terminal: Terminal): Command {
   )
 }
 
-function pauseCommand(terminal: Terminal, name: string, description: string, paused: boolean): Command {
-  return inGroup(name, description).action(async (topic: string, group: string, flags: JsonFlags) => {
-    const altered = await withClient(flags, client => client.groups.alter(topic, group, { paused }))
-    if (flags.json === true) terminal.print(JSON.stringify(altered))
-    else terminal.note(`group ${group} of ${topic} ${paused ? 'is paused' : 'is resumed'}`)
-  })
-}
-
 function seekCommand(terminal: Terminal): Command {
   return inGroup('seek', 'move a group forwards or backwards; records that workers hold are taken back')
     .addOption(
@@ -257,21 +239,27 @@ function ofRecords(name: string, description: string): Command {
     .option('--offset <N>', 'only this record', text => parseCount(text, '--offset', 0))
 }
 
-function recordsIn({ partition, offset }: Pick<ReleaseFlags, 'partition' | 'offset'>): {
+function recordsIn({ partition, offset, key }: Pick<ReleaseFlags, 'partition' | 'offset' | 'key'>): {
   readonly partition?: number
   readonly offsets?: readonly number[]
 } {
+  if (offset !== undefined && key !== undefined)
+    throw new CliError('--offset names one record: leave out --key', EXIT.usage)
   if (offset !== undefined && partition === undefined)
     throw new CliError('--offset needs --partition: offsets count within a partition', EXIT.usage)
   return { ...(partition !== undefined && { partition }), ...(offset !== undefined && { offsets: [offset] }) }
 }
 
 function retryNowCommand(terminal: Terminal): Command {
-  return ofRecords('retry-now', 'retry failed records immediately, skipping their backoff').action(
+  return addKeyOptions(ofRecords('retry-now', 'retry failed records immediately, skipping their backoff')).action(
     async (topic: string, group: string, flags: Omit<TakeBackFlags, 'worker'>) => {
       const { offsets = [], ...partition } = recordsIn(flags)
       const request = { topic, group, ...partition, offsets: offsets.map(BigInt) }
-      const { retried } = await change(clusterOf(flags), ConsoleService.method.retryNow, request)
+      const key = keyOf(flags)
+      const retried =
+        key.key === undefined
+          ? (await change(clusterOf(flags), ConsoleService.method.retryNow, request)).retried
+          : await withClient(flags, client => client.groups.retryNow(topic, group, { ...partition, ...key }))
       if (flags.json === true) terminal.print(JSON.stringify({ retried }))
       else terminal.note(`${retried === 1 ? '1 record is' : `${formatCount(retried)} records are`} due now`)
     },
@@ -312,7 +300,7 @@ async function membersNamed(client: Client, topic: string, group: string, name: 
 }
 
 function releaseCommand(terminal: Terminal, name: string, description: string, drop: boolean): Command {
-  return ofRecords(name, description)
+  return addKeyOptions(ofRecords(name, description))
     .option('--reason <TEXT>', 'only records that failed for this reason; # stands for any number')
     .option('--dry-run', 'only show what would happen')
     .option('-n, --count <N>', 'at most this many, the first ones', text => parseCount(text, '--count', 1))
@@ -323,6 +311,7 @@ function releaseCommand(terminal: Terminal, name: string, description: string, d
       if (drop && reason === '') throw new CliError('--reason is empty: to drop all, leave it out', EXIT.usage)
       const chosen = {
         ...recordsIn(flags),
+        ...keyOf(flags),
         ...(reason !== undefined && { reason }),
         ...(count !== undefined && { max: count }),
       }

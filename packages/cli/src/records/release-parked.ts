@@ -18,6 +18,7 @@ export interface ParkedRelease {
   readonly chosen: {
     readonly partition?: number
     readonly offsets?: readonly number[]
+    readonly key?: Uint8Array
     readonly reason?: string
     readonly max?: number
   }
@@ -86,12 +87,12 @@ async function findParked(
   terminal: Terminal,
   { topic, group, drop, chosen }: ParkedRelease,
 ): Promise<readonly OpenRecord[]> {
-  const { partition, offsets, reason = '', max = Number.POSITIVE_INFINITY } = chosen
+  const { partition, offsets, key, reason = '', max = Number.POSITIVE_INFINITY } = chosen
   const hasReason = reasonMatcher(reason, drop ? 'numbers' : 'codes')
   const listed: OpenRecord[] = []
   let after: Pick<OpenRecord, 'partition' | 'offset'> | undefined
   do {
-    const wanted = { state: 'parked', reason, max: PAGE_SIZE, ...(after && { after }) } as const
+    const wanted = { state: 'parked', reason, max: PAGE_SIZE, ...(key && { key }), ...(after && { after }) } as const
     const { records, partitions, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
     if (nodesMissing.length > 0 && (partition === undefined || !partitions.includes(partition))) {
       const missing = `a partition on node ${nodesMissing.join(', ')} does not answer`

@@ -19,7 +19,17 @@ const MEMBER: GroupMember = {
 }
 
 function partition(number: number, more: Partial<GroupPartition>): GroupPartition {
-  const counts = { highWatermark: 9, cursor: 0, unsettled: 9, handedOut: 0, waiting: 0, parked: 0, removed: 0 }
+  const counts = {
+    highWatermark: 9,
+    cursor: 0,
+    unsettled: 9,
+    handedOut: 0,
+    waiting: 0,
+    parked: 0,
+    removed: 0,
+    deferred: 0,
+    pausedKeys: 0,
+  }
   const lists = { members: [], failed: [], handedOutRecords: [], waitingRecords: [], parkedRecords: [] }
   const rest = { oldestTime: undefined, oldestOpenTime: undefined, stoppedAt: 0, full: false }
   return { partition: number, leaderNode: 1, ...counts, ...lists, ...rest, ...more }

@@ -11,9 +11,10 @@ import type {
 } from '@millrace/client'
 import { GROUP_FIELDS, numbersOf } from '@millrace/record'
 import { printable } from '../terminal/printable.ts'
-import { formatCount, formatCounted, formatDuration, formatQuantity } from '../terminal/quantities.ts'
+import { formatAge, formatCount, formatCounted, formatDuration, formatQuantity } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { keyText } from './blocked-keys-report.ts'
 
 /** Settings with their own column. Both backoff bounds share one, and the rarely used limits have none. */
 const NUMBERS = Object.entries(numbersOf(GROUP_FIELDS)).filter(
@@ -63,7 +64,7 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
       String(partition.partition),
       String(leaderNode),
       formatCount(partition.unsettled),
-      oldestTime === undefined ? '' : age(nowMs - oldestTime),
+      oldestTime === undefined ? '' : formatAge(nowMs - oldestTime),
       formatCount(partition.handedOut),
       formatCount(partition.waiting),
       partition.parked === 0 ? '0' : terminal.paint('yellow', formatCount(partition.parked)),
@@ -73,11 +74,16 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
   })
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const partition of group.partitions) printProblems(terminal, partition)
+  if (group.partitions.some(({ pausedKeys }) => pausedKeys > 0))
+    terminal.print(`\nSome keys are paused: millrace groups keys ${group.topic} ${group.group} --paused`)
   printMembers(terminal, group, nowMs)
   for (const state of ['parked', 'waiting', 'handedOut'] as const) printState(terminal, group, state, nowMs)
 }
 
-function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltReason }: GroupPartition): void {
+function printProblems(
+  terminal: Terminal,
+  { partition, stoppedAt, full, blockingKey, haltReason }: GroupPartition,
+): void {
   if (haltReason !== undefined) terminal.print(`\n${terminal.paint('red', haltReason)}`)
   if (stoppedAt > 0)
     terminal.print(
@@ -85,8 +91,15 @@ function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltRea
     )
   if (full)
     terminal.print(
-      `\n${terminal.paint('red', `partition ${partition} hands out no new records`)}: too many have failed or are being handled; it resumes when some of them are done, or parked records are dropped`,
+      `\n${terminal.paint('red', `partition ${partition} hands out no new records`)}: ${whyFull(blockingKey)}`,
     )
+}
+
+function whyFull(blocking: GroupPartition['blockingKey']): string {
+  if (blocking === undefined)
+    return 'too many have failed or are being handled; it resumes when some of them are done, parked records are dropped, or paused keys are resumed'
+  const key = blocking.keyBytes === undefined ? 'a blocked key' : `key ${keyText(blocking.keyBytes)}`
+  return `${formatCount(blocking.records)} records wait for ${key}, and the memory for such records is used up; unblock or erase the key, or raise limits.stateBytesMax`
 }
 
 /** Prints a consumer group's members, merged across partitions. */
@@ -112,7 +125,7 @@ function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDes
     nameOf(member),
     printable([member.identity, member.address].filter(text => text !== '').join(' at ')),
     ofKafka.has(member.member) ? '' : formatCount(member.handedOut),
-    member.heldSince === undefined ? '' : age(nowMs - member.heldSince),
+    member.heldSince === undefined ? '' : formatAge(nowMs - member.heldSince),
     [
       ...(ofKafka.has(member.member) ? [kafkaText(member, partitions)] : []),
       ...(member.connected ? [] : ['not connected']),
@@ -153,10 +166,10 @@ function printState(terminal: Terminal, group: GroupDescription, state: OpenReco
   terminal.print(`${formatCount(more)} more: millrace groups records ${group.topic} ${group.group} --state ${state}`)
 }
 
-function recordLine({ partition, offset, state, since, member, report, ...failed }: OpenRecord, nowMs: number): string {
-  const { attempts, deaths, dueTime, error } = failed
-  const place = `partition ${partition} offset ${offset}`
-  const ago = since === undefined ? '' : age(nowMs - since)
+function recordLine(record: OpenRecord, nowMs: number): string {
+  const { partition, offset, keyBytes, state, since, member, report, attempts, deaths, dueTime, error } = record
+  const place = `partition ${partition} offset ${offset}${keyBytes === undefined ? '' : ` key ${keyText(keyBytes)}`}`
+  const ago = since === undefined ? '' : formatAge(nowMs - since)
   if (state === 'handedOut')
     return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has held it for ${ago}${reportText(report, nowMs)}`
   const tries = formatCounted(attempts, 'attempt')
@@ -170,7 +183,7 @@ function reportText(report: OpenRecord['report'], nowMs: number): string {
   if (report === undefined) return ''
   const { percent, note, time } = report
   const parts = [percent === undefined ? '' : `${Math.floor(percent)}%`, printable(note)].filter(part => part !== '')
-  return parts.length === 0 ? '' : `: ${parts.join(', ')} (${age(nowMs - time)} ago)`
+  return parts.length === 0 ? '' : `: ${parts.join(', ')} (${formatAge(nowMs - time)} ago)`
 }
 
 export function printOpenRecords(
@@ -181,7 +194,7 @@ export function printOpenRecords(
   if (reasons.length > 0) {
     const columns = [...right('records', 'last'), ...left('reason')]
     const rows = reasons.map(({ reason, records: count, lastTime }) => {
-      return [formatCount(count), lastTime === undefined ? '' : age(nowMs - lastTime), printable(reason)]
+      return [formatCount(count), lastTime === undefined ? '' : formatAge(nowMs - lastTime), printable(reason)]
     })
     for (const line of tableLines(columns, rows)) terminal.print(line)
     terminal.print('')
@@ -204,16 +217,5 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
     terminal.print('acknowledged, but its results have not arrived: see the outbox in millrace topics describe')
   else if ('offset' in found) terminal.print(recordLine(found, nowMs))
   else terminal.print(found.outcome ?? PLACES[found.state])
-}
-
-/** Formats an age in its largest unit: `5s`, `3m`, `2h`, `4d`. */
-function age(ms: number): string {
-  const [unit, size] = (
-    [
-      ['d', 86_400_000],
-      ['h', 3_600_000],
-      ['m', 60_000],
-    ] as const
-  ).find(([, of]) => ms >= of) ?? ['s', 1_000]
-  return `${Math.max(0, Math.floor(ms / size))}${unit}`
+  if ('paused' in found) terminal.print('its key is paused')
 }

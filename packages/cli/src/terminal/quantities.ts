@@ -58,3 +58,15 @@ export function formatQuantity(kind: QuantityRange['kind'], value: number): stri
   if (kind === 'number' || value === 0) return String(value)
   return kind === 'size' ? formatSize(value) : formatDuration(value)
 }
+
+/** Formats an age in its largest unit: `5s`, `3m`, `2h`, `4d`. */
+export function formatAge(ms: number): string {
+  const [unit, size] = (
+    [
+      ['d', 86_400_000],
+      ['h', 3_600_000],
+      ['m', 60_000],
+    ] as const
+  ).find(([, of]) => ms >= of) ?? ['s', 1_000]
+  return `${Math.max(0, Math.floor(ms / size))}${unit}`
+}

@@ -11,6 +11,7 @@ import { useRates } from '../base/use-rates.ts'
 import { ActionButton, Button } from '../parts/button.tsx'
 import { type Missing, useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
+import { BlockedKeys } from './blocked-keys.tsx'
 import { GroupChart } from './group-chart.tsx'
 import type { Described, GroupName } from './group-name.ts'
 import { GroupSettingsDialog } from './group-settings.tsx'
@@ -48,6 +49,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
             <GroupChart name={name} numbers={numbers} atMs={atMs} />
             {isKnown && <Workers name={name} described={data} atMs={atMs} missing={missing} />}
           </div>
+          {mayHaveBlockedKeys(data, numbers) && <BlockedKeys name={name} missing={missing} onChanged={polled.reload} />}
           {numbers.waiting > 0 && (
             <WaitingRecords name={name} waiting={numbers.waiting} missing={missing} onRetried={polled.reload} />
           )}
@@ -57,6 +59,12 @@ export function GroupPage({ topic, group }: GroupName): VNode {
         </>
       )}
     </>
+  )
+}
+
+function mayHaveBlockedKeys({ group, partitions }: Described, { open }: GroupNumbers): boolean {
+  return (
+    group!.order !== 'CONSUMER_ORDER_PARTITION' && (open > 0 || partitions.some(({ pausedKeys }) => pausedKeys > 0))
   )
 }
 

@@ -81,7 +81,14 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
 })
 
 test('records that came behind waiting ones since the row was read are not taken for a backlog', () => {
-  const counts = { unsettled: '12', handedOut: 0, waiting: 2, parked: 0, oldestOpenTime: String(NOW - 60_000) }
+  const counts = {
+    unsettled: '12',
+    handedOut: 0,
+    waiting: 2,
+    parked: 0,
+    pausedKeys: 0,
+    oldestOpenTime: String(NOW - 60_000),
+  }
   const partitions = [{ ...counts, leaderNode: 1, stoppedAt: '0', members: [{ member: '1', connected: true }] }]
   const described = { group: { settings: {} }, partitions, kafkaMembers: [] }
   const numbers = numbersOf(described as never, { open: '9', waiting: 2, delayed: 11, rate: 0 } as never)

@@ -42,7 +42,7 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
 
 /** Whether records may be delayed on purpose. Only the consumer group's list row counts those. */
 export function mayDelay({ group, partitions }: Described): boolean {
-  return hasKeyLimits(group) || partitions.some(({ waiting }) => waiting > 0)
+  return hasKeyLimits(group) || partitions.some(({ waiting, pausedKeys }) => waiting + pausedKeys > 0)
 }
 
 /** @param row the consumer group's list row; needed if {@link mayDelay} */
@@ -139,7 +139,8 @@ function wordingOf(condition: GroupHealth['condition'], numbers: GroupNumbers, r
     case 'noWorkers':
       return { title: 'No workers:', text: `${recordsWait(ready)}, and nobody handles them.` }
     case 'heldBack': {
-      const text = 'so many records have failed, or are being handled, that no new ones are handed out.'
+      const text =
+        'so many records have failed, are being handled, or wait for blocked keys, that no new ones are handed out.'
       return { title: 'Held back:', text }
     }
     case 'stuck':

@@ -15,9 +15,11 @@ import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import { nameOf } from '../records/record-text.ts'
 import type { GroupName } from './group-name.ts'
+import { keyText } from './key-text.ts'
 
 const COLUMNS = [
   { title: 'Record' },
+  { title: 'Key', isMinor: true },
   { title: 'Reason' },
   { title: 'Attempts', isNumber: true, isMinor: true },
   { title: 'Again', isNumber: true },
@@ -113,7 +115,7 @@ interface RowProps {
   readonly onRetry: () => Promise<void>
 }
 
-function Row({ topic, found: { partition, record }, needs, onRetry }: RowProps): VNode {
+function Row({ topic, found: { partition, record, key }, needs, onRetry }: RowProps): VNode {
   const { offset, attempts, deaths, dueTime, error } = record!
   const name = nameOf(partition, offset)
   const waitMs = Number(dueTime) - nowMs()
@@ -124,6 +126,7 @@ function Row({ topic, found: { partition, record }, needs, onRetry }: RowProps):
           {partition} : {count(offset)}
         </a>
       </td>
+      <td class="code cut minor">{key !== undefined && keyText(key)}</td>
       <td class="cut wide" title={visible(error)}>
         {visible(error) || <span class="soft">{unnamedReason(attempts, deaths)}</span>}
       </td>
