@@ -184,6 +184,28 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
     await client.topics.delete('people')
   })
 
+  test('a key that waits is shown as text, and is paused, retried and resumed', async () => {
+    const key = '<img src=x onerror=alert(1)>'
+    await client.topics.create('webhooks', { partitions: 1 })
+    const hooks = client.topic('webhooks', { value: text })
+    const done: string[] = []
+    await using _worker = hooks
+      .consume({ group: 'send' })
+      .run(({ value }, delivery) =>
+        value === 'first' && delivery.attempt === 1 ? delivery.nack({ delayMs: 86_400_000 }) : done.push(value),
+      )
+    await hooks.appendMany(['first', 'second', 'third'].map(value => ({ key, value })))
+    await seen.open('#/groups/webhooks/send')
+    await page.getByRole('row', { name: `${key} a retry 2` }).waitFor()
+    await button(`Pause: ${key}`).click()
+    await button(`Resume: ${key}`).waitFor()
+    await button(`Retry now: ${key}`).click()
+    await page.getByRole('row', { name: `${key} you to resume it 3` }).waitFor()
+    expect(done).toEqual([])
+    await button(`Resume: ${key}`).click()
+    await expect.poll(() => done).toEqual(['first', 'second', 'third'])
+  })
+
   test('a group: pause, settings, move', async () => {
     await seen.open('#/groups/orders/packing')
     await button('Pause').click()

@@ -11,8 +11,10 @@ import { LAST_KEY, unreadiness } from './callers/commands.ts'
 import type { Scene } from './callers/driver.ts'
 import { withNames } from './plan/draw-calls.ts'
 import { KEYS } from './plan/draw-records.ts'
+import { noJobIsSkipped } from './rules/groups.ts'
 import { type Violation, violation } from './rules/guarantees.ts'
 import { outstandingIn } from './rules/model.ts'
+import { maybePaused } from './rules/pauses.ts'
 import { attemptsOf } from './rules/queries.ts'
 
 /** The time for each step. A new leader waits 45 s for a missing worker, and an erasure may take two minutes. */
@@ -118,7 +120,10 @@ export class Audit {
     ])
   }
 
-  /** Retries all parked jobs, and lets a worker do them. Scheduled records and atomic appends have to arrive meanwhile. */
+  /**
+   * Retries all parked jobs, and lets a worker do them. Paused keys are resumed only when all others are done. Scheduled
+   * records and atomic appends have to arrive meanwhile.
+   */
   async drain(): Promise<void> {
     const { recorder, cluster } = this.#scene
     const drained = new AbortController()
@@ -132,10 +137,27 @@ export class Audit {
     } as const
     const workers = this.#groups.map(group => this.#perform('sdk', { ...worker, ...group }, 1, drained.signal))
     await using client = cluster.connect()
-    await inTime(async () => {
-      await this.#each(
+    const retryAll = (): Promise<void> =>
+      this.#each(
         'sdk',
         this.#groups.map(group => ({ op: 'retry', ...group })),
+      )
+    const paused = maybePaused(recorder.history).filter(({ topic, group }) => {
+      const { order = 'partition' } = recorder.topic(topic)?.groups.get(group) ?? {}
+      return order !== 'partition'
+    })
+    const isPaused = (topic: string, group: string, key: string | null): boolean =>
+      paused.some(one => one.topic === topic && one.group === group && one.key === key)
+    if (paused.length > 0)
+      await inTime(async () => {
+        await retryAll()
+        return [...noJobIsSkipped(recorder.history, isPaused)][0]
+      })
+    await inTime(async () => {
+      await retryAll()
+      await this.#each(
+        'sdk',
+        paused.map(key => ({ op: 'resumeKey', ...key })),
       )
       for (const { topic, group } of this.#groups) {
         const partitions = await client.groups.describe(topic, group).then(({ partitions }) => partitions, String)

@@ -176,6 +176,8 @@ describe.for([
       seek: () => groups.seek('t', 'g', 'latest', WRONG),
       'seek offset': () => groups.seek('t', 'g', wrongWith({ offset: 0 })),
       cancel: () => groups.cancel('t', 'g', RECORD, WRONG),
+      retryNow: () => groups.retryNow('t', 'g', WRONG),
+      pausedKeys: () => groups.pausedKeys('t', 'g', WRONG),
       find: () => groups.find('t', 'g', RECORD, WRONG),
       follow: () => groups.follow('t', 'g', RECORD, WRONG).next(),
     })
@@ -195,7 +197,7 @@ test('what only Node has: certificates, workers and deliveries', async () => {
   await topic.append({ value: 'x' })
   for (const name of ['ack', 'nack', 'release'] as const) {
     const settle = async (delivery: sdk.GroupDelivery<string>): Promise<void> =>
-      await walk(delivery, { [name]: () => delivery[name](WRONG) }, 'nack release ack park fail report')
+      await walk(delivery, { [name]: () => delivery[name](WRONG) }, 'nack release ack park pauseKey fail report')
     await firstValueFrom(topic.consume({ group: name }).pipe(mergeMap(settle)))
   }
 })
@@ -260,7 +262,9 @@ test('the types take undefined for every option', () => {
     StrictIn<{ call(options: { inner?: { strict?: number } | undefined }): void }>
   >().toEqualTypeOf<'strict'>()
   expectTypeOf<StrictIn<Pick<typeof sdk, 'connect' | 'processEach' | 'values'>> | StrictIn<typeof traces>>().toBeNever()
-  expectTypeOf<StrictIn<sdk.Client> | StrictIn<sdk.Client['topics']> | StrictIn<sdk.Client['groups']>>().toBeNever()
+  expectTypeOf<StrictIn<sdk.Client> | StrictIn<sdk.Client['topics']>>().toBeNever()
+  // A key that is undefined by mistake must not pause or drop the records of all keys.
+  expectTypeOf<StrictIn<sdk.Client['groups']>>().toEqualTypeOf<'key' | 'keyBytes'>()
   expectTypeOf<StrictIn<Topic> | StrictIn<Topic['schedules']> | StrictIn<sdk.GroupDelivery<string>>>().toBeNever()
   expectTypeOf<StrictIn<sdk.Stream<string>> | StrictIn<sdk.Flows>>().toBeNever()
   expectTypeOf<Strict<Omit<brokerEntry.StartBrokerOptions, 'log'> | brokerEntry.CreateBackupOptions>>().toBeNever()

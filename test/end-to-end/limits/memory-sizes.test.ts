@@ -78,6 +78,21 @@ const eraseKeys: Fill = async (client, names) => {
   await inPortions(names, name => client.topic('people', { value: text }).erase(name))
 }
 
+/** Appends a record of one paused key for each name, and waits until a job behind them has run. */
+const deferRecords: Fill = async (client, names) => {
+  await client.groups.ensure('jobs', 'work', { attemptsMax: 1 })
+  await client.groups.pause('jobs', 'work', { key: 'dead' })
+  // With such values, the first records already fill the leader's cache of frames.
+  const value = 'x'.repeat(100)
+  await jobs(client).appendMany([...names.map(() => 'dead'), 'alive'].map(key => ({ partition: 0, key, value })))
+  await work('ack')(client, ['alive'])
+}
+
+const pauseKeys: Fill = async (client, names) => {
+  await client.groups.ensure('reports', 'work')
+  await inPortions(names, key => client.groups.pause('reports', 'work', { key }))
+}
+
 /** Streams leave memory after half a minute, so partition-streams.test.ts measures them with a stopped clock. */
 const KINDS: readonly (readonly [name: string, count: number, fill: Step, samples?: number])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
@@ -86,6 +101,8 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step, sample
   ['a waiting flow', 8_000, scheduleFlows],
   ['a group in 16 partitions', 200, all(createGroups, commitPositions)],
   ['a parked record', 30_000, all(appendJobs, work('park'))],
+  ['a deferred record', 1_000_000, deferRecords],
+  ['a paused key', 20_000, pauseKeys],
   ['a member in 16 partitions', 300, members(() => 'work')],
   ['a group with a member in 16 partitions', 100, members(name => name)],
   ['a reader', 500, readers],
@@ -94,12 +111,11 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step, sample
 ]
 
 /** Puts a meter into the node that starts next. @returns a function that measures the node's live bytes */
-function installMeter(folder: string): () => Promise<number> {
-  const meter = join(folder, 'meter')
+function installMeter(folder: string): (cluster: TestCluster) => Promise<number> {
   vi.stubEnv('NODE_OPTIONS', `--import=${new URL('memory-meter.ts', import.meta.url)}`)
-  vi.stubEnv('MEMORY_METER', meter)
+  vi.stubEnv('MEMORY_METER', folder)
   onTestFinished(() => void vi.unstubAllEnvs())
-  return async () => Number(await readText(connect(meter)))
+  return async ({ nodes }) => Number(await readText(connect(join(folder, String(nodes[0]!.pid)))))
 }
 
 it('partitions keep no applied records outside the tail cache', async () => {
@@ -110,9 +126,11 @@ it('partitions keep no applied records outside the tail cache', async () => {
   const [partitions, value] = [100, 'x'.repeat(200_000)]
   await client.topics.create('jobs', { partitions })
   await jobs(client).append({ value })
-  const before = await liveBytes()
+  const before = await liveBytes(cluster)
   for (let partition = 0; partition < partitions; partition++) await jobs(client).append({ partition, value })
-  await expect.poll(liveBytes, { timeout: 20_000 }).toBeLessThan(before + (partitions * value.length) / 2)
+  await expect
+    .poll(() => liveBytes(cluster), { timeout: 20_000 })
+    .toBeLessThan(before + (partitions * value.length) / 2)
 })
 
 it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill, samples = SAMPLES]) => {
@@ -127,7 +145,7 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   await client.topics.create('large', { partitions: 1 })
   await client.topic('large', { value: text }).append({ value: 'x'.repeat(100_000) })
   const measure = async (): Promise<{ real: number; accounted: number }> => ({
-    real: await liveBytes(),
+    real: await liveBytes(cluster),
     accounted: sumOf(await accountOf(cluster)),
   })
   // The first items also make the node compile code and allocate buffers.

@@ -1,5 +1,6 @@
 /** All defects that a simulation or a test must find. */
 import { APPENDS } from './appends.ts'
+import { BLOCKED_KEYS } from './blocked-keys.ts'
 import { BROKER } from './broker.ts'
 import { CHANGES } from './changes.ts'
 import { CLIENT } from './client.ts'
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSUMERS,
   ...MOVED_KEYS,
   ...KEY_LIMITS,
+  ...BLOCKED_KEYS,
   ...SCHEDULES,
   ...REPEATS,
   ...KEYS,

@@ -50,7 +50,7 @@ export const CONSUMERS: readonly Mutant[] = [
       { file: SETTLEMENTS, from: 'if (left.length === records!.size)', to: 'if (false)' },
       {
         file: ENDS,
-        from: `if (handOut === undefined) return
+        from: `if (handOut === undefined) return false
   const { records }`,
         to: `if (handOut === undefined) {
       for (const offset of end.outcome === 'done' ? end.offsets ?? [] : []) {

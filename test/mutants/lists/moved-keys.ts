@@ -59,7 +59,13 @@ export const MOVED_KEYS: readonly Mutant[] = [
     name: 'newer-records-elsewhere-are-passed-over',
     description: 'all records of a key go on, although another partition has some that come in between',
     simulation,
-    edits: [{ file: KEYS, from: 'isAlone ? offset + 1 : asked.end', to: 'isAlone ? asked.end : asked.end' }],
+    edits: [{ file: KEYS, from: 'partition, named + 1)', to: 'partition, asked.end)' }],
+  },
+  {
+    name: 'query-has-the-time-of-an-earlier-record',
+    description: 'the permission for the next record of a key also covers later ones',
+    simulation,
+    edits: [{ file: KEYS, from: 'const time = timeOf(waiting.named)', to: 'const time = timeOf(offset)' }],
   },
   {
     name: 'both-partitions-go-on',

@@ -13,6 +13,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   consumers: 'consumer groups',
   'moved-keys': 'moved keys',
   'key-limits': 'limits for each key',
+  'blocked-keys': 'blocked and paused keys',
   schedules: 'scheduled records',
   repeats: 'rules of scheduled records',
   keys: 'keys',

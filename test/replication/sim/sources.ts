@@ -15,6 +15,7 @@ export const SMALL_SIMULATIONS = [
   'consumers',
   'moved-keys',
   'key-limits',
+  'blocked-keys',
   'schedules',
   'repeats',
   'keys',

@@ -126,7 +126,7 @@ async function tableRows(share: number): Promise<ListSuite> {
 export async function nightSuites(): Promise<readonly NightSuite[]> {
   return [
     // A stretch of 300 seeds or more also checks that the rare branches are reached.
-    worldSeeds('drawn', 33, 30),
+    worldSeeds('drawn', 32, 30),
     allMutants(16),
     testFiles({ name: 'end-to-end-exhaustive', project: 'end-to-end', share: 16, variables: { SECURE: 'other' } }),
     testFiles({ name: 'unit-exhaustive', project: 'unit*', share: 11, stretchItemsMax: 30 }),
@@ -136,6 +136,7 @@ export async function nightSuites(): Promise<readonly NightSuite[]> {
     // A stretch of 100 seeds or more also checks that every fault, operation and transition occurs.
     simulationSeeds(undefined, 5, 10),
     simulationSeeds('partitions', 1),
+    simulationSeeds('blocked-keys', 1),
     simulationSeeds('keys', 1),
     simulationSeeds('compaction', 1),
     simulationSeeds('erasure', 1),

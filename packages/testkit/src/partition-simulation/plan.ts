@@ -19,6 +19,7 @@ import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
 import { LeasedStreams } from './workloads/leased-streams.ts'
 import { Outputs } from './workloads/outputs.ts'
+import { PausedKeys } from './workloads/paused-keys.ts'
 import { Reminders } from './workloads/reminders.ts'
 import { Repeats } from './workloads/repeats.ts'
 import { Sessions } from './workloads/sessions.ts'
@@ -41,6 +42,7 @@ export const FOCUSES = [
   'mixed',
   'compaction',
   'erasure',
+  'blocked-keys',
 ] as const
 
 /** What a run is mostly about. */
@@ -52,6 +54,17 @@ const SWITCH_MS = 2_000
 const LEADER_FAULTS: readonly FaultName[] = ['deposed leader', 'deposed leader', 'crash', 'snapshot']
 const CANCELS = ['cancelled record', 'cancelled record', 'unheard cancel', 'unheard cancel'] as const
 const MEMBER_FAULTS: readonly WorkersFault[] = ['blocked member', 'blocked member', 'ended member', 'ended member']
+
+const BLOCKED_FOCUSES = [
+  'consumers',
+  'consumers',
+  'key-limits',
+  'moved-keys',
+  'compaction',
+  'erasure',
+  'flows',
+  'mixed',
+] as const
 
 const DEFAULTS = {
   otherPartitions: 0,
@@ -151,6 +164,23 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
           keyLimits: { order, keyConcurrency, keyRatePerSecond },
         }),
       ],
+    }
+  },
+
+  /** Another focus with a small window, in which keys are paused. */
+  'blocked-keys'(random) {
+    const plan = PLANS[random.pick(BLOCKED_FOCUSES)](random)
+    const window = { offsetsAheadMax: random.pick([8, 16]), deferredRowOffsets: 8 }
+    return {
+      ...plan,
+      level: FEATURE_LEVEL,
+      limits: [...(plan.limits ?? []), [CONSUMER_LIMITS, window]],
+      workloads: cluster => {
+        const workloads = plan.workloads(cluster)
+        const workers = workloads.find(workload => workload instanceof Workers)
+        workers?.allowPauses()
+        return workers === undefined ? workloads : [new PausedKeys(cluster, workers.group), ...workloads]
+      },
     }
   },
 
@@ -433,6 +463,9 @@ function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZE
     entryRecords: 4,
     largeCredit: 4,
     scannedRecords: 3,
+    deferredRecords: 3,
+    pausedRecords: 3,
+    queuedDeferredRecords: 4,
     copiedRecords: 3,
     leavingRecords: 3,
     releasedRecords: 3,

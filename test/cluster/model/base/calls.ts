@@ -25,7 +25,7 @@ export interface Back {
 }
 
 /** The way in which a handler ends. `return` and `throw` leave the settlement to the SDK. */
-export type Ending = 'return' | 'throw' | 'ack' | 'nack' | 'park' | 'release'
+export type Ending = 'return' | 'throw' | 'ack' | 'nack' | 'park' | 'release' | 'pauseKey'
 
 interface InTopic {
   readonly topic: string
@@ -82,7 +82,9 @@ export interface Operations<Offset> {
   }
   cancelJob: InGroup & InPartition & { readonly offset: Offset }
   seek: InGroup & InPartition & { readonly offset: Offset }
-  retry: InGroup
+  retry: InGroup & { readonly key?: string }
+  pauseKey: InGroup & { readonly key: string }
+  resumeKey: InGroup & { readonly key: string }
   takeBack: InGroup
   openRecords: InGroup
   /** The commit's metadata is the id of the call. */

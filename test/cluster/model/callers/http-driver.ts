@@ -134,7 +134,9 @@ export const httpDriver: NewDriver = ({ cluster, plan }) => {
       call.answer.isCancelled = answer!.cancelled
     },
     seek: (request, call) => toGroup(call, request, 'seek', { to: request.offset, partitions: [request.partition] }),
-    retry: (request, call) => toGroup(call, request, 'retry', {}),
+    retry: (request, call) => toGroup(call, request, 'retry', { key: request.key }),
+    pauseKey: (request, call) => toGroup(call, request, 'pause', { key: request.key }),
+    resumeKey: (request, call) => toGroup(call, request, 'resume', { key: request.key }),
     takeBack: (request, call) => toGroup(call, request, 'take-back', {}),
     async openRecords({ topic, group }, call) {
       const [page] = await send<{ records: (Place & { state: string })[] }>(

@@ -121,7 +121,10 @@ export const sdkDriver: NewDriver = (scene, caller) => {
     },
     seek: ({ topic: name, group, partition, offset }, { signal }) =>
       client.groups.seek(name, group, { partition, offset }, { signal }),
-    retry: ({ topic: name, group }, { signal }) => client.groups.retry(name, group, { signal }),
+    retry: ({ topic: name, group, key }, { signal }) =>
+      client.groups.retry(name, group, { ...(key !== undefined && { key }), signal }),
+    pauseKey: ({ topic: name, group, key }, { signal }) => client.groups.pause(name, group, { key, signal }),
+    resumeKey: ({ topic: name, group, key }, { signal }) => client.groups.resume(name, group, { key, signal }),
     takeBack: ({ topic: name, group }, { signal }) => client.groups.takeBack(name, group, { signal }),
     async openRecords({ topic: name, group }, { signal, answer }) {
       let after: OpenRecordsPage['next']

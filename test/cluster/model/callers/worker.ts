@@ -12,6 +12,8 @@ import { connectAs, seenBySdk, topicOf } from './sdk-driver.ts'
 const LEASE_MS = 3_000
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 }
 const SLOW = 0.15
+/** Few handlers pause their key, or a run would soon have no jobs. */
+const PAUSING = 0.05
 /** Calls race with a key's handler while it has at least this long to run. */
 const RACED_MS = 700
 const RELEASE_MS = 100
@@ -98,7 +100,9 @@ async function handle(
     setTimeout(() => scene.branches.noteWait(SLOW_HANDLER), random.int(runMs - RACED_MS))
   await sleep(runMs)
   handling.endedMs = recorder.nowMs
-  handling.ending = random.pick(endings)
+  const ending = random.pick(endings)
+  const mayPause = record.key !== null && plan.groups[group]!.order !== 'partition' && random.chance(PAUSING)
+  handling.ending = ending === 'pauseKey' && !mayPause ? 'return' : ending
   recorder.world.log(`worker ${id} ends ${job} with ${handling.ending}`)
   return handling
 }
@@ -120,6 +124,7 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
         nack: () => delivery.nack(),
         park: () => delivery.park('by chance'),
         release: () => delivery.release({ delayMs: RELEASE_MS }),
+        pauseKey: () => delivery.pauseKey(),
       }
       await settlements[handling.ending!]()?.then(
         () => noteSettled(shift, handling, false),
@@ -163,7 +168,7 @@ async function poll(shift: Shift, firstNode: number): Promise<void> {
       const [answer] = await ask<{ lost: string[] }>(`${path}/${group}/settle`, { body: { [list]: [line.receipt] } })
       noteSettled(shift, handling, answer!.lost.length > 0)
       // The later records of the key may be gone with this one. The leases of the others run out.
-      if (handling.isLost || list === 'nack' || list === 'release') return
+      if (handling.isLost || ['nack', 'release', 'pauseKey'].includes(list)) return
     }
   }
   while (!over.aborted)

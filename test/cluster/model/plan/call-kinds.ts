@@ -1,7 +1,7 @@
 /** How each kind of call is drawn. */
 import type { Back, Ending, Op, Operation, Operations, Way } from '../base/calls.ts'
 import type { TopicPlan } from '../base/plan.ts'
-import { drawCount, drawKey, drawRecord, has, PREFIXES, type RecordDraw } from './draw-records.ts'
+import { drawCount, drawKey, drawRecord, has, KEYS, PREFIXES, type RecordDraw } from './draw-records.ts'
 import { logUniform, several, someOf } from './draws.ts'
 
 export interface CallDraw extends RecordDraw {
@@ -151,7 +151,7 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
       handlerMsMax: random.pick([1, 300, 3_000, 3_000]),
       endings: [
         random.pick(DONE),
-        ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'park', 'release']),
+        ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'park', 'release', 'pauseKey']),
       ],
       exit: random.pick(['stop', 'stop', 'close', 'kill'] as const),
     }),
@@ -171,7 +171,14 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
     beside: 'work',
     draw: draw => ({ ...place(draw), group: draw.group, offset: back(draw) }),
   },
-  retry: { ways: NATIVE, weight: 6, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
+  retry: {
+    ways: NATIVE,
+    weight: 6,
+    beside: 'work',
+    draw: draw => (draw.random.chance(0.3) ? ofKey(draw) : { topic: draw.topic, group: draw.group }),
+  },
+  pauseKey: { ways: NATIVE, weight: 6, beside: 'work', isRepeatable: true, draw: ofKey },
+  resumeKey: { ways: NATIVE, weight: 24, beside: 'work', isRepeatable: true, draw: ofKey },
   takeBack: { ways: NATIVE, weight: 3, endsJobs: true, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   openRecords: { ways: NATIVE, weight: 6, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   commit: {
@@ -199,4 +206,8 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   deleteTopic: { ways: NATIVE, weight: 1, draw: ({ topic }) => ({ topic }) },
   closeClient: { ways: ['sdk'], weight: 3, draw: () => ({}) },
   backup: { ways: NATIVE, weight: 2, draw: () => ({}) },
+}
+
+function ofKey(draw: CallDraw): Operations<Back>['pauseKey'] {
+  return { topic: draw.topic, group: draw.group, key: drawKey(draw) ?? KEYS[0]! }
 }

@@ -219,8 +219,11 @@ function mayBeDone({ ending, isLost, leaseMs }: Job): boolean {
   return DONE.includes(ending) && (isLost !== true || leaseMs !== undefined)
 }
 
-/** This rule holds only at the end, when all parked records were retried. */
-export function* noJobIsSkipped(history: History): Iterable<Violation> {
+/** This rule holds only at the end, when all parked records were retried. @param isExcused for keys that may be paused */
+export function* noJobIsSkipped(
+  history: History,
+  isExcused: (topic: string, group: string, key: string | null) => boolean = () => false,
+): Iterable<Violation> {
   const never = Number.POSITIVE_INFINITY
   for (const part of groupPartitions(history).filter(({ topic }) => topic.deleted === undefined)) {
     const isOnlyLife = livesOf(history, part.topic.name, { endedMs: never }).length === 1
@@ -230,7 +233,7 @@ export function* noJobIsSkipped(history: History): Iterable<Violation> {
         .findLast(call => isOnlyLife && isOk(call) && call.request.offset <= record.offset)
       const sinceMs = seek?.beganMs ?? 0
       const isDone = part.jobs.some(job => job.stored === record && mayBeDone(job) && job.endedMs >= sinceMs)
-      return !isDone && !maySkip(part, record, sinceMs, never)
+      return !isDone && !maySkip(part, record, sinceMs, never) && !isExcused(part.topic.name, part.group, record.key)
     })
     if (skipped !== undefined)
       yield violation(

@@ -13,6 +13,7 @@ export const GUARANTEES = {
   available: 'Calls succeed while a majority is connected',
   groups: 'handles each record at least once, and each key in order',
   acknowledged: 'A job does not run again once its `ack` has resolved',
+  paused: 'A paused key gets no hand-out until it is resumed or erased',
   commits: 'A Kafka group resumes at its last confirmed commit',
   schedules: 'is released once, and not early',
   atomic: 'stores all records or none',

@@ -216,6 +216,7 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
   ],
   'two handlers of one key': ['groups', s => [s.handle(s.append(), { endedMs: 100 }), s.handle(s.append())]],
   'jobs of a key in another order': ['groups', s => [s.append(), s.append()].reverse().map(each => s.handle(each))],
+  'a job of a paused key': ['paused', s => [s.call({ op: 'pauseKey', ...IN_GROUP, key: 'k' }), s.handle(s.append())]],
   'a skipped job': ['groups', s => s.handle(s.append(), { isLost: true, confirmedMs: NEVER })],
   'a lost commit': [
     'commits',

@@ -9,6 +9,7 @@ import { commitsAreReturned } from './commits.ts'
 import * as groups from './groups.ts'
 import type { Rule, Violation } from './guarantees.ts'
 import * as keys from './keys.ts'
+import { pausedKeysWait } from './pauses.ts'
 import { nothingIsRemovedEarly, offsetsInRangeAreRead, readsAreSlices } from './reads.ts'
 import * as schedules from './schedules.ts'
 
@@ -34,6 +35,7 @@ const SAFETY: readonly Rule[] = [
   groups.erasedJobsAreCancelled,
   groups.locksAreExclusive,
   groups.jobsKeepTheirOrder,
+  pausedKeysWait,
   commitsAreReturned,
   backupsShowOneMoment,
   appends.replicasAgree,

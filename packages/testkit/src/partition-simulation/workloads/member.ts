@@ -13,6 +13,7 @@ import {
   CLOSED_MS,
   type ConsumerGroupInfo,
   type JobResults,
+  keyIdOf,
   type MemberMessage,
   type Settlement,
 } from '@millrace/topics/consumers'
@@ -46,6 +47,8 @@ export interface MemberOptions {
   /** The replica that it takes for the leader. */
   readonly leader: () => SimReplica
   /** How long the handler of a record takes, and how the next one ends. */
+  /** The key that the handler of a returned record pauses, if any. */
+  readonly keyToPause: (offset: number) => string | undefined
   readonly handlingMs: (offset: number) => number
   readonly result: () => HandledAs
 }
@@ -250,6 +253,7 @@ export class Member implements StreamClient {
       offsets: [offset],
       outcome,
       ...this.#putOff(outcome),
+      ...this.#pause(outcome, offset),
     }))
     const jobs = settled.flatMap(record => this.#options.results?.sent(record) ?? [])
     stream.say({
@@ -276,6 +280,11 @@ export class Member implements StreamClient {
     const { random, hasFaults } = this.#world
     const putsOff = hasFaults && outcome === 'returned' && this.#options.group.order === 'none' && random.chance(0.3)
     return putsOff ? { delayMs: 1 + random.int(800), holdsKey: true } : {}
+  }
+
+  #pause(outcome: HandledAs, offset: number): Pick<Settlement, 'pauses' | 'delayMs' | 'holdsKey'> {
+    const key = this.#world.hasFaults && outcome === 'returned' ? this.#options.keyToPause(offset) : undefined
+    return key === undefined ? {} : { pauses: keyIdOf(Buffer.from(key)), delayMs: 0, holdsKey: false }
   }
 
   #sendHeartbeats(): void {

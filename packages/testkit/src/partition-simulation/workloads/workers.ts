@@ -68,6 +68,7 @@ export class Workers implements Workload {
   readonly #results: (MemberResults | undefined)[] = []
   #removed: RemovedRecords | undefined
   #members = 0
+  #mayPause = false
   /** For each partition the records that have to be settled. Records that repeat go on coming after them. */
   #ends: readonly number[] | undefined
 
@@ -88,6 +89,11 @@ export class Workers implements Workload {
 
   get group(): ConsumerGroupInfo {
     return this.#group
+  }
+
+  /** Lets handlers pause keys. Somebody must resume them. */
+  allowPauses(): void {
+    this.#mayPause = true
   }
 
   unfinished(): string | undefined {
@@ -111,7 +117,8 @@ export class Workers implements Workload {
     this.#checks.push(checks)
     this.#results.push(this.#plan.results?.at(partition, this.#group))
     for (let i = world.random.between(1, this.#plan.members); i > 0; i--) this.#addMember(partition)
-    if (this.#plan.hasSlowHandlers) world.repeat(IDLE_CHECK_MS, () => checks.checkIdle())
+    // Records beyond a small window wait until the leader has deferred the earlier ones.
+    if (this.#plan.hasSlowHandlers) world.repeat(IDLE_CHECK_MS, () => this.#mayPause || checks.checkIdle())
     world.repeat(this.#plan.operatorMs ?? OPERATOR_MS, () => this.#tidyUp(partition, checks))
   }
 
@@ -149,6 +156,7 @@ export class Workers implements Workload {
       readsRecords: this.#removed !== undefined,
       results: this.#results[partition.number],
       leader: () => this.#cluster.addressed(partition),
+      keyToPause: offset => (this.#mayPause && world.random.chance(0.3) ? partition.records[offset]!.key : undefined),
       handlingMs: offset => this.#handlingMs(offset),
       result: () => (world.hasFaults && world.random.chance(0.15) ? world.random.pick(this.#plan.failures) : 'done'),
     })
