@@ -405,6 +405,19 @@ importers:
         specifier: 'catalog:'
         version: 8.23.1
 
+  examples/webhooks:
+    dependencies:
+      millrace:
+        specifier: link:../../release
+        version: link:../../release
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.3
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@24.19.3)(@vitest/coverage-v8@5.1.2)(vite@8.3.8(@types/node@24.19.3)(jiti@2.7.0)(yaml@2.9.1))
+
   examples/worker:
     dependencies:
       millrace:
