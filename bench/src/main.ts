@@ -1,6 +1,7 @@
 /** `pnpm bench NAME`: runs one benchmark and prints its figures. They are ratios of this machine on this day. */
 import { setFlagsFromString } from 'node:v8'
 import { benchAgainst } from './against.ts'
+import { benchBlockedKey } from './blocked-key.ts'
 import { benchCatchUp } from './catch-up.ts'
 import { benchCompaction } from './compaction.ts'
 import { benchCounts } from './counts.ts'
@@ -90,6 +91,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     what: 'the index by key (5 min; --quick, --only appends|conditions|large|readers)',
     options: ['--quick', '--only'],
     run: benchKeys,
+  },
+  'blocked-key': {
+    what: 'other keys beside a blocked one with a million records: rate, memory, failover (3 min; --paused, --quick)',
+    options: ['--paused', '--quick'],
+    run: benchBlockedKey,
   },
   streams: {
     what: 'streams beside their peers, and their memory (15 min; --quick, --only latency|sessions|leases|readers, --systems, --seconds, --partitions, --profile FOLDER, --dir FOLDER)',

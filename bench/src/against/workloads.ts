@@ -88,10 +88,10 @@ async function work(
   return handled
 }
 
-async function workTogether({ name }: Topic, { sdk, url }: Target): Promise<number> {
+async function workTogether({ name }: Topic, { sdk, url }: Target, records = WORKER_RECORDS): Promise<number> {
   await using clients = new AsyncDisposableStack()
   const topics = Array.from({ length: WORKERS }, () => clients.use(sdk.connect(url)).topic(name, { value: sdk.bytes }))
-  return await work(topics, WORKER_RECORDS, { concurrency: 16 })
+  return await work(topics, records, { concurrency: 16 })
 }
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
@@ -122,6 +122,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     title: 'one member, 1,000 keys',
     prepare: filling(GROUP_RECORDS, KEYS),
     turn: topic => work([topic], GROUP_RECORDS),
+  },
+  // The leader's scan runs far ahead of so few keys.
+  few: {
+    title: '16 workers, 10 keys',
+    prepare: filling(GROUP_RECORDS, 10),
+    turn: (topic, target) => workTogether(topic, target, GROUP_RECORDS),
   },
   workers: { title: '16 workers, 1,000 keys', prepare: filling(WORKER_RECORDS, KEYS), turn: workTogether },
   many: {
