@@ -23,13 +23,8 @@ const strategy = new MillraceServer({
   group: 'packing',
   concurrency: 16,
 })
-const app = await NestFactory.createMicroservice<MicroserviceOptions>(AppModule, { strategy })
-for (const signal of ['SIGINT', 'SIGTERM']) {
-  process.once(signal, async () => {
-    await app.close()
-    process.exit()
-  })
-}
+const app = await NestFactory.createMicroservice<MicroserviceOptions>(strategy.rootModule(AppModule), { strategy })
+app.enableShutdownHooks(['SIGINT', 'SIGTERM'], { useProcessExit: true })
 await app.listen()
 // Rejects if the topic or group was deleted, which ends the process with exit code 1.
 await strategy.finished

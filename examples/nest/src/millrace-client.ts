@@ -17,7 +17,7 @@ export class MillraceClient extends ClientProxy {
     return this.#client.close()
   }
 
-  /** Nest calls it at the end. */
+  /** Nest calls this hook last, so handlers and HTTP requests can append until they have finished. */
   onApplicationShutdown(): Promise<void> {
     return this.close()
   }

@@ -2,6 +2,7 @@
  * A transport for NestJS: the handler of `@EventPattern('orders')` gets the records of the topic `orders`, as a member of
  * a consumer group. A record is done when its handler is. One that throws has failed, and its record comes again.
  */
+import type { DynamicModule, Type } from '@nestjs/common'
 import { BaseRpcContext, type CustomTransportStrategy, type MessageHandler, Server } from '@nestjs/microservices'
 import {
   type Client,
@@ -48,6 +49,20 @@ export class MillraceServer extends Server implements CustomTransportStrategy {
     return Promise.all(this.#workers.map(({ finished }) => finished))
   }
 
+  /**
+   * Wraps the application's module for `NestFactory`, so that running handlers finish before any provider is destroyed.
+   *
+   * Nest closes a transport only after every `onModuleDestroy`, when a handler's database may be closed already. It calls
+   * these hooks one module at a time, beginning with the root, so this root has no other provider.
+   */
+  rootModule(appModule: Type | DynamicModule): DynamicModule {
+    return {
+      module: class MillraceRootModule {},
+      imports: [appModule],
+      providers: [{ provide: Symbol('shutdown'), useValue: { onModuleDestroy: () => this.close() } }],
+    }
+  }
+
   override listen(callback: (error?: unknown) => void): void {
     try {
       this.#workers = [...this.messageHandlers].map(([pattern, handler]) => this.#consume(pattern, handler))
@@ -74,7 +89,8 @@ export class MillraceServer extends Server implements CustomTransportStrategy {
     if (!handler.isEventHandler) throw new Error(`${pattern}: a topic has events only, so use @EventPattern`)
     const { group, concurrency = 1 } = this.#options
     const topic = this.#client.topic(pattern, { value: json<unknown>() })
-    return topic.consume({ group }).run((...args) => this.#handle(handler, ...args), { concurrency })
+    const onFailure = (error: unknown): void => this.logger.error(error)
+    return topic.consume({ group }).run((...args) => this.#handle(handler, ...args), { concurrency, onFailure })
   }
 
   async #handle(
@@ -83,11 +99,6 @@ export class MillraceServer extends Server implements CustomTransportStrategy {
     delivery: GroupDelivery<unknown>,
   ): Promise<void> {
     const result = handler(value, new MillraceContext([delivery]))
-    try {
-      await lastValueFrom(this.transformToObservable(result), { defaultValue: undefined })
-    } catch (error) {
-      // The exception filters of Nest have made a plain object of it.
-      delivery.nack({ reason: (error as { readonly message: string }).message })
-    }
+    await lastValueFrom(this.transformToObservable(result), { defaultValue: undefined })
   }
 }

@@ -1,7 +1,8 @@
-import { Controller, Inject } from '@nestjs/common'
+import { Controller, Inject, UseFilters } from '@nestjs/common'
 import { Ctx, EventPattern, Payload } from '@nestjs/microservices'
 import { lastValueFrom } from 'rxjs'
 import { MillraceClient } from './millrace-client.ts'
+import { MillraceFilter } from './millrace-filter.ts'
 import type { MillraceContext } from './millrace-server.ts'
 
 interface Order {
@@ -10,6 +11,7 @@ interface Order {
 }
 
 @Controller()
+@UseFilters(MillraceFilter)
 export class OrdersController {
   @Inject(MillraceClient)
   readonly events!: MillraceClient

@@ -33,9 +33,9 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
-function startService(): ChildProcess {
+function startService(args: readonly string[] = ARGS.split(' ')): ChildProcess {
   const env = { ...process.env, ...cluster.programEnv, NO_COLOR: '1' }
-  const child = spawn(process.execPath, ARGS.split(' '), { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(process.execPath, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] })
   started.push(child)
   return child
 }
@@ -86,6 +86,37 @@ it('orders whose handler throws come again, and none is handled twice when a ser
   expect((await parcels()).toSorted()).toEqual(Array.from({ length: 600 }, (_, n) => `1 item ${n}`).toSorted())
   expect(await failed()).toMatchObject([{ attempts: 1, error: '0 pieces', dueTime: undefined }])
   expect((await Promise.all(outputs)).flat().join('')).toContain('UNKNOWN_TOPIC')
+})
+
+it("a handler's error is stored with its record, and logged with its stack", async () => {
+  const service = startService()
+  const errors = readText(service.stderr!)
+  // The handler cannot destructure this value.
+  const job = await client.topic('orders', { value: json<null>() }).append({ value: null })
+  const failed = async () => (await client.groups.describe('orders', 'packing')).partitions[job.partition]?.failed
+  await expect.poll(failed).toMatchObject([{ error: expect.stringContaining("Cannot destructure property 'item'") }])
+  service.kill('SIGTERM')
+  expect(await errors).toMatch(/TypeError: Cannot destructure property 'item'.*\n +at OrdersController\.pack /)
+})
+
+it.for(['microservice', 'hybrid'])('a %s application finishes its running handlers at SIGTERM', async kind => {
+  await client.topics.create('parcels', { partitions: 1 })
+  await appendOrders(0, 3)
+  const service = startService(['--conditions=millrace-source', 'examples/nest/test/held-service.mjs', kind])
+  const errors = readText(service.stderr!)
+  let output = ''
+  service.stdout!.setEncoding('utf8').on('data', (text: string) => {
+    output += text
+  })
+  await expect.poll(() => output).toBe('started\n'.repeat(3))
+  service.kill('SIGTERM')
+
+  expect(await errors).toBe('')
+  expect(await exitCode(service)).toBe(0)
+  expect(output).toBe(`${'started\n'.repeat(3)}${'saved\n'.repeat(3)}database closed\n`)
+  expect(await parcels()).toHaveLength(3)
+  const { partitions } = await client.groups.describe('orders', 'packing')
+  for (const partition of partitions) expect(partition).toMatchObject({ failed: [], unsettled: 0 })
 })
 
 it('a service whose topic is deleted ends with an exit code', async () => {
