@@ -13,7 +13,7 @@ import { expect, onTestFinished } from 'vitest'
 import { userEnvironment } from '../end-to-end/base/registry.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const URL_IN_DOCS = 'http://127.0.0.1:7070'
+export const URL_IN_DOCS = 'http://127.0.0.1:7070'
 
 /** The programs of this page need providers; service-accounts.test.ts runs them. */
 const ACCOUNTS_PAGE = 'docs/operate/sign-in.md'
@@ -47,6 +47,7 @@ export const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/reading.md': /^caught up: 19$/m,
   'docs/concepts/later.md': /^How was it\?$/m,
   'docs/concepts/traces.md': /^12$/m,
+  'docs/operate/workers.md': /^invoice for 7$/m,
 }
 
 /** Pages whose second run prints something else, because it builds on the first. */
@@ -60,7 +61,7 @@ const PRINTS_AGAIN: Readonly<Record<string, RegExp>> = {
 const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/reading.md']
 const LAST_LINE = 'the program has reached its last line'
 
-interface Running {
+export interface Running {
   readonly child: ChildProcess
   readonly output: () => string
   /** The exit code, or the signal. */
@@ -74,9 +75,11 @@ export interface Runtime {
   readonly flags?: readonly string[]
 }
 
-function start(cwd: string, { node, flags = [] }: Runtime): Running {
+/** Runs `page.mts` in a folder. A server in the program listens on a free port of loopback. */
+export function start(cwd: string, { node, flags = [] }: Runtime): Running {
   const args = [...flags, '--disable-warning=ExperimentalWarning', 'page.mts']
-  const child = spawn(node, args, { cwd, env: userEnvironment(), timeout: 60_000, killSignal: 'SIGKILL' })
+  const env = { ...userEnvironment(), HOST: '127.0.0.1', PORT: '0' }
+  const child = spawn(node, args, { cwd, env, timeout: 60_000, killSignal: 'SIGKILL' })
   let output = ''
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => {
