@@ -154,6 +154,19 @@ tests:
               summary: '7 records of jobs are parked in group billing'
               description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
   - interval: 1m
+    name: dead letters that wait, and some that only pass
+    input_series:
+      - { series: 'millrace_group_waiting_letters{job="millrace",instance="a",topic="jobs",group="billing"}', values: '3x20' }
+      - { series: 'millrace_group_waiting_letters{job="millrace",instance="a",topic="jobs",group="mail"}', values: '1x8 0 2x10' }
+    alert_rule_test:
+      - eval_time: 18m
+        alertname: MillraceLettersWait
+        exp_alerts:
+          - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
+            exp_annotations:
+              summary: '3 dead letters of group billing of jobs have not reached their topic'
+              description: '`millrace groups describe` says why.'
+  - interval: 1m
     name: a wrong clock
     input_series:
       - { series: 'millrace_clock_in_doubt{job="millrace",instance="a"}', values: '0x5 1x20' }

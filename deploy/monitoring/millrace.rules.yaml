@@ -306,6 +306,14 @@ groups:
         annotations:
           summary: '{{ $value }} records of {{ $labels.topic }} are parked in group {{ $labels.group }}'
           description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
+      # A letter normally waits for milliseconds, so most scrapes find none.
+      - alert: MillraceLettersWait
+        expr: sum without (instance, pod, node, zone) (millrace_group_waiting_letters) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $value }} dead letters of group {{ $labels.group }} of {{ $labels.topic }} have not reached their topic'
+          description: '`millrace groups describe` says why.'
       - alert: MillraceGroupHeldBack
         expr: >-
           sum without (instance, pod, node, zone) (millrace_group_held_back_partitions) > 0

@@ -26,15 +26,28 @@ export interface ErasureStatus {
    * does not wait for them.
    */
   readonly groupsBehind: readonly string[]
+  /**
+   * The topics to which consumer groups of this one send dead letters. A letter is a record of that topic, so erase the
+   * key there too, once `state` is no longer `pending`. Contains '' for a topic that is hidden from the caller. Absent if
+   * there are none.
+   */
+  readonly deadLetters?: readonly string[]
 }
 
-export function erasureStatus({ eraseTime, pending, copies, groupsBehind }: DescribeErasureResponse): ErasureStatus {
+export function erasureStatus({
+  eraseTime,
+  pending,
+  copies,
+  groupsBehind,
+  deadLetters,
+}: DescribeErasureResponse): ErasureStatus {
   return {
     state: pending.length > 0 ? 'pending' : eraseTime === undefined ? 'none' : 'done',
     ...(eraseTime !== undefined && { erasedAt: Number(eraseTime) }),
     pending: pending.map(({ partition, node, reason }) => ({ partition, node, reason })),
     copies,
     groupsBehind,
+    ...(deadLetters.length > 0 && { deadLetters }),
   }
 }
 

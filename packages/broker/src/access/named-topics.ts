@@ -1,17 +1,21 @@
 /**
- * Permission checks for the additional topics that a request affects: targets of results, and topics of its jobs'
- * flows.
+ * Permission checks for the additional topics that a request affects: targets of results and of dead letters, and
+ * topics of its jobs' flows.
  */
 import { isMessage, type Message } from '@bufbuild/protobuf'
 import {
   type AddressedRecords,
+  AlterGroupRequestSchema,
   AppendAllRequestSchema,
   AppendRequestSchema,
   ConsumeRequestSchema,
+  CreateGroupRequestSchema,
   type FlowCondition,
+  type GroupSettings,
   Permission,
   SettleRecordsRequestSchema,
   StartFlowRequestSchema,
+  TakeRecordsRequestSchema,
 } from '@millrace/proto'
 import { MillraceError, recordSetFlows } from '@millrace/record'
 import type { CallRights } from './call-rights.ts'
@@ -22,8 +26,15 @@ import type { CallRights } from './call-rights.ts'
  */
 export function checkNamedTopics(access: CallRights, request: Message): void {
   if (access.caller.type === 'anyone') return
-  if (isMessage(request, ConsumeRequestSchema) || isMessage(request, SettleRecordsRequestSchema)) {
+  if (isMessage(request, ConsumeRequestSchema)) {
+    checkLetters(access, request, request.options?.settings)
     for (const { results } of request.settlements) checkTargets(access, results)
+  } else if (isMessage(request, SettleRecordsRequestSchema)) {
+    for (const { results } of request.settlements) checkTargets(access, results)
+  } else if (isMessage(request, CreateGroupRequestSchema) || isMessage(request, TakeRecordsRequestSchema)) {
+    checkLetters(access, request, request.options?.settings)
+  } else if (isMessage(request, AlterGroupRequestSchema)) {
+    checkLetters(access, request, request.settings)
   } else if (isMessage(request, AppendAllRequestSchema)) {
     checkFlowTopics(access, request.recordSet)
     checkTargets(access, request.others)
@@ -67,6 +78,17 @@ function checkTargets(access: CallRights, targets: readonly AddressedRecords[]):
     checkFlowTopics(access, recordSet)
     checkConditions(access, lastRecord?.after ?? [])
   }
+}
+
+/** Without CONSUME, a caller that may only manage the group could have its records copied to a topic that it may read. */
+function checkLetters(
+  access: CallRights,
+  { topic, group }: { readonly topic: string; readonly group: string },
+  settings: GroupSettings | undefined,
+): void {
+  if (!settings?.deadLetters?.topic) return
+  alsoRequire(access, Permission.APPEND, settings.deadLetters.topic)
+  alsoRequire(access, Permission.CONSUME, topic, group)
 }
 
 function checkConditions(access: CallRights, after: readonly FlowCondition[]): void {

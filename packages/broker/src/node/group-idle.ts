@@ -69,6 +69,7 @@ export async function untilIdle(
 async function pollTwice(context: BrokerContext, topic: string, group: string): Promise<Poll> {
   const before = await pollOnce(context, topic, group)
   if (before.open.length > 0) return before
+  if (context.topics.consumers.hasDueLetters) return { ...before, open: ['dead letters have not been sent'] }
   if (!(await haveArrived(context)))
     return { ...before, open: ['results or last records of flows have not reached their topics'] }
   const after = await pollOnce(context, topic, group)

@@ -180,3 +180,26 @@ test('keys are shown only to those who may read them, and only managers pause th
   expect(await mayDo('reader', Permission.READ)).toEqual({ ...sees, filters: true })
   expect(await mayDo('manager', Permission.MANAGE)).toEqual({ ...nothing, seesId: true, pauses: true })
 })
+
+test('naming a topic for dead letters needs append there and consume here, and a job by its key needs read', async () => {
+  const deadLetters = { topic: 'returns' }
+  await http(broker.adminToken!, 'POST', '/orders/groups', { name: 'letters' })
+  const statuses = async (name: string, ...grants: [Permission, string][]) => {
+    const token = await tokenFor(name, [[Permission.MANAGE, 'orders'], ...grants])
+    const groups = createClient(GroupService, transport(token))
+    const asked = { topic: 'orders', group: 'letters', options: { settings: { deadLetters } } }
+    const codes = [
+      await codeOf(groups.createGroup(asked)),
+      await codeOf(groups.takeRecords(asked)),
+      await codeOf(groups.alterGroup({ ...asked, settings: { deadLetters } })),
+    ]
+    const removed = await http(token, 'PATCH', '/orders/groups/letters', { deadLetters: null })
+    const byKey = await http(token, 'GET', '/orders/groups/letters/record?latestOf=ann')
+    return [...new Set(codes), removed.status, byKey.status]
+  }
+  const append: [Permission, string] = [Permission.APPEND, 'returns']
+  const consume: [Permission, string] = [Permission.CONSUME, 'orders']
+  expect(await statuses('no-consume', append)).toEqual(['PERMISSION_DENIED', 200, 403])
+  expect(await statuses('no-append', consume)).toEqual(['PERMISSION_DENIED', 200, 403])
+  expect(await statuses('both', append, consume)).toEqual(['done', 200, 403])
+})

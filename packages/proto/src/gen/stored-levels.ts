@@ -204,6 +204,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     defers: 22,
     resumes: 22,
     pauses: 22,
+    letters: 22,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -231,6 +232,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     rate_per_second: 6,
     key_concurrency: 12,
     key_rate_per_second: 12,
+    letters_topic: 22,
+    letters_drop: 22,
   },
   'millrace.v1alpha1.ConsumerOrder': {
     CONSUMER_ORDER_UNSPECIFIED: 2,
@@ -559,6 +562,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     partition: 6,
     numbers: 6,
   },
+  'millrace.v1alpha1.LetterOrigin': {
+    group: 22,
+    offset: 22,
+  },
   'millrace.v1alpha1.ListedRecord': {
     offset: 2,
     lock: 2,
@@ -570,6 +577,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     parked_ms: 5,
     key: 16,
     holds_key: 16,
+    has_letter: 22,
   },
   'millrace.v1alpha1.LockingRecord': {
     offset: 21,
@@ -622,6 +630,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     job: 16,
     added: 16,
     awaits_homes: 21,
+    letter: 22,
   },
   'millrace.v1alpha1.OutcomeRange': {
     from: 16,
@@ -844,6 +853,12 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     hash: 22,
     digest: 22,
     since: 22,
+  },
+  'millrace.v1alpha1.StoredLetter': {
+    offset: 22,
+    parked_ms: 22,
+    records: 22,
+    drop: 22,
   },
   'millrace.v1alpha1.StreamFork': {
     name: 11,

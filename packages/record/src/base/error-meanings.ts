@@ -22,6 +22,9 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   GROUP_BEHIND: 'Consumer groups have not consumed the records that would be removed; the message names them.',
   RECORD_TAKEN_BACK:
     'A record of a consumer group is no longer leased to the member, because of a seek or because the member was presumed dead: its result is ignored.',
+  JOB_NOT_DONE:
+    'The job that `groups.wait` waited for is parked, was dropped, cancelled or removed, has an unknown outcome, or does not exist; `details` say which.',
+  WAIT_TIMEOUT: 'The job had not ended when the time limit of `groups.wait` passed. It may still run.',
   UNKNOWN_STREAM: 'The topic has no stream with this name: it was never created, was deleted, or has expired.',
   STREAM_GONE:
     'The stream was deleted and still has forks, or retention or a restore has removed the part that was asked for.',

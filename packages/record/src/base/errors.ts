@@ -36,6 +36,8 @@ export type ErrorCode =
   | 'GROUP_DELETED'
   | 'GROUP_BEHIND'
   | 'RECORD_TAKEN_BACK'
+  | 'JOB_NOT_DONE'
+  | 'WAIT_TIMEOUT'
   | 'UNKNOWN_STREAM'
   | 'STREAM_GONE'
   | 'STREAM_ABANDONED'
@@ -177,6 +179,20 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     otherNodeMayHelp: false,
     status: 409,
     connect: 'failed_precondition',
+  },
+  JOB_NOT_DONE: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 409,
+    connect: 'failed_precondition',
+  },
+  WAIT_TIMEOUT: {
+    outcome: 'not_stored',
+    retryable: true,
+    otherNodeMayHelp: false,
+    status: 504,
+    connect: 'deadline_exceeded',
   },
   UNKNOWN_STREAM: {
     outcome: 'not_stored',

@@ -18,6 +18,8 @@ export interface NodeLevel {
 
 /** User-facing names of the stored fields that require a feature level. */
 const USER_NAMES: Readonly<Record<string, string>> = {
+  'ConsumerGroupSettings.letters_topic': 'dead letters',
+  'ConsumerGroupSettings.letters_drop': 'dead letters',
   'AddressedRecords.last_record': 'last records among the results of a job',
   'CatalogueCommand.alter_consumer_group': 'consumer groups',
   'CatalogueCommand.alter_topic': 'changes of topics',

@@ -34,6 +34,12 @@ export const WORK_SIZES = {
   queuedDeferredRecords: 65_536,
   /** Records with the hash of a paused key whose keys are read at a time. */
   pausedRecords: 1_024,
+  /** Dead letters per entry. */
+  letters: 1_024,
+  /** An entry of dead letters is full at this size. */
+  letterBytes: 262_144,
+  /** Bytes of the log that are read for one entry of dead letters. */
+  letterReadBytes: 4_194_304,
   /** Scheduled records per entry when they are copied forward in the log. */
   copiedRecords: 512,
   /** Scheduled records per transfer to another partition. */

@@ -134,6 +134,7 @@ export function buildPartition(options: PartitionOptions, node: NodeHosts): Host
   const compactor = node.compaction.open(core, {
     topic: node.topic,
     unreadTombstones: nowMs => erasures.unread(nowMs),
+    holdsPurge: () => groups.letters.holdsErased,
     trimLog: () => node.retention.trimSoon(partition),
   })
   storage.machine.setSnapshotGuard(compactor)

@@ -11,6 +11,7 @@ test('reports a clock that differs from other nodes, until it is correct', () =>
       replicas: () => [],
       asideFolders: [],
       memory: { level: 'free', exceedsShare: () => false },
+      consumers: { stuckLetters: () => [] },
       schedules: { progress: () => [] },
     },
     failedReplicas: () => [],
@@ -31,6 +32,7 @@ test('reports a certificate that ends soon', () => {
       replicas: () => [],
       asideFolders: [],
       memory: { level: 'free', exceedsShare: () => false },
+      consumers: { stuckLetters: () => [] },
       schedules: { progress: () => [] },
     },
     failedReplicas: () => [],
@@ -48,6 +50,7 @@ test('reports a disk that hangs, and not one that is slow', () => {
         replicas: () => [],
         asideFolders: [],
         memory: { level: 'free', exceedsShare: () => false },
+        consumers: { stuckLetters: () => [] },
         schedules: { progress: () => [] },
       },
       failedReplicas: () => [],
@@ -66,6 +69,7 @@ test('reports records that are late, and why', () => {
         replicas: () => [],
         asideFolders: [],
         memory: { level: 'free', exceedsShare: () => false },
+        consumers: { stuckLetters: () => [] },
         schedules: {
           progress: () => [
             { topic: 'mails', partition: 1, waiting: 2, bytes: 9, lateMs: 9_000 },

@@ -26,6 +26,7 @@ const SOURCES: readonly ProblemSource[] = [
   unreadableRecords,
   heldJobs,
   blockedPartitions,
+  waitingLetters,
   stuckDisk,
   fullMemory,
   outOfTouch,
@@ -113,6 +114,13 @@ function blockedPartitions({ topics }: BrokerContext): readonly NodeProblem[] {
     const message = `group ${group} hands out no new records of ${topic}/${partition}, because blocked keys have used up their memory: millrace groups describe ${topic} ${group} names the key. Unblock or erase it, or raise limits.stateBytesMax`
     return isWindowStuck ? { code: 'KEYS_BLOCK_GROUP', message } : []
   })
+}
+
+function waitingLetters({ topics }: BrokerContext): readonly NodeProblem[] {
+  return topics.consumers.stuckLetters().map(({ topic, group, reason }) => ({
+    code: 'LETTERS_WAIT',
+    message: `dead letters of group ${group} of ${topic} cannot be sent: ${reason}`,
+  }))
 }
 
 /** Duration after which an unfinished disk write is reported. Shorter stalls are normal on a busy machine. */

@@ -55,15 +55,17 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
     request.time ?? all.reduce((newest, { eraseTime = 0n }) => (eraseTime > newest ? eraseTime : newest), 0n)
   const timeMs = Number(eraseTime) || Math.max(0, context.topics.timeMs() - forgottenAfterMs(config))
   const senders = answers.flatMap(answer => answer.senders).filter(({ startTime }) => startTime <= timeMs)
+  const groups = context.topics.consumers.list().filter(({ topicId }) => topicId === id)
+  const shown = (topics: readonly string[]): string[] =>
+    [...new Set(topics.map(topic => (access?.may(Permission.KNOW_TOPIC, topic) === false ? '' : topic)))].sort()
   return {
     ...(eraseTime > 0n && { eraseTime }),
     pending: all
       .filter(({ pendingSince }) => pendingSince !== undefined && pendingSince <= timeMs)
       .map(({ partition, node, reason }) => ({ partition, node, reason }))
       .sort((a, b) => a.partition - b.partition || a.node - b.node),
-    copies: [
-      ...new Set(senders.map(({ topic }) => (access?.may(Permission.KNOW_TOPIC, topic) === false ? '' : topic))),
-    ].sort(),
+    copies: shown(senders.map(({ topic }) => topic)),
+    deadLetters: shown(groups.flatMap(({ deadLetters }) => deadLetters?.topic ?? [])),
     groupsBehind:
       request.time === undefined ? [...new Set(all.flatMap(({ groupsBehind }) => groupsBehind))].sort() : [],
   }

@@ -523,7 +523,7 @@ class MemberStream {
       return inTime(link.host.endWithheld(this.#group, handOut, trimmed, compacted), [cutoff])
     }
     try {
-      yield* handedOutParts(link.partition, this.#group.id, handOut, end)
+      yield* handedOutParts(link.partition, this.#group, handOut, end)
     } catch (error) {
       link.hasGap = true
       if (this.#links.get(number) !== link) return

@@ -18,6 +18,7 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { RequestOf } from '../../core/cluster/call-options.ts'
 import type { HandledCall, Handler, Run } from '../../core/cluster/node-call.ts'
 import { fromWirePosition } from '../../core/read/start-position.ts'
+import { checkLetterTarget } from './dead-letters.ts'
 import { changedSettings, GROUP_DEFAULTS, groupMessage, orderOf } from './group-message.ts'
 
 type Calls = typeof GroupService.method
@@ -72,6 +73,7 @@ export const createGroup: Handler<Calls['createGroup']> = async (
 ) => {
   const topic = await findTopic(context, topicName)
   const { order = 0, start, settings } = options ?? {}
+  await checkLetterTarget(context, topic, settings)
   const { group, created } = await context.topics.consumers.create({
     topicId: topic.id,
     name,
@@ -128,6 +130,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
 /** Resolves when every reachable node has applied the consumer group's new settings. */
 export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
+  await checkLetterTarget(context, topic, request.settings)
   const changed = await context.topics.consumers.alter(group.id, settings =>
     changedSettings(group.order, settings, request.settings),
   )

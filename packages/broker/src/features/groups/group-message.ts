@@ -5,6 +5,7 @@ import {
   type ConsumerGroup,
   ConsumerGroupSchema,
   type ConsumerOrder,
+  type DeadLetters,
   type GroupSettings as GroupSettingsMessage,
   orderName,
 } from '@millrace/proto'
@@ -29,7 +30,7 @@ export function groupMessage(topic: TopicInfo, group: ConsumerGroupInfo): Consum
     group: group.name,
     id: BigInt(group.id),
     order: CONSUMER_ORDERS[group.order],
-    settings: { ...fieldsIn(NUMBERS, group), paused: group.isPaused },
+    settings: { ...fieldsIn(NUMBERS, group), paused: group.isPaused, deadLetters: group.deadLetters ?? {} },
   })
 }
 
@@ -52,7 +53,14 @@ export function changedSettings(
     throw new MillraceError('INVALID_ARGUMENT', `backoffMinMs: ${backoffMinMs} is above backoffMaxMs, ${backoffMaxMs}`)
   }
   checkKeyLimits(order, changed)
-  return { ...changed, isPaused: change?.paused ?? settings.isPaused }
+  const deadLetters = change?.deadLetters === undefined ? settings.deadLetters : letterSettings(change.deadLetters)
+  return { ...changed, isPaused: change?.paused ?? settings.isPaused, deadLetters }
+}
+
+function letterSettings({ topic, drop }: DeadLetters): GroupSettings['deadLetters'] {
+  if (topic !== '') return { topic, drop }
+  if (drop) throw new MillraceError('INVALID_ARGUMENT', 'deadLetters.drop: needs a topic')
+  return undefined
 }
 
 function checkKeyLimits(order: Order, { keyConcurrency = 0, keyRatePerSecond = 0 }: Partial<GroupSettings>): void {

@@ -19,6 +19,12 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
     read: ({ parked }) => parked,
   },
   {
+    name: 'millrace_group_waiting_letters',
+    type: 'gauge',
+    help: 'Dead letters that have not reached their topic.',
+    read: ({ lettersWaiting }) => lettersWaiting,
+  },
+  {
     name: 'millrace_group_oldest_seconds',
     type: 'gauge',
     help: 'Age of the oldest unsettled record that is not parked; 0 if none.',

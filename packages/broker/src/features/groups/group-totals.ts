@@ -26,6 +26,7 @@ export interface GroupTotals {
   delayed: number
   parked: number
   removed: number
+  lettersWaiting: number
   heldBack: number
   stopped: number
   /** Sum of the partitions' high watermarks. */
@@ -113,6 +114,7 @@ function emptyTotals(
     isPaused,
     partitions: 0,
     unbegun: 0,
+    lettersWaiting: 0,
     heldBack: 0,
     stopped: 0,
     ...records,
@@ -130,6 +132,7 @@ function add(totals: GroupTotals, one: GroupProgress, oldestMs: number = Number.
   totals.delayed += one.delayed
   totals.parked += one.parked
   totals.removed += one.removed
+  totals.lettersWaiting += one.lettersWaiting
   totals.heldBack += Number(one.isHeldBack)
   totals.stopped += Number(one.isStopped)
   totals.appended += one.highWatermark

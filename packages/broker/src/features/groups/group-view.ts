@@ -21,6 +21,7 @@ import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { hasOnlyControl, isControlAt } from '../../core/read/control-records.ts'
 import { largestBlockedKey } from './blocked-keys.ts'
+import { lettersReason } from './dead-letters.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
 import { cursorOf } from './group-moves.ts'
@@ -119,6 +120,8 @@ async function partitionView(
   view.full = state.roomForNew <= 0 || isWindowStuck
   view.deferred = BigInt(state.past.deferred.size)
   view.pausedKeys = state.paused.size
+  view.lettersWaiting = partition.groups.letters.waiting(group)
+  if (view.lettersWaiting > 0) view.lettersReason = lettersReason(partition, group.id)
   view.stoppedAt = BigInt(state.stoppedAt)
   if (isWindowStuck)
     view.blockingKey =

@@ -1,7 +1,9 @@
 /** Looks up or cancels one record for a consumer group, in any state. Runs on the partition's leader. */
-import { type GroupService, RECORD_OUTCOMES, RecordPlace } from '@millrace/proto'
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import { type FindRecordResponseSchema, type GroupService, RECORD_OUTCOMES, RecordPlace } from '@millrace/proto'
 import { FrameRecords, MillraceError } from '@millrace/record'
-import type { Partition, TopicInfo } from '@millrace/topics'
+import { sleep } from '@millrace/record/real-timers'
+import type { ConsumerHost, Partition, TopicInfo } from '@millrace/topics'
 import { CONSUMER_LIMITS, type ConsumerGroupInfo, type ConsumerGroupState } from '@millrace/topics/consumers'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -11,8 +13,12 @@ import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 import { addKeys, hasPausedKey } from './record-keys.ts'
+import { frameOf } from './record-timestamp.ts'
 
 type Calls = typeof GroupService.method
+type Found = Omit<MessageInitShape<typeof FindRecordResponseSchema>, '$typeName' | '$unknown'>
+
+const COMMIT_WAIT_MS = 250
 
 interface RecordRequest {
   readonly topic: string
@@ -45,42 +51,52 @@ export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
   join: ([answer]) => answer!,
 }
 
-/** @throws MillraceError OFFSET_OUT_OF_RANGE if the offset is not below the high watermark */
+/** @throws MillraceError OFFSET_OUT_OF_RANGE if the offset is not below the high watermark, or has another record */
 export const findRecord: PartitionMethod<Calls['findRecord']> = {
   split,
   handle: async (context, partition, request) => {
-    const { group } = await findGroup(context, request)
-    const { host } = partition.groups
+    const { topic, group } = await findGroup(context, request)
     const offset = Number(request.offset)
     checkThere(partition, offset)
-    const isAhead = (): boolean => placeOf(offset, partition, group, host.state(group.id)) === RecordPlace.AHEAD
-    const isCancelled = async (): Promise<boolean> =>
-      partition.results.isCancelled(group.name, offset) || (await isRemoved(partition, offset))
-    // The group settles such a record when it reaches it.
-    if (isAhead() && (await isCancelled()) && isAhead())
-      return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
-    const known = host.state(group.id)
-    const hasPause = known !== undefined && !known.isSettled(offset) && (await hasPausedKey(partition, known, offset))
-    const state = host.state(group.id)
-    const paused = hasPause && state?.isSettled(offset) === false
-    const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
-    const record = job === undefined ? state && openRecordAt(state, offset) : recordInTransit(offset, job.fence)
-    if (record !== undefined) {
-      const message = openRecordMessage(request.partition, record, holdersOf(host, group.id))
-      await addKeys(partition, [message])
-      return { place: RecordPlace.OPEN, record: message, paused }
-    }
-    const place = placeOf(offset, partition, group, state)
-    const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
-    const outcome = state?.outcomeOf(offset)
-    return {
-      place,
-      before: BigInt(before),
-      paused,
-      ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }),
-    }
+    const found = await stateOf(partition, group, offset)
+    if (request.timestamp !== 0n && found.place !== RecordPlace.AHEAD)
+      await checkSame(partition, offset, Number(request.timestamp))
+    return { ...found, topicId: BigInt(topic.id) }
   },
   join: ([answer]) => answer!,
+}
+
+async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: number): Promise<Found> {
+  const { host } = partition.groups
+  if (host.isSettling(group.id, offset)) await commitSettlements(host, group)
+  const isAhead = (): boolean => placeOf(offset, partition, group, host.state(group.id)) === RecordPlace.AHEAD
+  const isCancelled = async (): Promise<boolean> =>
+    partition.results.isCancelled(group.name, offset) || (await isRemoved(partition, offset))
+  // The group settles such a record when it reaches it.
+  if (isAhead() && (await isCancelled()) && isAhead())
+    return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
+  const known = host.state(group.id)
+  const hasPause = known !== undefined && !known.isSettled(offset) && (await hasPausedKey(partition, known, offset))
+  const state = host.state(group.id)
+  const paused = hasPause && state?.isSettled(offset) === false
+  const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
+  const record = job === undefined ? state && openRecordAt(state, offset) : recordInTransit(offset, job.fence)
+  if (record !== undefined) {
+    const message = openRecordMessage(partition.partition, record, holdersOf(host, group.id))
+    await addKeys(partition, [message])
+    return { place: RecordPlace.OPEN, record: message, paused }
+  }
+  const place = placeOf(offset, partition, group, state)
+  const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
+  const outcome = state?.knownOutcomeOf(offset)
+  return { place, before: BigInt(before), paused, ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }) }
+}
+
+/** Spares a waiting caller the second for which a settlement may be queued. If the commit is slow, the caller asks again. */
+async function commitSettlements(host: ConsumerHost, group: ConsumerGroupInfo): Promise<void> {
+  host.commitNow(group.id)
+  const over = new AbortController()
+  await Promise.race([host.committed(group), sleep(COMMIT_WAIT_MS, over.signal)]).finally(() => over.abort())
 }
 
 async function split<R extends RecordRequest>(
@@ -96,6 +112,17 @@ function checkThere({ topic, partition, core: { highWatermark } }: Partition, of
   if (offset < highWatermark) return
   const message = `offset ${offset} of ${topic}/${partition}: the next record will have ${highWatermark}`
   throw new MillraceError('OFFSET_OUT_OF_RANGE', message, { details: { offset, highWatermark } })
+}
+
+/** A record that has left the log cannot be compared, and passes. */
+async function checkSame(partition: Partition, offset: number, timestamp: number): Promise<void> {
+  const frame = offset < partition.core.logStartOffset ? undefined : await frameOf(partition, offset)
+  if (frame === undefined) return
+  const records = new FrameRecords(frame)
+  const at = records.indexOf(offset)
+  if (at < 0 || records.timestamp(at) === timestamp) return
+  const message = `offset ${offset} of ${partition.topic}/${partition.partition} has a record of another time than the job: the topic was restored, or deleted and created again`
+  throw new MillraceError('OFFSET_OUT_OF_RANGE', message, { details: { offset } })
 }
 
 /** Whether the record is erased or compacted. False if it cannot be read, since the group's state is still known. */

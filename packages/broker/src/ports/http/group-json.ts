@@ -23,8 +23,9 @@ export const STATES: Readonly<Record<'all' | keyof typeof OPEN_RECORD_STATES, Op
 }
 
 export function groupJson({ topic, group, order, settings }: ConsumerGroup): object {
+  const letters = settings!.deadLetters?.topic && { deadLetters: plainFields(settings!.deadLetters) }
   // `name` is the older name of `group`.
-  return { topic, group, name: group, order: orderName(order), ...fieldsIn(GROUP_FIELDS, settings!) }
+  return { topic, group, name: group, order: orderName(order), ...fieldsIn(GROUP_FIELDS, settings!), ...letters }
 }
 
 export function partitionJson(partition: GroupPartition): object {

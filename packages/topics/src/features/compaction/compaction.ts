@@ -49,6 +49,8 @@ export interface CompactionParts {
   readonly topic: () => TopicInfo | undefined
   /** The erasing tombstones that a fold must keep, because a consumer group has not read them. */
   readonly unreadTombstones: (nowMs: number) => readonly { readonly offset: number }[]
+  /** Whether a purge must wait, because the partition's state still has a copy of an erased record. */
+  readonly holdsPurge: () => boolean
   readonly trimLog: () => void
 }
 
@@ -199,6 +201,7 @@ export class Compaction {
     replica,
     topic,
     unreadTombstones,
+    holdsPurge,
   }: OpenReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
     const { time, seed } = this.#options
     const { erasures } = replica.machine
@@ -224,7 +227,7 @@ export class Compaction {
       unreadTombstones,
       isFirstFileDamaged,
     }
-    if (isPurgeDue(partition, config, time.wallMs()))
+    if (isPurgeDue(partition, config, time.wallMs()) && !holdsPurge())
       return { kind: FrameKind.purge, rule: { ...rule, start: logStartOffset } }
     const next = nextFold(partition, config, time.isKnown ? time.wallMs() : undefined)
     return next && { kind: FrameKind.command, rule: next }

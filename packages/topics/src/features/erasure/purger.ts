@@ -13,12 +13,16 @@ import type { CoreMachine } from '../../partition/core-machine.ts'
 import type { CoreReplica } from '../../partition/core-replica.ts'
 import type { CompactionStatus } from '../compaction/compaction.ts'
 import type { KeptView } from '../compaction/replica/kept-view.ts'
+import type { LettersInTransit } from '../groups/state/letters-in-transit.ts'
 import type { PendingPurge } from './erasure-host.ts'
 import type { ErasureState } from './erasure-state.ts'
 
 /** What a purge needs of a replica. */
 export interface PurgedReplica extends Pick<CoreReplica, 'group' | 'name' | 'handle' | 'usable' | 'readRefusal'> {
-  readonly machine: Pick<CoreMachine, 'snapshots' | 'checkpoint'> & { readonly erasures: ErasureState }
+  readonly machine: Pick<CoreMachine, 'snapshots' | 'checkpoint'> & {
+    readonly erasures: ErasureState
+    readonly results: { readonly letters: Pick<LettersInTransit, 'targetOfErased'> }
+  }
   readonly kept: Pick<KeptView, 'settled'>
 }
 
@@ -80,7 +84,7 @@ export class Purger<P extends { readonly core: PurgedReplica }> {
     const { waiting } = replica.machine.erasures.purge
     const unfinished = this.#unfinished(replica)
     const [oldest] = unfinished
-    if (oldest === undefined) return waiting && { sinceMs: Number(waiting.time), reason: 'the purge has not begun' }
+    if (oldest === undefined) return waiting && { sinceMs: Number(waiting.time), reason: whyNotBegun(replica) }
     const times = [...unfinished.map(({ since }) => since), waiting?.time ?? oldest.since]
     return {
       sinceMs: (this.#finished.get(replica) ?? 0n) < oldest.previousIndex ? 0 : Math.min(...times.map(Number)),
@@ -174,4 +178,9 @@ export class Purger<P extends { readonly core: PurgedReplica }> {
       })
     this.#failures.set(replica, { message, retryAtMs: clock.monotonicMs() + RETRY_MS })
   }
+}
+
+function whyNotBegun({ machine: { results, erasures } }: PurgedReplica): string {
+  const topic = results.letters.targetOfErased(erasures)
+  return topic === undefined ? 'the purge has not begun' : `a dead letter has not reached ${topic} yet`
 }

@@ -11,7 +11,13 @@ import { type ReadRecord, type TakenRecord, TakenRecordSchema } from '@millrace/
 import { MillraceError } from '@millrace/record'
 import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition } from '@millrace/topics'
-import type { ConsumerGroupInfo, Credit, HandOut, MemberInfo } from '@millrace/topics/consumers'
+import {
+  type ConsumerGroupInfo,
+  type Credit,
+  type HandOut,
+  isLastAttempt,
+  type MemberInfo,
+} from '@millrace/topics/consumers'
 import type { Allowance } from '../../../access/allowance.ts'
 import { messageBytes } from '../../../base/support/message-bytes.ts'
 import { rotatedRandomly } from '../../../base/support/rotated-randomly.ts'
@@ -274,17 +280,23 @@ async function* recordsOf(link: JoinedPartition, group: ConsumerGroupInfo): Asyn
     const end = ({ trimmed, compacted }: Withheld): Promise<void> =>
       host.endWithheld(group, handOut, trimmed, compacted)
     for await (const record of handedOutRecords(partition, group.id, handOut, end))
-      yield takenRecord(link, handOut, record)
+      yield takenRecord(link, group, handOut, record)
   }
 }
 
-function takenRecord(link: JoinedPartition, handOut: HandOut, record: ReadRecord): TakenRecord {
+function takenRecord(
+  link: JoinedPartition,
+  group: ConsumerGroupInfo,
+  handOut: HandOut,
+  record: ReadRecord,
+): TakenRecord {
   const offset = Number(record.offset)
   const { attempts = 0, deaths = 0 } = handOut.records.get(offset) ?? {}
   return create(TakenRecordSchema, {
     receipt: receiptOf(link, handOut, offset),
     partition: link.partition.partition,
     attempt: attempts + deaths + 1,
+    isLastAttempt: isLastAttempt(attempts, link.partition.groups.current(group)),
     fence: BigInt(handOut.fence),
     record,
   })

@@ -8,15 +8,15 @@ import {
   type StartPosition,
   unreadTombstoneWarnings,
 } from '@millrace/proto'
-import { checkNumber, definedOnly, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
+import { definedOnly, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
 import * as v from 'valibot'
 import { renderRecord } from '../../../base/text/record-line.ts'
 import { parseTime } from '../../../base/text/time.ts'
 import { wirePosition } from '../../../core/read/remote-read.ts'
 import type { StartPosition as Position } from '../../../core/read/start-position.ts'
-import { foundJson, groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
+import { groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
 import { sendJson, sendJsonText, warningsJson } from '../http-error.ts'
-import { membersOf, numberOf, readObject } from '../json-body.ts'
+import { closedObject, membersOf, numberOf, readObject } from '../json-body.ts'
 import { KEY_MEMBERS, keyField, parameterBytes } from '../key-json.ts'
 import { numberParameter, parseQuery } from '../query.ts'
 import type { RouteCall } from '../route-call.ts'
@@ -33,9 +33,10 @@ export async function takeRoute({ call, topic, query, response, group }: RouteCa
     leaseMs: numberParameter(parameters, 'leaseMs') ?? 0,
     info: { name: parameters.name ?? '' },
   })
-  const lines = records.map(({ receipt, attempt, fence, partition, record }) => {
+  const lines = records.map(({ receipt, attempt, isLastAttempt, fence, partition, record }) => {
     const line = renderRecord(placed(topic, partition, record!))
-    return `{"receipt":${JSON.stringify(receipt)},"attempt":${attempt},"fence":${fence},${line.slice(1)}`
+    const last = isLastAttempt === undefined ? '' : `"isLastAttempt":${isLastAttempt},`
+    return `{"receipt":${JSON.stringify(receipt)},"attempt":${attempt},${last}"fence":${fence},${line.slice(1)}`
   })
   sendJsonText(response, 200, `{"records":[${lines.join(',')}]}`)
 }
@@ -59,6 +60,20 @@ export async function listGroupsRoute({ call, topic, query, response }: RouteCal
 }
 
 const { order, paused, ...settings } = membersOf(GROUP_FIELDS)
+const lettersSchema = closedObject(
+  {
+    topic: v.pipe(v.string('must be text'), v.nonEmpty('must not be empty')),
+    drop: v.optional(v.boolean('must be true or false'), false),
+  },
+  '{"topic":"failed","drop":true}',
+)
+/** `null` removes the setting. */
+const deadLetters = v.optional(
+  v.pipe(
+    v.nullable(lettersSchema),
+    v.transform(given => given ?? { topic: '', drop: false }),
+  ),
+)
 const createSchema = v.object({
   group: v.optional(v.string('must be text')),
   /** Deprecated alias of the JSON field `group`. */
@@ -66,6 +81,7 @@ const createSchema = v.object({
   start: v.optional(v.string('must be text'), 'earliest'),
   order,
   ...settings,
+  deadLetters,
 })
 
 /** Responds 201 if the consumer group was created, or 200 if it exists, in which case it is left unchanged. */
@@ -78,7 +94,7 @@ export async function createGroupRoute(route: RouteCall): Promise<void> {
   const options = {
     start: positionOf('start', body.start),
     order: CONSUMER_ORDERS[body.order ?? GROUP_FIELDS.order.fallback],
-    settings: fieldsIn(numbersOf(GROUP_FIELDS), body),
+    settings: { ...fieldsIn(numbersOf(GROUP_FIELDS), body), ...definedOnly({ deadLetters: body.deadLetters }) },
   }
   const { group, created } = await call(groups.createGroup, { topic, group: groupName, options })
   sendJson(response, created ? 201 : 200, { created, ...groupJson(group!) })
@@ -119,7 +135,7 @@ export async function openRecordsRoute({ call, topic, query, response, group }: 
   sendJson(response, 200, openRecordsJson(answer))
 }
 
-const alterSchema = v.object({ paused, ...settings })
+const alterSchema = v.object({ paused, ...settings, deadLetters })
 
 export async function alterGroupRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
@@ -271,27 +287,6 @@ export async function retryNowRoute(route: RouteCall): Promise<void> {
     async offsets => (await call(retryNow, { topic, group, ...body, offsets })).retried,
   )
   sendJson(response, 200, { retried })
-}
-
-const recordSchema = v.object({ partition: numberOf('partition'), offset: numberOf('offset') })
-
-/** Cancels one record for the consumer group, whatever its state. */
-export async function cancelRoute(route: RouteCall): Promise<void> {
-  const { call, topic, query, response, group } = route
-  parseQuery(query, [])
-  const { partition, offset } = await readObject(route, recordSchema, '{"partition":0,"offset":42}')
-  const answer = await call(groups.cancelRecord, { topic, group, partition, offset: BigInt(offset) })
-  const warnings = unreadTombstoneWarnings({ topic, group }, answer)
-  sendJson(response, 200, { partition, offset, cancelled: answer.cancelled, ...warningsJson(warnings) })
-}
-
-/** Reports one record's state in the consumer group. */
-export async function findRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['partition', 'offset'])
-  const partition = checkNumber('partition', numberParameter(parameters, 'partition'), 'parameter partition')
-  const offset = checkNumber('offset', numberParameter(parameters, 'offset'), 'parameter offset')
-  const found = await call(groups.findRecord, { topic, group, partition, offset: BigInt(offset) })
-  sendJson(response, 200, { partition, offset, ...foundJson(found) })
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */

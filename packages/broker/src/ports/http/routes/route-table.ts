@@ -15,12 +15,10 @@ import { cancelFlowRoute, describeFlowRoute, finishFlowRoute, listFlowsRoute } f
 import { blockedKeysRoute, pauseKeyRoute, resumeKeyRoute } from './group-key-routes.ts'
 import {
   alterGroupRoute,
-  cancelRoute,
   createGroupRoute,
   deleteGroupRoute,
   describeGroupRoute,
   dropRoute,
-  findRoute,
   listGroupsRoute,
   openRecordsRoute,
   releaseRoute,
@@ -31,6 +29,7 @@ import {
   takeRoute,
 } from './group-routes.ts'
 import { livezRoute, readyzRoute } from './health.ts'
+import { cancelRoute, findRoute } from './job-routes.ts'
 import { latestRoute } from './latest-route.ts'
 import { readRoute } from './read-route.ts'
 import { cancelScheduleRoute, cancelSchedulesRoute, listSchedulesRoute } from './schedule-routes.ts'

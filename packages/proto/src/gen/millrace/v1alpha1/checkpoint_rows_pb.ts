@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/checkpoint_rows.proto.
  */
 export const file_millrace_v1alpha1_checkpoint_rows: GenFile = /*@__PURE__*/
-  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEBCgpSZXN1bHRzUm93EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmZvcmdvdHRlbl90aW1lGAIgASgDEhQKDGlzX3Jlc3RvcmluZxgDIAEoCBIrCgZzdGFnZWQYBCABKAsyGy5taWxscmFjZS52MWFscGhhMS5EZWNpc2lvbhIzCglhbm5vdW5jZWQYBSABKAsyIC5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZWRKb2JzIuEBCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2ISKwoFYWRkZWQYBiADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSFAoMYXdhaXRzX2hvbWVzGAcgASgIIk0KD0Fja25vd2xlZGdlZEpvYhINCgVncm91cBgBIAEoBBINCgVmZW5jZRgCIAEoBBIOCgZvZmZzZXQYAyABKAQSDAoEbG9jaxgEIAEoDSJqCglDYWxsZXJSb3cSDQoFaW5kZXgYASABKAQSDAoEdGltZRgCIAEoAxIRCglvcGVuX2Zyb20YAyABKAQSLQoFY2FsbHMYBCADKAsyHi5taWxscmFjZS52MWFscGhhMS5EZWNpZGVkQ2FsbCJCCgtEZWNpZGVkQ2FsbBIOCgZudW1iZXIYASABKAQSDwoHb2Zmc2V0cxgCIAMoEhISCgp0aW1lc3RhbXBzGAMgAygDIooDCgdGbG93Um93EisKBXN0YXRlGAEgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuRmxvd1N0YXRlEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEg0KBWluZGV4GAQgASgEEhIKCnN0YXJ0X3RpbWUYBSABKAMSEAoIZW5kX3RpbWUYBiABKAMSLAoGY291bnRzGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEjEKB2NhbmNlbHMYCCADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEg4KBnJpZ2h0cxgJIAMoCRIVCghrZXlfaGFzaBgKIAEoB0gAiAEBEhYKCXBhcnRpdGlvbhgLIAEoDUgBiAEBEg4KBnNlbmRlchgMIAEoCRINCgVvdXRlchgNIAEoCUILCglfa2V5X2hhc2hCDAoKX3BhcnRpdGlvbiJQCglDb3VudHNSb3cSLQoHc291cmNlcxgBIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYlNvdXJjZRIUCgxjYW5jZWxsZWRfYnkYAiABKAki4AEKB0pvYnNSb3cSDAoEam9icxgBIAMoBBIMCgR0aW1lGAIgASgDEiwKBmdyb3VwcxgDIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkVuZGVkSm9icxIqCgRzZW50GAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEi4KCHJlY2VpdmVkGAUgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEhcKD2NhbmNlbGxlZF9mbG93cxgGIAEoBBIWCg5maW5pc2hlZF9mbG93cxgHIAEoBCJ4CglFbmRlZEpvYnMSDQoFZ3JvdXAYASABKAQSDAoEam9icxgCIAMoBBIsCgZjb3VudHMYAyABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSDAoEbmFtZRgEIAEoCRISCgpkZWxpdmVyaW5nGAUgAygEIowBChNTY2hlZHVsZXNDaGVja3BvaW50EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmxhc3RfaWRfbnVtYmVyGAIgASgEEjIKB2xlYXZpbmcYAyADKAsyIS5taWxscmFjZS52MWFscGhhMS5MZWF2aW5nUmVjb3JkcxIUCgxpc19yZXN0b3JpbmcYBCABKAgiJQoPRGVsZXRlZFRvcGljUm93EhIKCmVuZF9vZmZzZXQYASABKAQiKgoKRXJhc3VyZVJvdxIOCgZvZmZzZXQYASABKAQSDAoEdGltZRgCIAEoAyKYAQoIUHVyZ2VSb3cSMAoHd2FpdGluZxgBIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlB1cmdlUmVxdWVzdBINCgVpbmRleBgCIAEoBBIOCgZvZmZzZXQYAyABKAQSDQoFc2luY2UYBCABKAMSFgoOcHJldmlvdXNfaW5kZXgYBSABKAQSFAoMcHVyZ2VkX2JlbG93GAYgASgEQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
+  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEBCgpSZXN1bHRzUm93EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmZvcmdvdHRlbl90aW1lGAIgASgDEhQKDGlzX3Jlc3RvcmluZxgDIAEoCBIrCgZzdGFnZWQYBCABKAsyGy5taWxscmFjZS52MWFscGhhMS5EZWNpc2lvbhIzCglhbm5vdW5jZWQYBSABKAsyIC5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZWRKb2JzIpICCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2ISKwoFYWRkZWQYBiADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSFAoMYXdhaXRzX2hvbWVzGAcgASgIEi8KBmxldHRlchgIIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxldHRlck9yaWdpbiItCgxMZXR0ZXJPcmlnaW4SDQoFZ3JvdXAYASABKAQSDgoGb2Zmc2V0GAIgASgEIk0KD0Fja25vd2xlZGdlZEpvYhINCgVncm91cBgBIAEoBBINCgVmZW5jZRgCIAEoBBIOCgZvZmZzZXQYAyABKAQSDAoEbG9jaxgEIAEoDSJqCglDYWxsZXJSb3cSDQoFaW5kZXgYASABKAQSDAoEdGltZRgCIAEoAxIRCglvcGVuX2Zyb20YAyABKAQSLQoFY2FsbHMYBCADKAsyHi5taWxscmFjZS52MWFscGhhMS5EZWNpZGVkQ2FsbCJCCgtEZWNpZGVkQ2FsbBIOCgZudW1iZXIYASABKAQSDwoHb2Zmc2V0cxgCIAMoEhISCgp0aW1lc3RhbXBzGAMgAygDIooDCgdGbG93Um93EisKBXN0YXRlGAEgASgOMhwubWlsbHJhY2UudjFhbHBoYTEuRmxvd1N0YXRlEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEg0KBWluZGV4GAQgASgEEhIKCnN0YXJ0X3RpbWUYBSABKAMSEAoIZW5kX3RpbWUYBiABKAMSLAoGY291bnRzGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEjEKB2NhbmNlbHMYCCADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEg4KBnJpZ2h0cxgJIAMoCRIVCghrZXlfaGFzaBgKIAEoB0gAiAEBEhYKCXBhcnRpdGlvbhgLIAEoDUgBiAEBEg4KBnNlbmRlchgMIAEoCRINCgVvdXRlchgNIAEoCUILCglfa2V5X2hhc2hCDAoKX3BhcnRpdGlvbiJQCglDb3VudHNSb3cSLQoHc291cmNlcxgBIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYlNvdXJjZRIUCgxjYW5jZWxsZWRfYnkYAiABKAki4AEKB0pvYnNSb3cSDAoEam9icxgBIAMoBBIMCgR0aW1lGAIgASgDEiwKBmdyb3VwcxgDIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkVuZGVkSm9icxIqCgRzZW50GAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEi4KCHJlY2VpdmVkGAUgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEhcKD2NhbmNlbGxlZF9mbG93cxgGIAEoBBIWCg5maW5pc2hlZF9mbG93cxgHIAEoBCJ4CglFbmRlZEpvYnMSDQoFZ3JvdXAYASABKAQSDAoEam9icxgCIAMoBBIsCgZjb3VudHMYAyABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSDAoEbmFtZRgEIAEoCRISCgpkZWxpdmVyaW5nGAUgAygEIowBChNTY2hlZHVsZXNDaGVja3BvaW50EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmxhc3RfaWRfbnVtYmVyGAIgASgEEjIKB2xlYXZpbmcYAyADKAsyIS5taWxscmFjZS52MWFscGhhMS5MZWF2aW5nUmVjb3JkcxIUCgxpc19yZXN0b3JpbmcYBCABKAgiJQoPRGVsZXRlZFRvcGljUm93EhIKCmVuZF9vZmZzZXQYASABKAQiKgoKRXJhc3VyZVJvdxIOCgZvZmZzZXQYASABKAQSDAoEdGltZRgCIAEoAyKYAQoIUHVyZ2VSb3cSMAoHd2FpdGluZxgBIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlB1cmdlUmVxdWVzdBINCgVpbmRleBgCIAEoBBIOCgZvZmZzZXQYAyABKAQSDQoFc2luY2UYBCABKAMSFgoOcHJldmlvdXNfaW5kZXgYBSABKAQSFAoMcHVyZ2VkX2JlbG93GAYgASgEQiRaIm1pbGxyYWNlL3YxYWxwaGExO21pbGxyYWNldjFhbHBoYTFiBnByb3RvMw", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
 
 /**
  * @generated from message millrace.v1alpha1.ResultsRow
@@ -108,6 +108,13 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
    * @generated from field: bool awaits_homes = 7;
    */
   awaitsHomes: boolean;
+
+  /**
+   * Set if the item is a dead letter.
+   *
+   * @generated from field: millrace.v1alpha1.LetterOrigin letter = 8;
+   */
+  letter?: LetterOrigin | undefined;
 };
 
 /**
@@ -116,6 +123,32 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
  */
 export const OutboxRowSchema: GenMessage<OutboxRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 1);
+
+/**
+ * @generated from message millrace.v1alpha1.LetterOrigin
+ */
+export type LetterOrigin = Message<"millrace.v1alpha1.LetterOrigin"> & {
+  /**
+   * Id of the consumer group that has parked the record.
+   *
+   * @generated from field: uint64 group = 1;
+   */
+  group: bigint;
+
+  /**
+   * The offset of that record.
+   *
+   * @generated from field: uint64 offset = 2;
+   */
+  offset: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LetterOrigin.
+ * Use `create(LetterOriginSchema)` to create a new message.
+ */
+export const LetterOriginSchema: GenMessage<LetterOrigin> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 2);
 
 /**
  * @generated from message millrace.v1alpha1.AcknowledgedJob
@@ -149,7 +182,7 @@ export type AcknowledgedJob = Message<"millrace.v1alpha1.AcknowledgedJob"> & {
  * Use `create(AcknowledgedJobSchema)` to create a new message.
  */
 export const AcknowledgedJobSchema: GenMessage<AcknowledgedJob> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 2);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 3);
 
 /**
  * @generated from message millrace.v1alpha1.CallerRow
@@ -183,7 +216,7 @@ export type CallerRow = Message<"millrace.v1alpha1.CallerRow"> & {
  * Use `create(CallerRowSchema)` to create a new message.
  */
 export const CallerRowSchema: GenMessage<CallerRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 3);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 4);
 
 /**
  * @generated from message millrace.v1alpha1.DecidedCall
@@ -212,7 +245,7 @@ export type DecidedCall = Message<"millrace.v1alpha1.DecidedCall"> & {
  * Use `create(DecidedCallSchema)` to create a new message.
  */
 export const DecidedCallSchema: GenMessage<DecidedCall> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 4);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
 
 /**
  * A flow's row in its home partition.
@@ -305,7 +338,7 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
  * Use `create(FlowRowSchema)` to create a new message.
  */
 export const FlowRowSchema: GenMessage<FlowRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
 
 /**
  * The latest job reports of a flow, in its home. After the flow ends, the partitions that have not confirmed the end.
@@ -331,7 +364,7 @@ export type CountsRow = Message<"millrace.v1alpha1.CountsRow"> & {
  * Use `create(CountsRowSchema)` to create a new message.
  */
 export const CountsRowSchema: GenMessage<CountsRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
 
 /**
  * A flow's row in a partition that has its jobs. Offset sets are run lengths from offset 0, alternating between skipped
@@ -385,7 +418,7 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
  * Use `create(JobsRowSchema)` to create a new message.
  */
 export const JobsRowSchema: GenMessage<JobsRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
 
 /**
  * @generated from message millrace.v1alpha1.EndedJobs
@@ -430,7 +463,7 @@ export type EndedJobs = Message<"millrace.v1alpha1.EndedJobs"> & {
  * Use `create(EndedJobsSchema)` to create a new message.
  */
 export const EndedJobsSchema: GenMessage<EndedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 9);
 
 /**
  * Checkpoint metadata of a partition's scheduled records and remembered record ids, whose pages are stored separately
@@ -467,7 +500,7 @@ export type SchedulesCheckpoint = Message<"millrace.v1alpha1.SchedulesCheckpoint
  * Use `create(SchedulesCheckpointSchema)` to create a new message.
  */
 export const SchedulesCheckpointSchema: GenMessage<SchedulesCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 9);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 10);
 
 /**
  * A deleted topic whose flows had jobs in the partition.
@@ -488,7 +521,7 @@ export type DeletedTopicRow = Message<"millrace.v1alpha1.DeletedTopicRow"> & {
  * Use `create(DeletedTopicRowSchema)` to create a new message.
  */
 export const DeletedTopicRowSchema: GenMessage<DeletedTopicRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 10);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 11);
 
 /**
  * The newest erasing tombstone of a key.
@@ -514,7 +547,7 @@ export type ErasureRow = Message<"millrace.v1alpha1.ErasureRow"> & {
  * Use `create(ErasureRowSchema)` to create a new message.
  */
 export const ErasureRowSchema: GenMessage<ErasureRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 11);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 12);
 
 /**
  * @generated from message millrace.v1alpha1.PurgeRow
@@ -562,5 +595,5 @@ export type PurgeRow = Message<"millrace.v1alpha1.PurgeRow"> & {
  * Use `create(PurgeRowSchema)` to create a new message.
  */
 export const PurgeRowSchema: GenMessage<PurgeRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 12);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 13);
 

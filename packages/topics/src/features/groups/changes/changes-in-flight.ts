@@ -1,6 +1,6 @@
 /** The changes of a consumer group that are proposed, and neither applied nor refused, with what is needed to undo them. */
 import type { SkippedOffsets } from '../dispatch/skipped-offsets.ts'
-import type { HandOutStart, Release } from '../state/consumer-change.ts'
+import type { HandOutStart, Letter, Release } from '../state/consumer-change.ts'
 import type { Unlocks } from './cancel-locks.ts'
 import type { ExclusiveChange } from './exclusive-requests.ts'
 import type { JobResults } from './job-results.ts'
@@ -8,10 +8,14 @@ import type { Member, ProposedDeadlines } from './member-table.ts'
 import type { Settlements } from './settlements.ts'
 import type { TakeBack } from './take-backs.ts'
 
+/** Returns the dead letters to propose. It is called in the turn that proposes them, since an erasure may come first. */
+export type TakeLetters = () => readonly Letter[]
+
 export interface Proposed {
   readonly settlements?: Settlements
   readonly results?: readonly JobResults[]
   readonly releases?: readonly Release[]
+  readonly letters?: readonly TakeLetters[]
   readonly takeBacks?: readonly TakeBack[]
   readonly starts?: readonly HandOutStart[]
   readonly unlocks?: Unlocks

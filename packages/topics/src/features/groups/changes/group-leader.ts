@@ -4,7 +4,7 @@
  *
  * The contract with its owner (`EntryPlanner` and `ActiveGroup`):
  * - It lives for at most one leadership term, and is created once all earlier entries are applied to `state`.
- * - `join`, `begun`, `commitNow`, `release`, and the methods of `members`, `settlements`, `takeBacks` and `exclusive`
+ * - `join`, `begun`, `commitNow`, `release`, `sendLetters`, and the methods of `members`, `settlements`, `takeBacks` and `exclusive`
  *   report events as they happen. They propose and send nothing.
  * - `tick` and then `nextChange` are called soon after each event, and several times a second. The returned change must
  *   be proposed immediately. If Raft refuses it, `refused` must be called before the next `nextChange`.
@@ -24,7 +24,7 @@ import type { GroupChange, Release } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { GroupTransit } from '../state/jobs-in-transit.ts'
 import { CancelLocks } from './cancel-locks.ts'
-import { ChangesInFlight, type Proposed } from './changes-in-flight.ts'
+import { ChangesInFlight, type Proposed, type TakeLetters } from './changes-in-flight.ts'
 import { Deferrals } from './deferrals.ts'
 import { answerRequests, ExclusiveRequests } from './exclusive-requests.ts'
 import { HandOutPlanner, notStarted } from './hand-out-planner.ts'
@@ -79,6 +79,7 @@ export class GroupLeader {
   readonly #keyRates = new KeyRates()
   #dispatcher: Dispatcher
   readonly #releases: Release[] = []
+  readonly #letters: TakeLetters[] = []
   /** The version of the set of jobs in transit when the dispatcher was last updated. */
   #transitVersion: symbol | undefined
 
@@ -131,7 +132,7 @@ export class GroupLeader {
 
   /** Whether there is nothing to do until a member joins. */
   get isIdle(): boolean {
-    const { members, settlements, results, takeBacks } = this
+    const { members, settlements, results } = this
     // Keep the rate limiter state: polling members come and go, and a fresh `GroupLeader` would let each of them exceed
     // the rates.
     if (!this.#keyRates.isIdle || Number.isFinite(this.#handOuts.nextMs)) return false
@@ -139,7 +140,7 @@ export class GroupLeader {
     if (this.state.past.deferred.size > 0 || this.#dispatcher.pauses.hasRecords) return false
     // A polling call without a wait ends before other partitions answer, so only the next call can use their answers.
     if (this.moved?.isNeeded(this.#dispatcher.hasReady) === true) return false
-    const waiting = members.size + this.#releases.length + takeBacks.queued.length + this.state.lockedByCancel.size
+    const waiting = members.size + this.#requests + this.state.lockedByCancel.size
     const isSettled = settlements.isEmpty && results.isEmpty && settlements.dueMs === Number.POSITIVE_INFINITY
     return waiting === 0 && isSettled && this.#inFlight.isEmpty && this.exclusive.isEmpty
   }
@@ -210,6 +211,11 @@ export class GroupLeader {
     this.#releases.push(release)
   }
 
+  /** Adds dead letters to the next change. */
+  sendLetters(letters: TakeLetters): void {
+    this.#letters.push(letters)
+  }
+
   /** Advances the consumer group's timers. Must be called several times a second, and before `nextChange`. */
   tick(nowMs: number): void {
     this.members.tick(nowMs)
@@ -257,12 +263,20 @@ export class GroupLeader {
     // Put completed jobs first, because returning a record for redelivery also revokes the later records of its key.
     if (jobs.length > 0) ends.unshift(...jobs.map(endWithResults))
     const releases = this.#releases.splice(0)
-    const queued = { settlements: settlements.take(), takeBacks: takeBacks.take(), results: jobs, releases }
+    const ready = this.#letters.splice(0)
+    const letters = ready.flatMap(take => take())
+    const queued = {
+      settlements: settlements.take(),
+      takeBacks: takeBacks.take(),
+      results: jobs,
+      releases,
+      letters: ready,
+    }
     const skipped = dispatcher.scan.takeSkipped()
     this.#handOuts.charge(starts)
     const deadlines = members.takeDeadlines()
     // There is nothing to propose if the settled records were taken back meanwhile.
-    const count = ends.length + releases.length + starts.length + deadlines.size + unlocks.size
+    const count = ends.length + releases.length + letters.length + starts.length + deadlines.size + unlocks.size
     if (count === 0 && skipped.isEmpty && !isDeferring) return undefined
     inFlight.add({ ...queued, starts, unlocks, deadlines, skipped, lost, returning, holdsKey, interruptsSearch })
     return {
@@ -271,6 +285,7 @@ export class GroupLeader {
       ends,
       releases,
       starts,
+      ...(letters.length > 0 && { letters }),
       ...(unlocks.size > 0 && { unlocks: [...unlocks.keys()] }),
       ...(skipped.cancels.length > 0 && { cancels: skipped.cancels }),
       ...(skipped.gaps.length > 0 && { gaps: skipped.gaps }),
@@ -307,9 +322,10 @@ export class GroupLeader {
   /** Called when Raft refused the consumer group's newest proposal. Its contents are requeued for the next one. */
   refused(): void {
     const { exclusive, settlements, deadlines, skipped, ...lists } = this.#inFlight.takeNewest()
-    const { releases = [], takeBacks = [], results = [], starts = [] } = lists
+    const { releases = [], letters = [], takeBacks = [], results = [], starts = [] } = lists
     if (exclusive !== undefined) this.exclusive.putBack(exclusive)
     this.#releases.unshift(...releases)
+    this.#letters.unshift(...letters)
     this.takeBacks.putBack(takeBacks)
     if (settlements !== undefined) this.settlements.putBack(settlements)
     this.results.putBack(results)
@@ -328,10 +344,14 @@ export class GroupLeader {
     return this.#outbox.inTransit().of(this.#group)
   }
 
+  /** The number of queued requests that may share a change with hand-outs. */
+  get #requests(): number {
+    return this.#releases.length + this.#letters.length + this.takeBacks.queued.length
+  }
+
   get #hasDueRequests(): boolean {
-    const { members, settlements, takeBacks } = this
-    const requests = this.#releases.length + takeBacks.queued.length
-    return requests > 0 || members.hasUnstoredDeadlines || settlements.dueMs <= members.nowMs
+    const { members, settlements } = this
+    return this.#requests > 0 || members.hasUnstoredDeadlines || settlements.dueMs <= members.nowMs
   }
 
   #nextExclusive(): GroupChange {

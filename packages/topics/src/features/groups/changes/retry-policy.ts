@@ -16,8 +16,13 @@ export function endOf(
     return { fence, outcome: 'postponed', waitMs: Math.round(delayMs), ...marks }
   if (outcome !== 'failed') return { fence, outcome, ...(error !== undefined && { error }) }
   const why = error ?? 'the handler failed'
-  if (attempts + 1 >= settings.attemptsMax) return { fence, outcome: 'parked', error: why }
+  if (isLastAttempt(attempts, settings)) return { fence, outcome: 'parked', error: why }
   return { fence, outcome: 'retry', waitMs: Math.round(delayMs ?? backoffMs(settings, attempts, random())), error: why }
+}
+
+/** Whether a further failure parks a record that has failed this often. Lost members do not count. */
+export function isLastAttempt(failures: number, { attemptsMax }: Pick<GroupSettings, 'attemptsMax'>): boolean {
+  return failures + 1 >= attemptsMax
 }
 
 /** Exponential backoff with 50–100% jitter, so that records that failed together are retried apart. */

@@ -7,6 +7,7 @@ import type { CoreReplica } from '../../../partition/core-replica.ts'
 import type { GroupOutbox } from '../changes/job-results.ts'
 import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import type { JobsInTransit } from '../state/jobs-in-transit.ts'
+import type { ErasedKeys, LettersInTransit } from '../state/letters-in-transit.ts'
 import type { PartitionConsumers } from '../state/partition-consumers.ts'
 
 type Names = 'topic' | 'partition' | 'group' | 'name'
@@ -28,15 +29,18 @@ export interface ResultsOfJobs {
   /** Whether the partition tracks jobs of flows. */
   readonly hasFlowJobs: boolean
   readonly inTransit: JobsInTransit
+  readonly letters: Pick<LettersInTransit, 'of' | 'targetOfErased'>
   hasCapacityFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded?: boolean): boolean
+  hasCapacityForLetter(
+    target: Pick<AddressedRecords, 'topic' | 'topicId' | 'partition'>,
+    isNodeCrowded?: boolean,
+  ): boolean
   readonly counted: { readonly has: GroupOutbox['hasCounted'] }
   needsGroupNames(level: number): boolean
 }
 
 /** The erased and compacted records. `ErasureState` implements it. */
-export interface RemovedRecords {
-  /** No record from this offset on is erased. */
-  readonly endOffset: number
+export interface RemovedRecords extends ErasedKeys {
   isRemoved(records: FrameRecords, offset: number): boolean
 }
 

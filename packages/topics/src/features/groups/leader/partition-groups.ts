@@ -12,6 +12,7 @@ import { firstOffset } from './first-offset.ts'
 import { GroupFrames } from './group-frames.ts'
 import type { GroupsReplica } from './groups-replica.ts'
 import { KafkaFetches } from './kafka-fetches.ts'
+import { LetterSender } from './letter-sender.ts'
 import { hasRoomToDefer, openMax } from './memory-bounds.ts'
 import { storedKeys } from './stored-keys.ts'
 
@@ -44,6 +45,8 @@ export interface GroupProgress {
   readonly isHeldBack: boolean
   /** See {@link PartitionGroups.isWindowStuck}. */
   readonly isWindowStuck: boolean
+  /** Number of dead letters that have not reached their topic. */
+  readonly lettersWaiting: number
   /** Ids of the connected members. */
   readonly members: readonly number[]
 }
@@ -51,6 +54,7 @@ export interface GroupProgress {
 export class PartitionGroups implements ProposalListener {
   readonly frames: GroupFrames
   readonly kafkaFetches: KafkaFetches
+  readonly letters: LetterSender
   readonly #replica: GroupsReplica
   readonly #catalogue: Pick<CatalogueMachine, 'state'>
   readonly #options: ConsumerHostOptions
@@ -59,9 +63,15 @@ export class PartitionGroups implements ProposalListener {
   constructor(replica: GroupsReplica, catalogue: Pick<CatalogueMachine, 'state'>, options: ConsumerHostOptions) {
     this.#replica = replica
     this.#catalogue = catalogue
-    this.#options = options
+    this.#options = { ...options, parked: () => this.letters.wake() }
     this.frames = new GroupFrames(replica)
     this.kafkaFetches = new KafkaFetches(replica)
+    this.letters = new LetterSender(replica, {
+      ...options,
+      topicOf: name => catalogue.state.topic(name)?.info,
+      groups: () => this.#ofTopic(catalogue.state.topic(replica.topic)?.info.id ?? 0),
+      commit: (group, letters) => this.host.sendLetters(group, letters),
+    })
     // Start the host after a loss of entries, so that it reopens the interrupted consumer groups.
     replica.handle.observe(() => replica.machine.losses.ranges.length > 0 && this.catalogueChanged())
   }
@@ -160,6 +170,11 @@ export class PartitionGroups implements ProposalListener {
     return !hasRoomToDefer(state, this.#options.memory) && this.#host?.isWindowMoving(id) !== true
   }
 
+  /** The consumer group with the settings that it has now. */
+  current(info: ConsumerGroupInfo): ConsumerGroupInfo {
+    return this.#catalogue.state.consumers.get(info.id) ?? info
+  }
+
   /** Whether all nodes know paused keys, and keys in lists. */
   get hasKeyCalls(): boolean {
     return this.#replica.level.allows(ConsumerGroupChangeSchema.field.pauses)
@@ -187,6 +202,7 @@ export class PartitionGroups implements ProposalListener {
     // opened.
     const host = machine.consumers.ids().length > 0 ? this.host : this.#host
     host?.follow()
+    this.letters.wake()
   }
 
   #progressOf(info: ConsumerGroupInfo): GroupProgress {
@@ -218,6 +234,7 @@ export class PartitionGroups implements ProposalListener {
       isStopped,
       isHeldBack: isStopped || isFull || isWindowStuck,
       isWindowStuck,
+      lettersWaiting: this.letters.waiting(info),
       members: members.flatMap(({ member, connection }) => (connection === 'open' ? [member] : [])),
     }
   }

@@ -7,7 +7,7 @@ import type { HandOut } from './hand-out-table.ts'
 import { keyMarksOf } from './key-marks.ts'
 import type { RecordLedger } from './record-ledger.ts'
 
-type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'settleAs'>
+type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'outcomes' | 'settleAs'>
 
 /**
  * @param ended gets the records whose hand-outs have ended, in the order in which their members must hear of it
@@ -54,7 +54,8 @@ export function applyRelease(ledger: Pick<Ledger, 'listed' | 'settleAs'>, releas
   }
 }
 
-function finish({ handOuts, past }: Ledger, handOut: HandOut, offsets: readonly number[]): void {
+function finish({ handOuts, past, outcomes }: Ledger, handOut: HandOut, offsets: readonly number[]): void {
+  outcomes?.noteDone(offsets)
   if (handOuts.releaseRun(handOut, offsets)) {
     past.addRange(offsets[0]!, offsets[0]! + offsets.length)
     return

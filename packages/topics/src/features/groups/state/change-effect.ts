@@ -22,6 +22,8 @@ export interface ChangeEffect {
   readonly cancelled: readonly number[]
   /** Offset ranges that the consumer group has just skipped because compaction removed their records. */
   readonly gaps?: readonly OffsetSpan[]
+  /** Parked records that were dropped with their dead letters. */
+  readonly dropped?: readonly number[]
   /** The outcome of a Kafka commit. `old` means that a later group generation has fenced it. */
   readonly commit?: 'forward' | 'back' | 'old'
   /** How many records are done because a Kafka offset commit went past them. */

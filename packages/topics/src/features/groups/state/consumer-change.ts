@@ -2,6 +2,7 @@
 import type { AddressedRecords, OffsetSpan } from '@millrace/proto'
 import type { KeyedOffsets } from './deferred-records.ts'
 import type { KeyMarks } from './key-marks.ts'
+import type { LetterOrigin } from './letters-in-transit.ts'
 import type { KeyId, PausedKey } from './paused-keys.ts'
 
 /** How a hand-out ends for some of its records. `postponed` is `returned` with a delay. */
@@ -56,6 +57,16 @@ export interface Release {
   readonly waiting?: boolean
 }
 
+/** The dead letter for one parking of a record. */
+export interface Letter {
+  readonly offset: number
+  /** Identifies the parking; 0 if its time was not stored. */
+  readonly parkedMs: number
+  /** Absent for a tombstone, and for an erased or compacted record. Such a record is only flagged, and never dropped. */
+  readonly records?: AddressedRecords | undefined
+  readonly drop: boolean
+}
+
 /** The committed offset of a Kafka consumer. */
 export interface CommittedPosition {
   /** The next offset to read. −1 means the end of the partition and −2 its start, resolved when used. */
@@ -99,6 +110,7 @@ export interface GroupChange {
   readonly cancels?: readonly number[]
   /** The offsets among `cancels` whose keys stay locked if a member holds them, because its handlers may still run. */
   readonly keepsLocked?: readonly number[]
+  readonly letters?: readonly Letter[]
   /** Offsets of cancelled records whose keys are free again. */
   readonly unlocks?: readonly number[]
   /** Later fences of the partition exceed this one, which another partition has given to a key that has moved. */
@@ -144,6 +156,8 @@ export interface ChangePosition {
   readonly nextOffset: number
   /** Receives a job's results when its acknowledgement is applied. */
   readonly onResults?: (job: AcknowledgedJob, results: readonly AddressedRecords[]) => void
+  /** Receives a dead letter when it takes effect. */
+  readonly onLetter?: (letter: LetterOrigin, records: AddressedRecords) => void
   /** Rewrites a consumer group change just before it is applied. Must give the same result on all replicas. */
   readonly amend?: (change: GroupChange) => GroupChange
 }

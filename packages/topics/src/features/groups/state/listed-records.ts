@@ -10,6 +10,13 @@ export interface ListedRecord extends OpenRecord, KeyMarks {
   readonly error: string
   /** When the record was parked. Absent if it is not parked or the time was not stored. */
   readonly parkedMs?: number | undefined
+  /** Whether this parking needs no further dead letter. The next parking lists the record again, without it. */
+  readonly hasLetter?: boolean
+}
+
+/** Whether the record is parked, and that parking has no dead letter yet. */
+export function lacksLetter({ dueMs, hasLetter }: ListedRecord): boolean {
+  return dueMs === undefined && hasLetter !== true
 }
 
 export class ListedRecords {

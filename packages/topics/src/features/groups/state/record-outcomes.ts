@@ -8,6 +8,8 @@ import { CONSUMER_LIMITS } from './consumer-limits.ts'
 
 export const OUTCOMES_LEVEL: number = storedLevel(ConsumerGroupCheckpointSchema.field.outcomes)
 
+const DONE_LATE_MAX = 1_024
+
 interface OutcomeRange {
   readonly from: number
   /** Exclusive end offset. */
@@ -25,6 +27,8 @@ export interface OutcomesSnapshot {
 export class RecordOutcomes {
   #completeFrom: number
   #ranges: OutcomeRange[]
+  /** The latest records that were done below `completeFrom`, oldest first. Not replicated, so apply must not read it. */
+  readonly #doneLate = new Set<number>()
 
   constructor({ completeFrom, ranges }: OutcomesSnapshot) {
     this.#completeFrom = completeFrom
@@ -41,6 +45,20 @@ export class RecordOutcomes {
     const range = this.#ranges[this.#firstEndingAfter(offset)]
     if (range !== undefined && range.from <= offset) return range.outcome
     return offset >= this.#completeFrom ? 'done' : undefined
+  }
+
+  /** Whether this replica has recently seen the record done, although {@link of} does not know that. */
+  wasDoneLate(offset: number): boolean {
+    return this.#doneLate.has(offset)
+  }
+
+  /** A slow job may outlast so many drops that its outcome cannot be stored. Callers that wait for it still learn of it. */
+  noteDone(ascending: readonly number[]): void {
+    for (const offset of ascending) {
+      if (offset >= this.#completeFrom) return
+      this.#doneLate.add(offset)
+      if (this.#doneLate.size > DONE_LATE_MAX) this.#doneLate.delete(this.#doneLate.values().next().value!)
+    }
   }
 
   /** Stores the outcome of the records in [from, to), which must have been unsettled until now. */
@@ -64,6 +82,7 @@ export class RecordOutcomes {
   /** All records from the offset on are unsettled again. */
   reopenFrom(offset: number): void {
     this.#completeFrom = Math.min(this.#completeFrom, offset)
+    this.#doneLate.clear()
     this.#ranges = this.#ranges
       .filter(({ from }) => from < offset)
       .map(range => ({ ...range, to: Math.min(range.to, offset) }))

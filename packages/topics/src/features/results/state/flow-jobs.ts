@@ -153,6 +153,8 @@ export class FlowJobs {
     hasResults: (fence: number, offset: number) => boolean,
   ): void {
     const { cursor } = group.state
+    const { releases = [] } = change
+    const { dropped = [] } = effect
     const isCommit = effect.commit === 'forward'
     const isSeek = change.seek !== undefined || effect.commit === 'back'
     const count = (offsets: readonly number[], end: OutcomeName, fence?: number): void => {
@@ -167,7 +169,8 @@ export class FlowJobs {
     }
     if (change.open !== undefined) this.#inherit(group)
     for (const { outcome, offsets, fence } of effect.ended) if (outcome === 'done') count(offsets, 'done', fence)
-    for (const { offsets } of change.releases ?? []) count(offsets, 'dropped')
+    for (const { offsets } of releases) count(offsets, 'dropped')
+    count(dropped, 'dropped')
     const skippedFrom = isCommit ? change.commit?.skippedFrom : undefined
     if (skippedFrom !== undefined) this.countSettled(group, skippedFrom, cursor, 'cancelled')
     count(effect.cancelled, isCommit ? 'done' : 'cancelled')

@@ -17,6 +17,7 @@ import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
+import { type LetterOrigin, LettersInTransit } from '../../groups/state/letters-in-transit.ts'
 import { flowStartedBy } from './flow-names.ts'
 
 /** Identifies one partition's share of an `appendAll` call. */
@@ -39,6 +40,7 @@ interface ItemOrigin {
   readonly added?: readonly AddedJobs[] | undefined
   /** Whether the item must not be sent before the homes of its flows know of it. See `awaitedFlowOf`. */
   readonly awaitsHomes?: boolean | undefined
+  readonly letter?: LetterOrigin | undefined
 }
 
 export interface OutboxItem extends ItemOrigin {
@@ -103,6 +105,7 @@ export class Outbox {
   /** The last transfer that each target is known to have, by {@link targetKey}. */
   readonly delivered: RowTable<LastTransfer>
   readonly inTransit: JobsInTransit = new JobsInTransit()
+  readonly letters: LettersInTransit = new LettersInTransit()
   lastNumber: number
   bytes = 0
   readonly #queues = new Map<string, TargetQueue>()
@@ -152,7 +155,7 @@ export class Outbox {
   add(
     { $typeName, topic, topicId, partition, recordSet, lastRecord }: AddressedRecords,
     timeMs: number,
-    { of, job, added, awaitsHomes }: ItemOrigin = {},
+    { of, job, added, awaitsHomes, letter }: ItemOrigin = {},
   ): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // Copy the bytes: a view would keep the whole entry in memory.
@@ -165,7 +168,7 @@ export class Outbox {
       enclosingFlows: NONE,
     }
     if (lastRecord !== undefined) records.lastRecord = lastRecord
-    const item = { number: this.lastNumber, records, count: countOf(records), of, job, added, awaitsHomes }
+    const item = { number: this.lastNumber, records, count: countOf(records), of, job, added, awaitsHomes, letter }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
   }
@@ -178,9 +181,10 @@ export class Outbox {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
     for (; queue.arrived < queue.items.length; queue.arrived++) {
-      const { number, job, records } = queue.items.at(queue.arrived)!
+      const { number, job, letter, records } = queue.items.at(queue.arrived)!
       if (number > upTo) return
       if (job !== undefined) this.inTransit.remove(job, bytesOf(records))
+      if (letter !== undefined) this.letters.arrived(number)
       const flow = flowStartedBy(records)
       if (flow !== undefined) this.#lastRecordArrived(flow, number)
     }
@@ -206,6 +210,7 @@ export class Outbox {
       queue.bytes -= bytesOf(item.records)
       this.bytes -= bytesOf(item.records)
       if (item.job !== undefined) this.#forgetItemOf(item.job)
+      if (item.letter !== undefined) this.letters.remove(item.number)
       removed.push(item)
     }
     if (queue?.items.length === 0) this.#queues.delete(key)
@@ -232,6 +237,8 @@ export class Outbox {
     this.bytes += bytesOf(item.records)
     const flow = flowStartedBy(item.records)
     if (flow !== undefined) this.#lastRecords.set(flow, (this.#lastRecords.get(flow) ?? new Set()).add(item.number))
+    if (item.letter !== undefined)
+      this.letters.add(item.number, { ...item.letter, records: item.records, bytes: bytesOf(item.records) })
     if (item.job === undefined) return
     const { fence, offset } = item.job
     this.inTransit.add(item.job, bytesOf(item.records))
@@ -253,20 +260,21 @@ export class Outbox {
 const ROW = messageCodec(OutboxRowSchema)
 
 const ITEM_CODEC: RowCodec<OutboxItem> = {
-  encode: ({ records, of, job, added = [], awaitsHomes = false }) =>
+  encode: ({ records, of, job, added = [], awaitsHomes = false, letter }) =>
     ROW.encode(
       create(OutboxRowSchema, {
         records,
         ...(of && { ...of, call: BigInt(of.call) }),
         added: [...added],
         awaitsHomes,
+        ...(letter && { letter: { group: BigInt(letter.group), offset: BigInt(letter.offset) } }),
         ...(job && {
           job: { group: BigInt(job.group), fence: BigInt(job.fence), offset: BigInt(job.offset), lock: job.lock },
         }),
       }),
     ),
   decode: (bytes, key) => {
-    const { records, caller, call, part, added, awaitsHomes, job: stored } = ROW.decode(bytes, key)
+    const { records, caller, call, part, added, awaitsHomes, letter, job: stored } = ROW.decode(bytes, key)
     const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
     const job = stored && {
       group: Number(stored.group),
@@ -283,6 +291,7 @@ const ITEM_CODEC: RowCodec<OutboxItem> = {
       job,
       added: added.length > 0 ? added : undefined,
       awaitsHomes,
+      letter: letter && { group: Number(letter.group), offset: Number(letter.offset) },
     }
   },
 }

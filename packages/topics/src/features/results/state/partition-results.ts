@@ -21,6 +21,7 @@ import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isErasure, isMarked, readMark } from '../../../partition/frame-marks.ts'
 import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
 import type { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
+import type { LetterOrigin, LettersInTransit } from '../../groups/state/letters-in-transit.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { addResults } from './acknowledged-results.ts'
 import { DROPPED } from './callers.ts'
@@ -36,7 +37,7 @@ import {
   storeJobs,
 } from './flow-changes.ts'
 import { flowsIn } from './flow-names.ts'
-import { targetKey } from './outbox.ts'
+import { type Target, targetKey } from './outbox.ts'
 import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
@@ -79,6 +80,11 @@ export class PartitionResults {
     return this.tables.outbox.inTransit
   }
 
+  /** The dead letters in the outbox. */
+  get letters(): LettersInTransit {
+    return this.tables.outbox.letters
+  }
+
   /**
    * Whether the leader may add records for these targets to the outbox. In-flight entries and the last item may exceed
    * the limits.
@@ -86,7 +92,7 @@ export class PartitionResults {
    * @param group the consumer group that produced the results
    * @param isNodeCrowded whether the node's outboxes are so full that each group and target may use only a small quota
    */
-  hasCapacityFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
+  hasCapacityFor(targets: readonly Target[], group?: number, isNodeCrowded = false): boolean {
     const { outbox, isRestoring } = this.tables
     const { outboxBytes, shareBytes, targetBytes } = RESULT_LIMITS
     if (isRestoring || outbox.bytes >= 2 * outboxBytes) return false
@@ -94,6 +100,12 @@ export class PartitionResults {
     if (isCrowded && group !== undefined && outbox.inTransit.bytesOf(group) >= shareBytes) return false
     const bytesMax = isCrowded ? Math.min(shareBytes, targetBytes) : targetBytes
     return targets.every(target => (outbox.queues.get(targetKey(target))?.bytes ?? 0) < bytesMax)
+  }
+
+  /** Like {@link hasCapacityFor}. Letters belong to no group's share, so each topic has a limit instead. */
+  hasCapacityForLetter(target: Target & { readonly topic: string }, isNodeCrowded = false): boolean {
+    const isBelowLimit = this.letters.bytesFor(target.topic) < RESULT_LIMITS.letterBytes
+    return isBelowLimit && this.hasCapacityFor([target], undefined, isNodeCrowded)
   }
 
   /** The error while the leader cannot accept flow jobs. */
@@ -204,6 +216,12 @@ export class PartitionResults {
   acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], header: FrameHeader): void {
     addResults(this.tables, job, results, header)
     this.counted.add(job.fence, job.offset)
+    this.onChange?.()
+  }
+
+  /** Adds a dead letter of the current entry to the outbox. */
+  addLetter(letter: LetterOrigin, records: AddressedRecords, timeMs: number): void {
+    this.tables.outbox.add(records, timeMs, { letter })
     this.onChange?.()
   }
 

@@ -7,6 +7,8 @@ export const RESULT_LIMITS = {
    * target partitions that use less than `shareBytes`.
    */
   outboxBytes: 16_777_216,
+  /** Maximum outbox bytes of the dead letters for one topic, however many partitions it has. */
+  letterBytes: 8_388_608,
   /** Bytes that each consumer group and each target partition may still use while an outbox is above its soft limit. */
   shareBytes: 262_144,
   /**
