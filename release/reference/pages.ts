@@ -44,7 +44,7 @@ export const PAGES: readonly Page[] = [
     title: 'Workers',
     entry: 'millrace',
     guide: 'concepts/consumers.md',
-    sources: /groups\/(consumer|member|group-options)/,
+    sources: /groups\/(consumer|member|group-options)|letter-failure/,
     first: ['Consumption', 'ConsumeOptions', 'RunOptions', 'GroupDelivery', 'GroupWorker'],
   },
   {

@@ -1,6 +1,7 @@
 /** Exports shared by the Node client and the browser client. */
 export type { TlsSources } from '@millrace/credentials/tls-sources'
 export type { ErasureStatus, StreamDescription } from '@millrace/proto'
+export type { LetterFailure } from '@millrace/proto/letter-failure'
 export type {
   Flow,
   FlowProgress,
@@ -40,6 +41,7 @@ export type {
   SoughtPartition,
   TakeBackOptions,
 } from './features/groups/admin/group-admin.ts'
+export type { LatestOf } from './features/groups/admin/located-job.ts'
 export type {
   FailedRecord,
   GroupMember,
@@ -49,12 +51,13 @@ export type {
   OpenRecordsPage,
   RecordReport,
 } from './features/groups/admin/open-records.ts'
+export type { WaitOptions } from './features/groups/admin/wait-for-job.ts'
 export type { Confirmation } from './features/groups/consumer/confirmation.ts'
 export type { Consumption } from './features/groups/consumer/consumption.ts'
 export type { GroupDelivery, LaterOptions, NackOptions } from './features/groups/consumer/group-delivery.ts'
 export type { GroupHandler, GroupWorker, RunOptions } from './features/groups/consumer/group-worker.ts'
 export type { ConsumeOptions, ConsumeTopicsOptions } from './features/groups/consumer/join-topic.ts'
-export type { GroupSettings, GroupStart, NewGroupOptions } from './features/groups/group-options.ts'
+export type { DeadLetters, GroupSettings, GroupStart, NewGroupOptions } from './features/groups/group-options.ts'
 export type { Report } from './features/groups/member/report-queue.ts'
 export type { EraseAllInput, EraseOptions, EraseResult } from './features/keys/erasure.ts'
 export type { Table, TableChange, TableOptions } from './features/keys/table.ts'

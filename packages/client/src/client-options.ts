@@ -27,8 +27,8 @@ export interface ClientOptions {
   /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. Default `none`. */
   readonly compression?: Compression | undefined
   /**
-   * Timeout for `latest`, for a read's first connection, and for a read that waits for damaged records to be repaired.
-   * A connection lost later is retried indefinitely. Default 10 s.
+   * How long `topics.ensure`, `groups.ensure`, `latest` and a read's first connection wait for a node, and a read for
+   * damaged records to be repaired. A connection lost later is retried indefinitely. Default 10 s.
    */
   readonly connectTimeoutMs?: number | undefined
   /** Timeout of one attempt on one node, for appends and other calls. Default 3 s. */
@@ -104,7 +104,7 @@ export interface ConnectTarget {
   readonly dial?: Dial | undefined
 }
 
-/** The cluster to connect to: one or more node URLs (give several in case a node is down), or an in-process broker. */
+/** The cluster to connect to: one or more node URLs, as an array or separated by commas, or an in-process broker. */
 export type Target = string | readonly string[] | { readonly url: string } | ConnectTarget
 
 /** Finite substitute for `Infinity` (285,000 years, or 8 PiB), so that subtracting deadlines never yields NaN. */
@@ -170,16 +170,22 @@ function asTarget(target: Target | null | undefined): ConnectTarget {
   if (target === undefined || target === null) {
     throw new MillraceError('INVALID_ARGUMENT', 'connect needs a URL like http://127.0.0.1:7070, or a broker')
   }
-  if (typeof target === 'string') return { urls: [target] }
+  if (typeof target === 'string') return { urls: listedUrls(target) }
   if ('urls' in target) return target
   return { urls: 'url' in target ? [target.url] : target }
+}
+
+/** Splits a list as in `MILLRACE_URL`. A comma that no other URL follows belongs to a path or a password. */
+function listedUrls(text: string): readonly string[] {
+  return text.split(/\s*,[\s,]*(?=https?:\/\/|$)/i).filter((url, at) => url !== '' || at === 0)
 }
 
 function checkedUrl(url: string): string {
   const parsed = URL.canParse(url) ? new URL(url) : undefined
   // Strip the user name and password: they are never used, and URLs appear in error messages.
   const plain = String(url).replace(/^([^/?#]*\/\/)[^/?#]*@/, '$1')
-  if (parsed?.protocol === 'http:' || parsed?.protocol === 'https:') return plain.replace(/\/+$/, '')
+  const isHttp = parsed?.protocol === 'http:' || parsed?.protocol === 'https:'
+  if (isHttp && !parsed.host.includes(',')) return plain.replace(/\/+$/, '')
   const shown = mayBeSecret(plain) ? 'the address, which is not shown,' : JSON.stringify(plain)
   throw new MillraceError('INVALID_ARGUMENT', `${shown} is not a URL like http://127.0.0.1:7070`)
 }

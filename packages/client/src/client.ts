@@ -108,6 +108,7 @@ export class Client {
       urls,
       routing,
       callTimeoutMs: attemptTimeoutMs,
+      connectTimeoutMs: options.connectTimeoutMs,
       answered: () => this.#status.answered(),
     })
     this.#links = new LinkPool(this.#connections, {

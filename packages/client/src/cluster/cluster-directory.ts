@@ -19,6 +19,7 @@ import { ClusterIdentity } from './cluster-identity.ts'
 import { LatestBatches } from './latest-batches.ts'
 import { LookupQueue } from './lookup-queue.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
+import { retryUnreachable } from './retry.ts'
 import { nodesToAsk, type TopicView, topicView } from './topic-view.ts'
 
 /**
@@ -32,6 +33,8 @@ export interface DirectoryOptions {
   readonly routing: Routing
   /** Timeout of a call to one node, after which the next node is tried. */
   readonly callTimeoutMs: number
+  /** How long `ensure` waits for a node to respond. Default 0. */
+  readonly connectTimeoutMs?: number
   /** Called whenever a node responds. */
   readonly answered: () => void
 }
@@ -99,6 +102,10 @@ export class ClusterDirectory {
 
   get routing(): Routing {
     return this.#options.routing
+  }
+
+  get connectTimeoutMs(): number {
+    return this.#options.connectTimeoutMs ?? 0
   }
 
   get isClosed(): boolean {
@@ -267,18 +274,25 @@ export class ClusterDirectory {
   /**
    * Makes an idempotent write, trying each node until one responds.
    *
+   * @param waitMs how long to start over while no node responds
    * @throws the errors of {@link call}, with outcome `unknown` if any attempt may have been processed
    */
-  change<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
+  change<T>(make: AnyCall<T>, signal?: AbortSignal, waitMs = 0): Promise<T> {
     let isInDoubt = false
     const noted: AnyCall<T> = (connection, options) =>
       make(connection, options).catch((reason: unknown) => {
         isInDoubt ||= rpcError(reason, 'sent').outcome === 'unknown'
         throw reason
       })
-    return this.#callAny(noted, 'not-sent', signal).catch((error: unknown) =>
+    const attempt = (): Promise<T> => this.#callAny(noted, 'not-sent', signal)
+    return (waitMs === 0 ? attempt() : retryUnreachable(waitMs, signal, attempt)).catch((error: unknown) =>
       toCaller(isInDoubt && error instanceof MillraceError ? withOutcome(error, 'unknown') : error),
     )
+  }
+
+  /** Like {@link change}, for the calls with which a service starts, perhaps before its broker. */
+  ensure<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
+    return this.change(make, signal, this.connectTimeoutMs)
   }
 
   /**

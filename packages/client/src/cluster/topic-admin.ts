@@ -110,6 +110,7 @@ export class TopicAdmin {
   /**
    * Creates the topic unless it exists. An existing topic is left unchanged, and a warning names any settings that
    * differ; use `alter` to change them. Without `retentionMs` or `retention`, records are removed after 7 days.
+   * Waits up to `connectTimeoutMs` for a node to respond.
    *
    * @returns whether the topic was created, and its description
    */
@@ -197,7 +198,7 @@ export class TopicAdmin {
       topics.createTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
     // `create` is not idempotent: a retry would fail with TOPIC_EXISTS.
     const answer = ifNotExists
-      ? this.#directory.change(create, options.signal)
+      ? this.#directory.ensure(create, options.signal)
       : this.#directory.callOnce(create, options.signal)
     const { topic, created } = await withKnownSettings(request, config, answer)
     this.#directory.forget(name)

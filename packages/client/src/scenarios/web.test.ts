@@ -133,6 +133,7 @@ describe('what a browser loads', () => {
     '#crc32': join(sources, 'record/src/platform/crc32-portable.ts'),
     '#zstd': join(sources, 'record/src/platform/zstd-portable.ts'),
     '@millrace/proto': join(sources, 'proto/src/index.ts'),
+    '@millrace/proto/letter-failure': join(sources, 'proto/src/letter-failure.ts'),
     '@millrace/proto/plain-flow': join(sources, 'proto/src/plain-flow.ts'),
   }
 

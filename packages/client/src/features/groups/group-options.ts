@@ -1,6 +1,6 @@
 /** Consumer group options and their validation. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
-import { CONSUMER_ORDERS, type GroupOptionsSchema, type StartPosition } from '@millrace/proto'
+import { CONSUMER_ORDERS, type GroupOptionsSchema, type GroupSettingsSchema, type StartPosition } from '@millrace/proto'
 import {
   checkField,
   checkOptions,
@@ -9,11 +9,20 @@ import {
   MillraceError,
   otherValues,
   validateGroupName,
+  validateTopicName,
 } from '@millrace/record'
 import { warnOnce } from '../../base/warning.ts'
 
 /** Where a newly created consumer group starts reading. */
 export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date }
+
+/** Where a consumer group sends a copy of each record that it parks. The copy's `failure` says why. */
+export interface DeadLetters {
+  /** The name of another topic, which must exist, and have `keys` if the group's topic has them. */
+  readonly topic: string
+  /** Drops each parked record together with sending its letter. Default false: the record stays parked. */
+  readonly drop?: boolean | undefined
+}
 
 /** Settings of a consumer group. They apply when the group is created; change them later with `client.groups.alter`. */
 export interface GroupSettings {
@@ -31,6 +40,8 @@ export interface GroupSettings {
   readonly keyConcurrency?: number | undefined
   /** Maximum records of one key handed out per second. Not allowed with `order: 'partition'`. Default 0 (unlimited). */
   readonly keyRatePerSecond?: number | undefined
+  /** Sends a dead letter for each parked record. Needs `append` for their topic, and feature level 22. Default `null` (none). */
+  readonly deadLetters?: DeadLetters | null | undefined
 }
 
 export interface NewGroupOptions extends GroupSettings {
@@ -50,11 +61,27 @@ export function groupOptions(options: NewGroupOptions): MessageInitShape<typeof 
   return { order: CONSUMER_ORDERS[order], start: startPosition(start), settings: groupSettings(options) }
 }
 
-export function groupSettings(options: GroupSettings & { readonly paused?: boolean | undefined }): GroupSettings {
+export function groupSettings(options: GroupSettings & { readonly paused?: boolean | undefined }): WireSettings {
   const { order: _, ...fields } = GROUP_FIELDS
   const given = fieldsIn(fields, options)
   for (const [name, value] of Object.entries(given)) checkField(name, fields[name as keyof typeof fields], value)
-  return given
+  return options.deadLetters === undefined ? given : { ...given, deadLetters: wireLetters(options.deadLetters) }
+}
+
+type WireSettings = MessageInitShape<typeof GroupSettingsSchema>
+
+function wireLetters(letters: DeadLetters | null): { topic: string; drop: boolean } {
+  if (letters === null) return { topic: '', drop: false }
+  const { topic, drop = false } = letters
+  if (typeof topic !== 'string' || typeof drop !== 'boolean')
+    throw new MillraceError('INVALID_ARGUMENT', "deadLetters: must be like { topic: 'failed', drop: true }, or null")
+  checkOptions('deadLetters', letters, ['topic', 'drop'])
+  validateTopicName(topic)
+  return { topic, drop }
+}
+
+function lettersText(letters: DeadLetters | null | undefined): string {
+  return letters ? `${letters.topic}${letters.drop ? ' with drop' : ''}` : 'none'
 }
 
 /** Warns about options that have no effect because the consumer group already exists with other settings. */
@@ -62,7 +89,9 @@ export function warnOfOtherSettings(
   found: Omit<NewGroupOptions, 'start'> & { readonly topic: string; readonly group: string },
   options: NewGroupOptions,
 ): void {
-  const others = otherValues(GROUP_FIELDS, options, found)
+  const [has, wanted] = [lettersText(found.deadLetters), lettersText(options.deadLetters)]
+  const letters = options.deadLetters === undefined || has === wanted ? [] : `deadLetters ${has}, not ${wanted}`
+  const others = [otherValues(GROUP_FIELDS, options, found) || [], letters].flat().join('; ')
   if (others === '') return
   const advice = 'Settings apply only at creation: groups.alter changes all but the order'
   warnOnce(`consumer group ${found.group} of ${found.topic} has ${others}. ${advice}`)

@@ -1,6 +1,5 @@
 /** The state of one record in a consumer group. */
 import { type FindRecordResponse, type OutcomeName, outcomeName, RecordPlace } from '@millrace/proto'
-import { checkNumber } from '@millrace/record'
 import { sleep } from '../../../base/cancellation.ts'
 import { type OpenRecord, openRecord } from './open-records.ts'
 
@@ -23,11 +22,6 @@ export type FoundRecord =
   | { readonly state: 'done'; readonly outcome?: OutcomeName }
   /** Retention removed the record, or the consumer group started after it. */
   | { readonly state: 'removed'; readonly outcome?: OutcomeName }
-
-export function wireName(record: RecordName): { readonly partition: number; readonly offset: bigint } {
-  const partition = checkNumber('partition', record?.partition)
-  return { partition, offset: BigInt(checkNumber('offset', record.offset)) }
-}
 
 const FOLLOW_MIN_MS = 20
 const FOLLOW_MAX_MS = 500

@@ -16,6 +16,7 @@ import {
   MillraceError,
   numbersOf,
 } from '@millrace/record'
+import { toCaller } from '../../../base/caller-error.ts'
 import { warn } from '../../../base/warning.ts'
 import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
 import type { CallOptions } from '../../../cluster/topic-admin.ts'
@@ -30,7 +31,8 @@ import {
   warnOfOtherSettings,
 } from '../group-options.ts'
 import { type BlockedKey, blockedKey, type PauseOptions } from './blocked-keys.ts'
-import { type FoundRecord, followRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
+import { type FoundRecord, followRecord, type RecordName } from './found-record.ts'
+import { type LatestOf, locateJob } from './located-job.ts'
 import {
   type FailedRecord,
   failedRecord,
@@ -44,15 +46,18 @@ import {
   wireKey,
   wireState,
 } from './open-records.ts'
+import { type WaitOptions, waitForJob } from './wait-for-job.ts'
 
 /** A consumer group and its settings. */
-export interface ConsumerGroup extends Readonly<Record<keyof GroupSettings, number>> {
+export interface ConsumerGroup extends Readonly<Record<Exclude<keyof GroupSettings, 'deadLetters'>, number>> {
   readonly topic: string
   readonly group: string
   /** Which records are handled sequentially: those of one key, those of one partition, or none. */
   readonly order: 'key' | 'none' | 'partition'
   /** Whether hand-outs are paused. */
   readonly paused: boolean
+  /** Absent if the group sends no dead letters. */
+  readonly deadLetters?: { readonly topic: string; readonly drop: boolean }
 }
 
 /** A consumer group's progress in one partition. */
@@ -90,6 +95,10 @@ export interface GroupPartition {
   readonly blockingKey?: BlockedKey
   /** Number of keys that are paused in this partition. */
   readonly pausedKeys: number
+  /** Number of dead letters that have not reached their topic. */
+  readonly lettersWaiting: number
+  /** Why some of them cannot be sent. Absent while nothing hinders them. */
+  readonly lettersReason?: string
   readonly members: readonly GroupMember[]
   /** The oldest records that failed. */
   readonly failed: readonly FailedRecord[]
@@ -159,7 +168,7 @@ export interface ReleaseOptions extends ParkedOptions {
   readonly drop?: boolean | undefined
 }
 
-const SETTINGS = Object.keys(numbersOf(GROUP_FIELDS))
+const SETTINGS = [...Object.keys(numbersOf(GROUP_FIELDS)), 'deadLetters']
 const PARKED = ['partition', 'offsets', 'key', 'reason', 'parkedBefore', 'max', 'signal']
 /** The other properties of appended, received and listed records, which `retry` ignores. */
 const RECORD = [
@@ -188,16 +197,16 @@ export class GroupAdmin {
 
   /**
    * Creates the consumer group unless it exists. An existing group is left unchanged, and a warning names any settings
-   * that differ.
+   * that differ. Waits up to `connectTimeoutMs` for a node to respond.
    *
    * @returns whether the group was created
    */
   async ensure(topic: string, group: string, options: NewGroupOptions & CallOptions = {}): Promise<boolean> {
     checkOptions('groups.ensure()', options, ['start', 'order', ...SETTINGS, 'signal'])
     const request = { topic, group: checkGroup(group), options: groupOptions(options) }
-    const answer = await this.#directory.change(({ groups }, call) => groups.createGroup(request, call), options.signal)
+    const answer = await this.#directory.ensure(({ groups }, call) => groups.createGroup(request, call), options.signal)
     if (answer.created) checkKnown(options, answer.group)
-    else warnOfOtherSettings(described(present(answer.group)), options)
+    else compareWithExisting(present(answer.group), options)
     return answer.created
   }
 
@@ -432,13 +441,20 @@ export class GroupAdmin {
    * Cancels a record for this consumer group, whether it is waiting, parked or being handled. The `signal` of a running
    * handler fires, and its settlement is ignored.
    *
-   * @returns false if the record had already finished
+   * @returns false if the record had already finished, or the key has no job
    * @throws OFFSET_OUT_OF_RANGE if the record does not exist or is far ahead of the group
    */
-  async cancel(topic: string, group: string, record: RecordName, options: CallOptions = {}): Promise<boolean> {
+  async cancel(
+    topic: string,
+    group: string,
+    record: RecordName | LatestOf,
+    options: CallOptions = {},
+  ): Promise<boolean> {
     checkOptions('groups.cancel()', options, SIGNAL)
-    const request = { topic, group, ...wireName(record) }
     const { signal } = options
+    const job = await locateJob(this.#directory, { topic, group }, record, signal)
+    if (job === undefined) return false
+    const { request } = job
     const cancel = () => this.#directory.callOnce(({ groups }, call) => groups.cancelRecord(request, call), signal)
     const answer = await this.#directory.runQueued(topic, request.partition, cancel, signal)
     warnOfTombstones(request, answer)
@@ -446,31 +462,59 @@ export class GroupAdmin {
   }
 
   /**
-   * Returns a record's state in the consumer group.
+   * Returns a record's state in the consumer group, or undefined for a key that has no job.
    * @throws OFFSET_OUT_OF_RANGE if the record does not exist yet
    */
-  async find(topic: string, group: string, record: RecordName, options: CallOptions = {}): Promise<FoundRecord> {
+  find(topic: string, group: string, record: RecordName, options?: CallOptions): Promise<FoundRecord>
+  find(
+    topic: string,
+    group: string,
+    record: RecordName | LatestOf,
+    options?: CallOptions,
+  ): Promise<FoundRecord | undefined>
+  // `ReturnType` sees only the last signature, and earlier programs expect no `undefined` there.
+  find(topic: string, group: string, record: RecordName, options?: CallOptions): Promise<FoundRecord>
+  async find(
+    topic: string,
+    group: string,
+    record: RecordName | LatestOf,
+    options: CallOptions = {},
+  ): Promise<FoundRecord | undefined> {
     checkOptions('groups.find()', options, SIGNAL)
-    const request = { topic, group, ...wireName(record) }
-    const { signal } = options
-    const find = () => this.#directory.call(({ groups }, call) => groups.findRecord(request, call), signal)
-    return foundRecord(await this.#directory.runQueued(topic, request.partition, find, signal))
+    return await (await locateJob(this.#directory, { topic, group }, record, options.signal))?.find()
   }
 
   /**
    * Yields a record's state (see {@link find}) and then each change, including progress reports, until the state is
-   * `done`, `parked` or `removed`. Polls at least twice a second and may miss shorter-lived states.
+   * `done`, `parked` or `removed`. Polls at least twice a second and may miss shorter-lived states. Yields nothing for a
+   * key that has no job.
    *
-   * @throws the errors of `find`; CANCELLED
+   * @throws the errors of `find`; TOPIC_REPLACED; CANCELLED
    */
   async *follow(
     topic: string,
     group: string,
-    record: RecordName,
+    record: RecordName | LatestOf,
     options: CallOptions = {},
   ): AsyncGenerator<FoundRecord, void, undefined> {
     checkOptions('groups.follow()', options, SIGNAL)
-    yield* followRecord(() => this.find(topic, group, record, options), options.signal)
+    const job = await locateJob(this.#directory, { topic, group }, record, options.signal)
+    if (job !== undefined) yield* followRecord(job.find, options.signal)
+  }
+
+  /**
+   * Resolves when the consumer group has done a job, and the job's results are readable. Until `timeoutMs`, it also waits
+   * for unreachable nodes, and for a group that does not exist yet. It never cancels the job.
+   *
+   * @example
+   * await client.groups.wait('charges', 'pay', { latestOf: orderId }, { timeoutMs: 30_000 })
+   * @throws JOB_NOT_DONE for every other end and for a key without a job, with `state`, `outcome` and a parked job's `error`
+   * in `details`; WAIT_TIMEOUT; CANCELLED; OFFSET_OUT_OF_RANGE if the offset has a record with another `timestamp`; the other
+   * errors of `follow`
+   */
+  async wait(topic: string, group: string, record: RecordName | LatestOf, options: WaitOptions = {}): Promise<void> {
+    checkOptions('groups.wait()', options, ['timeoutMs', 'signal'])
+    await waitForJob(this.#directory, { topic, group }, record, options).catch(toCaller)
   }
 
   /**
@@ -567,10 +611,21 @@ function seekPosition(to: GroupStart | { readonly offset: number }): { position:
   return { position: { case: 'offset', value: BigInt(checkNumber('offset', to.offset)) } }
 }
 
+/**
+ * Warns if a group that exists has other settings.
+ * @throws UNSUPPORTED if the options ask for dead letters and the node knows none, since jobs would then fail unnoticed
+ */
+export function compareWithExisting(group: WireGroup, options: NewGroupOptions): void {
+  checkKnown({ deadLetters: options.deadLetters }, group)
+  warnOfOtherSettings(described(group), options)
+}
+
 /** @throws UNSUPPORTED if an older node ignored one of the settings */
 function checkKnown(settings: GroupSettings, group: WireGroup | undefined): void {
-  const answered = fieldsIn(GROUP_FIELDS, group?.settings ?? {})
-  const unknown = Object.keys(groupSettings(settings)).find(name => !Object.hasOwn(answered, name))
+  const answered = group?.settings ?? {}
+  const unknown = Object.keys(groupSettings({ ...settings, deadLetters: settings.deadLetters ?? undefined })).find(
+    name => !Object.hasOwn(answered, name),
+  )
   if (unknown === undefined) return
   throw unknownToNode(unknown)
 }
@@ -587,7 +642,9 @@ function present(group: WireGroup | undefined): WireGroup {
 /** Decodes a consumer group, filling in defaults for settings that an older node omits. */
 function described({ topic, group, order, settings }: WireGroup): ConsumerGroup {
   const known = { ...defaultsOf(GROUP_FIELDS), ...fieldsIn(GROUP_FIELDS, settings ?? {}) }
-  return { topic, group, ...known, order: orderName(order) ?? 'key' }
+  const letters = settings?.deadLetters
+  const deadLetters = letters?.topic ? { deadLetters: { topic: letters.topic, drop: letters.drop } } : {}
+  return { topic, group, ...known, order: orderName(order) ?? 'key', ...deadLetters }
 }
 
 function partitionOf(partition: WirePartition): GroupPartition {
@@ -609,6 +666,8 @@ function partitionOf(partition: WirePartition): GroupPartition {
     deferred: Number(partition.deferred),
     ...(partition.blockingKey && { blockingKey: blockedKey(partition.blockingKey) }),
     pausedKeys: partition.pausedKeys,
+    lettersWaiting: partition.lettersWaiting,
+    ...(partition.lettersReason && { lettersReason: partition.lettersReason }),
     members: partition.members.map(groupMember),
     failed: partition.failed.map(failedRecord),
     handedOutRecords: partition.handedOutRecords.map(openRecord),

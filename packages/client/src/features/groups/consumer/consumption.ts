@@ -3,6 +3,7 @@ import { checkOptions, MillraceError } from '@millrace/record'
 import { Observable } from 'rxjs'
 import { callSite } from '../../../base/caller-error.ts'
 import { LatestMilestone } from '../../../base/milestone.ts'
+import { FailureLog } from './failure-log.ts'
 import type { GroupDelivery } from './group-delivery.ts'
 import { type GroupHandler, GroupWorker, type RunOptions } from './group-worker.ts'
 import { HandlerCalls } from './handler-calls.ts'
@@ -25,7 +26,10 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
   /** Use `topic.consume()` or `client.consume()`. */
   constructor(scope: ConsumerScope, join: Join<T, K>, options: ConsumeOptions<T, K>) {
     const { window = WINDOW } = options
-    const runOnly = Object.keys(RUN_OPTIONS).filter(option => options[option as keyof RunOptions] !== undefined)
+    const runOnly = Object.keys(RUN_OPTIONS).filter(
+      option => option !== 'logFailures' && options[option as keyof RunOptions] !== undefined,
+    )
+    const logsFailures = checkedLogFailures(options.logFailures ?? true)
     const { closed } = scope.reader
     const latest = new LatestMilestone()
     const fromCaller = callSite()
@@ -46,6 +50,7 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
         concurrency: window,
         fetchesAhead: false,
         deliver: delivery => subscriber.next(delivery),
+        failureLog: logsFailures ? new FailureLog(options.group) : undefined,
         joined: ready.resolve,
         failed: error => (closed.aborted ? complete() : fail(error)),
       })
@@ -88,11 +93,13 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
     const {
       concurrency = this.#defaults.concurrency,
       onFailure = this.#defaults.onFailure as RunOptions<T, K>['onFailure'],
+      logFailures = this.#defaults.logFailures ?? onFailure === undefined,
       stopGraceMs = this.#defaults.stopGraceMs,
       timeoutMs = this.#defaults.timeoutMs,
     } = options
     const { closeTimeoutMs, workers, runs, tracing } = this.#scope
     const group = this.#group
+    const log = checkedLogFailures(logFailures) ? new FailureLog(group) : undefined
     const traced: GroupHandler<T, K> =
       tracing === undefined
         ? handler
@@ -102,7 +109,7 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
           }
     const worker = new GroupWorker(
       ({ worker: caller, ...limits }) => {
-        const calls = new HandlerCalls(traced, caller, onFailure, runs)
+        const calls = new HandlerCalls(traced, caller, { onFailure, log }, runs)
         return this.#join({
           ...limits,
           deliver: (delivery, held, ended) => calls.start(delivery, held, ended),
@@ -117,4 +124,9 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
     this.#ready.take().resolve(worker.ready)
     return worker
   }
+}
+
+function checkedLogFailures(value: unknown): boolean {
+  if (typeof value === 'boolean') return value
+  throw new MillraceError('INVALID_ARGUMENT', 'logFailures: must be true or false')
 }

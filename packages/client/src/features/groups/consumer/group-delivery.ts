@@ -12,6 +12,7 @@ import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
 import type { Report } from '../member/report-queue.ts'
 import { Confirmation } from './confirmation.ts'
+import type { FailureLog } from './failure-log.ts'
 import { failureReason } from './failure-reason.ts'
 import { validReport } from './valid-report.ts'
 
@@ -41,6 +42,8 @@ export interface RecordHolder {
   settleWithResults(held: HandedOutRecord, results: JobResults): void
   settle(held: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void
   report(held: HandedOutRecord, report: Report): void
+  /** Told of the errors that are passed to `fail`. Absent for a worker, which reports its failures itself. */
+  readonly failureLog?: FailureLog | undefined
   /**
    * Resolves when the settlement is committed.
    * @throws RECORD_TAKEN_BACK
@@ -51,7 +54,7 @@ export interface RecordHolder {
 /** A record handed out by a consumer group. Settle it with `ack`, `nack`, `park`, `release` or `pauseKey`. */
 export class GroupDelivery<T, K = string> implements Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
-  /** The number of this attempt, starting at 1. */
+  /** The number of this attempt, starting at 1. It also counts lost workers, unlike `attemptsMax`; see `isLastAttempt`. */
   readonly attempt: number
   /**
    * A fencing token that increases with each hand-out of this key's records; records handed out together share it. A
@@ -78,6 +81,14 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
    */
   get signal(): AbortSignal {
     return this.#held.signal
+  }
+
+  /**
+   * Whether a failure of this attempt parks the record, by the group's settings at the hand-out. Undefined with nodes
+   * before 0.7.0. A worker can still die, so use dead letters for a consequence that must happen.
+   */
+  get isLastAttempt(): boolean | undefined {
+    return this.#held.isLastAttempt
   }
 
   /** Whether the record is parked and will not be redelivered. Valid after `nack` or `park` has been awaited. */
@@ -214,6 +225,7 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     const reason = failureReason(error)
     if (isUndecodable(error)) this.park(reason)
     else this.nack({ reason })
+    this.#holder.failureLog?.write(error, this)
     return true
   }
 

@@ -21,6 +21,11 @@ export interface RunOptions<T = unknown, K = unknown> {
   /** Called with each error that a handler throws, typically to log it. `groups.describe` shows the error too. */
   readonly onFailure?: ((error: unknown, delivery: GroupDelivery<T, K>) => unknown) | undefined
   /**
+   * Writes the errors of handlers with their stacks to `console.error`, up to ten in ten seconds. Default: true without
+   * `onFailure`. In `consume()`, it also applies to `processEach()`.
+   */
+  readonly logFailures?: boolean | undefined
+  /**
    * How long handlers may continue after `stop()` before their `signal` fires. Throwing after that is not a failure:
    * the record goes to another worker. Default: no limit.
    */

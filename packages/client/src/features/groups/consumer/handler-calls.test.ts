@@ -17,7 +17,7 @@ test('calls of a handler are known as such until it ends, also while the next on
     calls.start(delivery, {} as HandedOutRecord, () => {})
   }
   const handlers: (() => unknown)[] = []
-  const calls = new HandlerCalls(() => handlers.pop()!(), worker, undefined, new OpenRuns())
+  const calls = new HandlerCalls(() => handlers.pop()!(), worker, { log: undefined }, new OpenRuns())
   start(() => {
     note('first')
     setTimeout(() => note('left behind'), 5)

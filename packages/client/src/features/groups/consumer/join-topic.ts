@@ -18,6 +18,7 @@ import { GroupMember, type GroupMemberOptions, type Membership } from '../member
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { MemberPartition } from '../member/member-partition.ts'
 import { compareSettings } from './changed-settings.ts'
+import type { FailureLog } from './failure-log.ts'
 import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
 import type { GroupWorker, RunOptions } from './group-worker.ts'
 import type { OpenRuns } from './open-runs.ts'
@@ -65,6 +66,7 @@ export interface MemberLimits<T, K>
   extends Pick<GroupMemberOptions, 'concurrency' | 'slots' | 'timeoutMs' | 'fetchesAhead'> {
   /** @param ended must be called when a timed-out handler finally ends */
   readonly deliver: (delivery: GroupDelivery<T, K>, held: HandedOutRecord, ended: () => void) => void
+  readonly failureLog?: FailureLog | undefined
   readonly joined?: () => void
   readonly failed: (error: Error) => void
 }
@@ -75,6 +77,7 @@ export type Join<T, K> = (limits: MemberLimits<T, K>) => Membership
 export const RUN_OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
   concurrency: true,
   onFailure: true,
+  logFailures: true,
   stopGraceMs: true,
   timeoutMs: true,
 }
@@ -90,6 +93,7 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
   ratePerSecond: true,
   keyConcurrency: true,
   keyRatePerSecond: true,
+  deadLetters: true,
   window: true,
   ...RUN_OPTIONS,
 }
@@ -99,7 +103,7 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
  * @throws INVALID_NAME, INVALID_ARGUMENT naming the option
  */
 export function joinTopic<T, K>(
-  { reader, results }: ConsumerScope,
+  { reader, results, closeTimeoutMs }: ConsumerScope,
   topic: ConsumedTopic<T, K>,
   options: ConsumeOptions<T, K>,
 ): Join<T, K> {
@@ -108,10 +112,14 @@ export function joinTopic<T, K>(
   if (options.window !== undefined) checkNumber('window', options.window)
   const created = groupOptions(options)
   const name = memberName(options.name, reader.memberName)
-  return ({ deliver, joined, ...limits }) => {
+  return ({ deliver, joined, failureLog, ...limits }) => {
     let hasJoined = false
     const sources: Source<T, K>[] = []
     const ended = (): void => member.ended()
+    const fail = (error: Error): void => {
+      void member.leave(closeTimeoutMs)
+      limits.failed(error)
+    }
     const sourceOf = (partition: MemberPartition): Source<T, K> => ({
       origin: originOf(topic, reader, partition.partition, timelinesOf(member, partition.partition)),
       timelines: member.timelines,
@@ -120,6 +128,7 @@ export function joinTopic<T, K>(
         member.settled(held)
       },
       results,
+      failureLog,
       settleWithResults(held, records) {
         partition.settleWithResults(held, records)
         member.settled(held)
@@ -143,7 +152,7 @@ export function joinTopic<T, K>(
       start,
       joined: () => {
         joined?.()
-        if (!hasJoined) void compareSettings(reader.directory, { topic: topic.name, group }, options)
+        if (!hasJoined) compareSettings(reader.directory, { topic: topic.name, group }, options).catch(fail)
         hasJoined = true
       },
       ...limits,

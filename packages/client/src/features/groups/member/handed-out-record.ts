@@ -14,6 +14,8 @@ export interface StoredRun {
 export class HandedOutRecord extends HeldRecord {
   /** The record's batch. Cleared when a handler receives the record. */
   #run: StoredRun | undefined
+  /** Whether a failure would park the record. Undefined if the leader is too old to say. */
+  isLastAttempt: boolean | undefined = undefined
   /** Whether the leader has parked the record. */
   isParked = false
   /** Settles the record when its handler times out. */
