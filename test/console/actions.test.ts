@@ -184,6 +184,24 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
     await client.topics.delete('people')
   })
 
+  test('dead letters are set and shown, and the job of a key is found', async () => {
+    for (const name of ['wires', 'unwired']) await client.topics.create(name, { partitions: 1, keys: true })
+    const wires = client.topic('wires', { value: text })
+    await using _worker = wires.consume({ group: 'pay' }).run((_, delivery) => delivery.park('<b>no card</b>'))
+    await _worker.ready
+    await seen.open('#/groups/wires/pay')
+    await button('Settings').click()
+    await page.getByLabel('Topic for dead letters').fill('unwired')
+    await button('Save').click()
+    await page.getByText('Each parked record is copied to unwired, and stays parked.').waitFor()
+    await client.topics.delete('unwired')
+    await wires.append({ key: 'a&b', value: 'job' })
+    await page.getByText('Letters of partition 0 wait: topic unwired does not exist').waitFor()
+    await page.getByLabel('Key of the job').fill('a&b')
+    await page.getByLabel('Key of the job').press('Enter')
+    await page.getByText('is parked: <b>no card</b>').waitFor()
+  })
+
   test('a key that waits is shown as text, and is paused, retried and resumed', async () => {
     const key = '<img src=x onerror=alert(1)>'
     await client.topics.create('webhooks', { partitions: 1 })

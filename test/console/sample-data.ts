@@ -46,7 +46,7 @@ export async function packOrders(client: Client): Promise<void> {
       const { to } = JSON.parse(value) as Order
       if (!to.endsWith('Mill Lane')) throw new Error(`no such address: ${offset}`)
     },
-    { concurrency: 50 },
+    { logFailures: false, concurrency: 50 },
   )
   await worker.ready
   for (;;) {

@@ -157,7 +157,7 @@ async function consume(
           await failed(delivery, error)
         }
       },
-      { concurrency, timeoutMs: timeout },
+      { concurrency, timeoutMs: timeout, logFailures: false },
     )
   let workerFailure: unknown
   worker.finished.catch(error => {

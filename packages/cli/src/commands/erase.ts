@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createInterface } from 'node:readline'
 import type { ErasureStatus, Topic } from '@millrace/client'
-import { ERASE_LIMIT_MS, erasableBatches, erasureStatus, LogService } from '@millrace/proto'
+import { ERASE_LIMIT_MS, erasableBatches, erasureStatus, GroupService, LogService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { Command, Option } from 'commander'
@@ -89,6 +89,8 @@ async function erasePrefix(terminal: Terminal, name: string, prefix: string, fla
   const { count, shown, last } = await preview(name, bytes, flags)
   terminal.note(`${name} has ${formatCounted(count, 'key')} with the prefix ${JSON.stringify(prefix)}`)
   for (const line of shown) terminal.note(`  ${line}`)
+  const { groups } = await ask(clusterOf(flags), GroupService.method.listGroups, { topic: name })
+  const deadLetters = [...new Set(groups.flatMap(({ settings }) => settings?.deadLetters?.topic || []))]
   const isWanted = flags.yes === true || (count > 0 && (await isConfirmed(terminal, count)))
   if (!isWanted && count > 0) throw new CliError('nothing is erased: answer yes, or add --yes', EXIT.usage)
   const erased = await withBinaryKeys(terminal, name, flags, async (topic, signal) => {
@@ -107,6 +109,7 @@ async function erasePrefix(terminal: Terminal, name: string, prefix: string, fla
     await untilPurged(terminal, describe, signal)
     return all
   })
+  for (const line of letterLines({ state: flags.wait === true ? 'done' : 'pending', deadLetters })) terminal.note(line)
   if (flags.json === true) terminal.print(JSON.stringify({ topic: name, prefix, keyEncoding, erased }))
   else terminal.print(`erased ${formatCounted(erased, 'key')}`)
 }
@@ -211,7 +214,13 @@ function statusLines(key: string, status: ErasureStatus, found: boolean | undefi
         ? 'the log of a hidden or unreachable topic may hold copies'
         : `the log of ${topic} may hold copies; this removes them, and keeps its own records: millrace erase ${topic} AN-UNUSED-KEY`,
     ),
+    ...letterLines(status),
   ]
+}
+
+function letterLines({ state, deadLetters = [] }: Pick<ErasureStatus, 'state' | 'deadLetters'>): readonly string[] {
+  const when = state === 'pending' ? ', once this erasure is no longer pending' : ''
+  return deadLetters.map(topic => `${topic || 'a hidden topic'} may hold dead letters: erase the same there${when}`)
 }
 
 function pendingLines({ pending }: ErasureStatus): readonly string[] {

@@ -1,5 +1,5 @@
 /** What the commands below `millrace groups` share. */
-import type { Client } from '@millrace/client'
+import type { Client, ClientOptions } from '@millrace/client'
 import type { Command } from 'commander'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
 
@@ -8,9 +8,13 @@ export function inGroup(name: string, description: string): Command {
 }
 
 /** Imports the SDK lazily, so that other commands start without loading it. */
-export async function withClient<T>(flags: JsonFlags, run: (client: Client) => Promise<T>): Promise<T> {
+export async function withClient<T>(
+  flags: JsonFlags,
+  run: (client: Client) => Promise<T>,
+  options: ClientOptions = {},
+): Promise<T> {
   const { connect } = await import('@millrace/client')
   const { urls, clientOptions } = clusterOf(flags)
-  await using client = connect(urls, clientOptions)
+  await using client = connect(urls, { ...clientOptions, ...options })
   return await run(client)
 }

@@ -1,5 +1,5 @@
 /** `millrace groups`: inspects and manages consumer groups and their parked records. */
-import type { Client, FoundRecord, OpenRecord, OpenRecordsOptions, OpenRecordsPage } from '@millrace/client'
+import type { Client, OpenRecord, OpenRecordsOptions, OpenRecordsPage } from '@millrace/client'
 import { ConsoleService } from '@millrace/proto'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
@@ -14,18 +14,20 @@ import {
 } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
 import { addKeyOptions, type KeyFlags, keyOf } from '../options/key-options.ts'
+import { addLetterOptions, type LetterFlags, lettersOf } from '../options/letter-options.ts'
 import { releaseParked } from '../records/release-parked.ts'
 import { type From, parseFrom } from '../records/start-position.ts'
-import { printFoundRecord, printGroup, printGroups, printOpenRecords } from '../reports/group-report.ts'
+import { printGroup, printGroups, printOpenRecords } from '../reports/group-report.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { formatCount, formatCounted, parseCount } from '../terminal/quantities.ts'
 import { tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { inGroup, withClient } from './group-command.ts'
+import { cancelCommand, findCommand, waitCommand } from './group-jobs.ts'
 import { keysCommand, pauseCommand, resumeCommand } from './group-keys.ts'
 
-interface CreateFlags extends JsonFlags {
+interface CreateFlags extends JsonFlags, LetterFlags {
   readonly start?: From
 }
 
@@ -77,6 +79,7 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(recordsCommand(terminal))
   groups.addCommand(keysCommand(terminal))
   groups.addCommand(findCommand(terminal))
+  groups.addCommand(waitCommand(terminal))
   groups.addCommand(cancelCommand(terminal))
   groups.addCommand(createCommand(terminal))
   groups.addCommand(alterCommand(terminal))
@@ -120,44 +123,6 @@ function recordsCommand(terminal: Terminal): Command {
     })
 }
 
-interface RecordFlags extends JsonFlags {
-  readonly partition: number
-  readonly offset: number
-}
-
-interface FindFlags extends RecordFlags {
-  readonly follow?: boolean
-}
-
-function ofRecord(name: string, description: string): Command {
-  return inGroup(name, description)
-    .requiredOption('--partition <N>', 'partition of the record', text => parseCount(text, '--partition', 0))
-    .requiredOption('--offset <N>', 'offset of the record', text => parseCount(text, '--offset', 0))
-}
-
-function findCommand(terminal: Terminal): Command {
-  return ofRecord('find', 'show the state of a record in the group')
-    .option('-f, --follow', 'show each change, until it is done or parked')
-    .action(async (topic: string, group: string, { partition, offset, follow, ...flags }: FindFlags) => {
-      const print = (found: FoundRecord): void =>
-        flags.json === true ? terminal.print(JSON.stringify(found)) : printFoundRecord(terminal, found)
-      await withClient(flags, async ({ groups }) => {
-        if (follow === true) for await (const found of groups.follow(topic, group, { partition, offset })) print(found)
-        else print(await groups.find(topic, group, { partition, offset }))
-      })
-    })
-}
-
-function cancelCommand(terminal: Terminal): Command {
-  return ofRecord('cancel', 'cancel a record for the group, even while a worker handles it').action(
-    async (topic: string, group: string, { partition, offset, ...flags }: RecordFlags) => {
-      const cancelled = await withClient(flags, client => client.groups.cancel(topic, group, { partition, offset }))
-      if (flags.json === true) terminal.print(JSON.stringify({ cancelled }))
-      else terminal.note(cancelled ? 'the record is cancelled for the group' : 'the record had already ended')
-    },
-  )
-}
-
 async function allPages(
   client: Client,
   topic: string,
@@ -180,30 +145,37 @@ async function allPages(
   return { records, reasons, nodesMissing: [...missing] }
 }
 
+/** `groups.ensure` would wait for a broker that is down. */
+const WITHOUT_WAITING = { connectTimeoutMs: 1 }
+
 function createCommand(terminal: Terminal): Command {
   const command = inGroup('create', 'create a group before its first member does')
-  return addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, true)
+  return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, true))
     .addOption(startOption())
     .addOption(orderOption())
     .action(async (topic: string, group: string, flags: CreateFlags) => {
       const { start } = flags
-      const options = { ...namedFields(GROUP_FIELDS, flags), ...(start !== undefined && { start: groupStart(start) }) }
-      const created = await withClient(flags, client => client.groups.ensure(topic, group, options))
+      const options = {
+        ...namedFields(GROUP_FIELDS, flags),
+        ...lettersOf(flags),
+        ...(start !== undefined && { start: groupStart(start) }),
+      }
+      const created = await withClient(flags, client => client.groups.ensure(topic, group, options), WITHOUT_WAITING)
       if (flags.json === true) terminal.print(JSON.stringify({ topic, group, created }))
       else terminal.note(`group ${group} of ${topic} ${created ? 'is created' : 'exists, and stays as it is'}`)
     })
 }
 
 function alterCommand(terminal: Terminal): Command {
-  const command = inGroup('alter', 'change the retry settings and limits of a group')
-  return addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, false).action(
-    async (topic: string, group: string, flags: JsonFlags) => {
-      const settings = namedFields(GROUP_FIELDS, flags)
+  const command = inGroup('alter', 'change the retry settings, limits and dead letters of a group')
+  return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, false))
+    .option('--no-dead-letters', 'send no more dead letters')
+    .action(async (topic: string, group: string, flags: JsonFlags & LetterFlags) => {
+      const settings = { ...namedFields(GROUP_FIELDS, flags), ...lettersOf(flags) }
       const altered = await withClient(flags, client => client.groups.alter(topic, group, settings))
       if (flags.json === true) terminal.print(JSON.stringify(altered))
       else printGroups(terminal, [altered])
-    },
-  )
+    })
 }
 
 function seekCommand(terminal: Terminal): Command {

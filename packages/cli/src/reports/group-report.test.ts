@@ -31,7 +31,7 @@ function partition(number: number, more: Partial<GroupPartition>): GroupPartitio
     pausedKeys: 0,
   }
   const lists = { members: [], failed: [], handedOutRecords: [], waitingRecords: [], parkedRecords: [] }
-  const rest = { oldestTime: undefined, oldestOpenTime: undefined, stoppedAt: 0, full: false }
+  const rest = { oldestTime: undefined, oldestOpenTime: undefined, stoppedAt: 0, full: false, lettersWaiting: 0 }
   return { partition: number, leaderNode: 1, ...counts, ...lists, ...rest, ...more }
 }
 

@@ -29,7 +29,7 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
     group.group,
     group.order,
     ...NUMBERS.map(([name, { kind }]) => {
-      const value = formatQuantity(kind, group[name as keyof GroupSettings])
+      const value = formatQuantity(kind, group[name as Exclude<keyof GroupSettings, 'deadLetters'>])
       return name === 'backoffMinMs' ? `${value}–${formatDuration(group.backoffMaxMs)}` : value
     }),
     [
@@ -37,6 +37,9 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
       ...(group.ratePerSecond > 0 ? [`at most ${group.ratePerSecond}/s`] : []),
       ...(group.keyConcurrency > 0 ? [`${group.keyConcurrency} at a time per key`] : []),
       ...(group.keyRatePerSecond > 0 ? [`${group.keyRatePerSecond}/s per key`] : []),
+      ...(group.deadLetters
+        ? [`dead letters to ${group.deadLetters.topic}${group.deadLetters.drop ? ', then dropped' : ''}`]
+        : []),
     ].join(', '),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
@@ -82,7 +85,7 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
 
 function printProblems(
   terminal: Terminal,
-  { partition, stoppedAt, full, blockingKey, haltReason }: GroupPartition,
+  { partition, stoppedAt, full, blockingKey, haltReason, lettersWaiting, lettersReason }: GroupPartition,
 ): void {
   if (haltReason !== undefined) terminal.print(`\n${terminal.paint('red', haltReason)}`)
   if (stoppedAt > 0)
@@ -93,6 +96,10 @@ function printProblems(
     terminal.print(
       `\n${terminal.paint('red', `partition ${partition} hands out no new records`)}: ${whyFull(blockingKey)}`,
     )
+  if (lettersReason !== undefined) {
+    const title = `partition ${partition} has ${formatCounted(lettersWaiting, 'waiting dead letter')}`
+    terminal.print(`\n${terminal.paint('red', title)}: ${printable(lettersReason)}`)
+  }
 }
 
 function whyFull(blocking: GroupPartition['blockingKey']): string {

@@ -10,7 +10,7 @@ export const EXIT = {
   unreachable: 3,
   /** A port or a folder is in use by another process. */
   inUse: 4,
-  /** `get`: the key has no record. */
+  /** `get`, `groups find`: the key has no record. */
   unknownKey: 5,
   /** `get`: the newest record of the key is a tombstone. */
   tombstone: 6,
@@ -29,7 +29,7 @@ export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   2: 'The command line, a setting or the input is wrong.',
   3: 'No node of the cluster could be reached.',
   4: 'A port or a folder is in use by another process.',
-  5: 'get: the key has no record.',
+  5: 'get, groups find: the key has no record.',
   6: 'get: the key is deleted; its newest record is a tombstone.',
   7: 'append --expect: the key has a conflicting record; nothing was stored.',
   130: 'Interrupted by Ctrl-C.',

@@ -12,10 +12,12 @@ import { ActionButton, Button } from '../parts/button.tsx'
 import { type Missing, useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { BlockedKeys } from './blocked-keys.tsx'
+import { DeadLetters } from './dead-letters.tsx'
 import { GroupChart } from './group-chart.tsx'
 import type { Described, GroupName } from './group-name.ts'
 import { GroupSettingsDialog } from './group-settings.tsx'
 import { type GroupNumbers, type GroupRow, mayDelay, numbersOf, stateOf } from './group-state.ts'
+import { JobOfKey } from './job-of-key.tsx'
 import { MoveDialog } from './move-dialog.tsx'
 import { ParkedRecords } from './parked-records.tsx'
 import { WaitingRecords } from './waiting-records.tsx'
@@ -56,6 +58,8 @@ export function GroupPage({ topic, group }: GroupName): VNode {
           {(lost.length === 0 || numbers.parked > 0) && (
             <ParkedRecords name={name} parked={numbers.parked} missing={missing} />
           )}
+          <DeadLetters described={data} />
+          {missing('read') === undefined && <JobOfKey name={name} />}
         </>
       )}
     </>

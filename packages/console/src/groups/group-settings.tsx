@@ -46,10 +46,21 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
     keyRatePerSecond: String(settings!.keyRatePerSecond ?? 0),
   })
   const [texts, setTexts] = useState(opened)
+  const [openedLetters] = useState({
+    topic: settings!.deadLetters?.topic ?? '',
+    drop: settings!.deadLetters?.drop === true,
+  })
+  const [letters, setLetters] = useState(openedLetters)
   const [isDeleting, setDeleting] = useState(false)
   const path = `topics/${pathOf(topic)}/groups/${pathOf(group)}`
   const edited = editedNames(opened, texts)
   const values = Object.fromEntries(edited.map(setting => [setting, SETTINGS[setting].parse(texts[setting])]))
+  const letterTopic = letters.topic.trim()
+  const hasNewLetters = editedNames(openedLetters, letters).length > 0
+  const deadLetters = letterTopic === '' ? null : { topic: letterTopic, drop: letters.drop }
+  const letterFlags = deadLetters
+    ? ['--dead-letters', letterTopic, ...(letters.drop ? ['--drop'] : [])]
+    : ['--no-dead-letters']
   const input = (setting: keyof typeof SETTINGS) => ({
     value: texts[setting],
     onInput: (text: string) => setTexts(before => ({ ...before, [setting]: text })),
@@ -69,8 +80,9 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
         topic,
         group,
         ...edited.flatMap(setting => [SETTINGS[setting].flag, wordOf(setting)]),
+        ...(hasNewLetters ? letterFlags : []),
       ]}
-      onSubmit={() => route('PATCH', path, values)}
+      onSubmit={() => route('PATCH', path, hasNewLetters ? { ...values, deadLetters } : values)}
       onClose={onClose}
     >
       <p class="soft">{ORDERS[order]} That and its start stay as they are.</p>
@@ -90,6 +102,22 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
             <Field label="Concurrency of one key" {...input('keyConcurrency')} hint="Of all workers; 0: any number" />
           )}
         </div>
+      )}
+      <Field
+        label="Topic for dead letters"
+        value={letters.topic}
+        onInput={text => setLetters({ ...letters, topic: text })}
+        hint="Gets a copy of each parked record; empty: none"
+      />
+      {deadLetters !== null && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={letters.drop}
+            onChange={() => setLetters({ ...letters, drop: !letters.drop })}
+          />
+          Drop a parked record with its letter
+        </label>
       )}
       <p>
         <button type="button" class="link bad" onClick={() => setDeleting(true)}>

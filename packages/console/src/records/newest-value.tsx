@@ -46,7 +46,17 @@ function Erasure({ topic, recordKey }: Pick<NewestValueProps, 'topic' | 'recordK
     `${topic} ${recordKey}`,
   )
   // A cluster from before erasing has no erasures.
-  if (error === undefined || error.code === 'UNSUPPORTED') return <GroupsBehind groups={data?.groupsBehind} />
+  if (error === undefined || error.code === 'UNSUPPORTED')
+    return (
+      <>
+        <GroupsBehind groups={data?.groupsBehind} />
+        {data?.deadLetters?.map(other => (
+          <p key={other} class="head warn">
+            {other || 'A hidden topic'} may hold dead letters of this key: erase it there too.
+          </p>
+        ))}
+      </>
+    )
   return <p class="head warn">The state of its erasure is not known: {error.message}</p>
 }
 
