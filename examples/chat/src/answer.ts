@@ -5,7 +5,7 @@ import { model } from './model.ts'
 type Chunk = ai.UIMessageChunk
 type Prepare = () => Promise<ai.ModelMessage[]>
 
-export const client: Client = connect((process.env.MILLRACE_URL ?? 'http://127.0.0.1:7070').split(','), {
+export const client: Client = connect(process.env.MILLRACE_URL ?? 'http://127.0.0.1:7070', {
   token: () => process.env.MILLRACE_TOKEN,
   appendTimeoutMs: 60_000,
   connectTimeoutMs: 60_000,

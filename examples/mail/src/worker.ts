@@ -1,7 +1,8 @@
 /** Sends mails through an HTTP API: `MAIL_API=http://127.0.0.1:8080 node src/worker.ts`. Start as many as you need. */
 import type { GroupDelivery, ReceivedRecord } from 'millrace'
-import { client, type Mail, mailer, mails } from './queue.ts'
+import { client, type Mail, mailer, mails, undelivered } from './queue.ts'
 
+const POSTMASTER = 'postmaster@example.com'
 const api = process.env.MAIL_API ?? 'http://127.0.0.1:8080'
 const worker = mails.consume(mailer).run(send, {
   concurrency: 16,
@@ -23,6 +24,12 @@ async function send({ value, partition, offset }: ReceivedRecord<Mail>, delivery
   else if (!response.ok) throw new Error(answer)
 }
 
+// Each mail that is given up gets one letter, even if its workers died. Ending the letter and adding the notice is one step.
+const notifier = undelivered.consume({ group: 'notifier' }).run(({ value, failure }, delivery) => {
+  const notice = { to: POSTMASTER, text: `A mail to ${value.to} was not sent: ${failure?.error}` }
+  return delivery.ack({ append: value.to === POSTMASTER ? [] : [mails.record({ value: notice })] })
+})
+
 // Waits for the mails that are being sent. Other workers get the rest.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
-await worker.finished
+await Promise.all([worker.finished, notifier.finished])

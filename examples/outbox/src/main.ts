@@ -46,7 +46,7 @@ if (command === 'place') {
   // This needs no broker: orders are taken while it is away.
   await db.place({ customer, cents: Number(cents) })
 } else {
-  await using client = connect(MILLRACE_URL.split(','), { token: MILLRACE_TOKEN })
+  await using client = connect(MILLRACE_URL, { token: MILLRACE_TOKEN })
   await client.topics.ensure('placed-orders')
   await (command === 'relay' ? relay : project)(db, client, args.includes('--live'))
 }

@@ -22,7 +22,7 @@ const outside: Outside = {
   },
 }
 
-await using client = connect(process.env.MILLRACE_URL?.split(',') ?? 'http://127.0.0.1:7070', {
+await using client = connect(process.env.MILLRACE_URL ?? 'http://127.0.0.1:7070', {
   token: () => process.env.MILLRACE_TOKEN,
   closeTimeoutMs: 25_000,
 })

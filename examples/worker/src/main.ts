@@ -16,7 +16,7 @@ const REQUEST_MS = 10_000
 const STOP_MS = 25_000
 
 const serviceUrl = variable('SERVICE_URL')
-const client = connect(variable('MILLRACE_URL').split(','), {
+const client = connect(variable('MILLRACE_URL'), {
   closeTimeoutMs: STOP_MS,
   token: () => process.env.MILLRACE_TOKEN,
 })

@@ -35,6 +35,7 @@ beforeEach(async () => {
   variables = { ...process.env, ...cluster.programEnv, MAIL_API: url }
   await using client = cluster.connect()
   await client.topics.create('mails', { retention: 'consumed' })
+  await client.topics.create('undelivered')
 })
 afterEach(async () => {
   for (const child of started.splice(0)) child.kill('SIGKILL')
@@ -73,7 +74,7 @@ it('sends mails, tries again, lists what it gave up, and sends that later', asyn
   const worker = start('worker.ts')
   const log = readText(worker.stderr!)
   await run('add.ts', 'ann@example.com', 'late@example.com', 'new@example.com')
-  await expect.poll(() => sent().toSorted()).toEqual(['ann@example.com', 'late@example.com'])
+  await expect.poll(() => sent().toSorted()).toEqual(['ann@example.com', 'late@example.com', 'postmaster@example.com'])
   await expect.poll(() => run('failed.ts')).toBe('new@example.com: 422 unknown address (attempts: 1)\n')
 
   unknown.clear()
@@ -85,6 +86,21 @@ it('sends mails, tries again, lists what it gave up, and sends that later', asyn
   expect(await run('failed.ts')).toBe('')
   expect(await log).toBe('late@example.com, attempt 1: Error: 503 \n')
   // Both attempts of a mail have the same id, and no two mails do.
-  expect(new Set(requests.map(({ to, id }) => `${to} ${id}`)).size).toBe(3)
-  expect(new Set(requests.map(({ id }) => id)).size).toBe(3)
+  expect(new Set(requests.map(({ to, id }) => `${to} ${id}`)).size).toBe(4)
+  expect(new Set(requests.map(({ id }) => id)).size).toBe(4)
+})
+
+it('waits for a mail, and says why one was given up', async () => {
+  unknown.add('nobody@example.com').add('postmaster@example.com')
+  start('worker.ts')
+  expect(await run('send.ts', 'ann@example.com')).toBe('sent\n')
+  const failing = start('send.ts', 'nobody@example.com')
+  const [errors, [code]] = await Promise.all([readText(failing.stderr!), once(failing, 'exit')])
+  expect([code, errors]).toEqual([1, expect.stringContaining('the job is parked: 422 unknown address')])
+  await expect.poll(() => run('failed.ts')).toContain('postmaster@example.com: 422')
+  // The notice that cannot be sent gets no notice of its own.
+  await using client = cluster.connect()
+  const lag = async () => (await client.groups.describe('undelivered', 'notifier')).partitions
+  await expect.poll(async () => (await lag()).reduce((sum, { cursor }) => sum + cursor, 0)).toBe(2)
+  expect(requests.map(({ to }) => to)).toEqual(['ann@example.com', 'nobody@example.com', 'postmaster@example.com'])
 })
