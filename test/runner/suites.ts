@@ -89,6 +89,7 @@ export const SUITES: readonly Suite[] = [
   { name: 'keycloak', run: 'night', command: vitest('keycloak') },
   { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${LONG_RUN_SEEDS}`) },
   { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },
+  { name: 'dead-letters-long', run: 'night', command: simulation('--only dead-letters --seeds 10000') },
   { name: 'blocked-keys-long', run: 'night', command: simulation('--only blocked-keys --seeds 10000') },
   { name: 'keys-long', run: 'night', command: simulation('--only keys --seeds 10000') },
   { name: 'compaction-long', run: 'night', command: simulation('--only compaction --seeds 10000') },

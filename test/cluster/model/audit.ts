@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Back, FIRST_AUDIT_ID, type Operation, type Way } from './base/calls.ts'
 import type { Attempt, History } from './base/history.ts'
+import { LETTERS } from './base/plan.ts'
 import { answerText, requestText } from './base/texts.ts'
 import { Caller } from './callers/caller.ts'
 import { LAST_KEY, unreadiness } from './callers/commands.ts'
@@ -13,6 +14,7 @@ import { withNames } from './plan/draw-calls.ts'
 import { KEYS } from './plan/draw-records.ts'
 import { noJobIsSkipped } from './rules/groups.ts'
 import { type Violation, violation } from './rules/guarantees.ts'
+import { parkingsGetLetters } from './rules/letters.ts'
 import { outstandingIn } from './rules/model.ts'
 import { maybePaused } from './rules/pauses.ts'
 import { attemptsOf } from './rules/queries.ts'
@@ -68,8 +70,10 @@ export class Audit {
   }
 
   async createTopics(): Promise<void> {
+    const { topics, groups } = this.#scene.plan
+    const letters = Object.values(groups).some(({ deadLetters }) => deadLetters !== undefined) ? [LETTERS] : []
     await Promise.all(
-      Object.keys(this.#scene.plan.topics).map(topic => this.#insist('sdk', { op: 'createTopic', topic })),
+      [...Object.keys(topics), ...letters].map(topic => this.#insist('sdk', { op: 'createTopic', topic })),
     )
   }
 
@@ -121,11 +125,12 @@ export class Audit {
   }
 
   /**
-   * Retries all parked jobs, and lets a worker do them. Paused keys are resumed only when all others are done. Scheduled
+   * Retries all parked jobs once they have their letters, and lets a worker do them. Paused keys are resumed only when all others are done. Scheduled
    * records and atomic appends have to arrive meanwhile.
    */
   async drain(): Promise<void> {
     const { recorder, cluster } = this.#scene
+    await inTime(() => [...parkingsGetLetters(recorder.history)][0])
     const drained = new AbortController()
     const worker = {
       op: 'work',

@@ -11,13 +11,14 @@ const RECORDS = 1_000
 const DEADLY = 3
 
 test.each(['slow', 'quick'])(
-  'a record that kills %s workers is parked, and all others are done',
+  'a record that kills %s workers is parked with one letter, and all others are done',
   { tags: ['slow'], timeout: 120_000 },
   async pace => {
-    await using broker = await startBroker({ port: 0, topics: { jobs: { partitions: 1 } } })
+    await using broker = await startBroker({ port: 0, topics: { jobs: { partitions: 1 }, failed: {} } })
     await using client = connect(broker)
     const jobs = client.topic('jobs', { value: text })
     await jobs.appendMany(Array.from({ length: RECORDS }, (_, n) => ({ value: n === DEADLY ? 'deadly' : `job ${n}` })))
+    await client.groups.ensure('jobs', 'billing', { deadLetters: { topic: 'failed' } })
     const group = async () => (await client.groups.describe('jobs', 'billing')).partitions[0]!
     const parked = async () => (await group()).parked
     const unsettled = async () => (await group()).unsettled
@@ -35,5 +36,9 @@ test.each(['slow', 'quick'])(
     await using _worker = jobs.consume({ group: 'billing' }).run(({ value }) => handled.add(value), { concurrency: 50 })
     await expect.poll(unsettled, { timeout: 20_000 }).toBe(1)
     expect(handled.has('deadly')).toBe(false)
+    await broker.idle('jobs', 'billing')
+    const batches = await Array.fromAsync(client.topic('failed', { value: text }).read({ from: 'earliest' }))
+    const letters = batches.flatMap(({ records }) => records.map(({ value, failure }) => ({ value, ...failure })))
+    expect(letters).toMatchObject([{ value: 'deadly', offset: DEADLY, attempts: 0, deaths: 3 }])
   },
 )

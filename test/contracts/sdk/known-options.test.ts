@@ -179,6 +179,7 @@ describe.for([
       retryNow: () => groups.retryNow('t', 'g', WRONG),
       pausedKeys: () => groups.pausedKeys('t', 'g', WRONG),
       find: () => groups.find('t', 'g', RECORD, WRONG),
+      wait: () => groups.wait('t', 'g', RECORD, WRONG),
       follow: () => groups.follow('t', 'g', RECORD, WRONG).next(),
     })
   })

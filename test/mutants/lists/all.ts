@@ -6,6 +6,7 @@ import { CHANGES } from './changes.ts'
 import { CLIENT } from './client.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
+import { DEAD_LETTERS } from './dead-letters.ts'
 import { DRAWN } from './drawn.ts'
 import { ELECTION } from './election.ts'
 import { FAN_OUT } from './fan-out.ts'
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...KEY_LIMITS,
   ...BLOCKED_KEYS,
+  ...DEAD_LETTERS,
   ...SCHEDULES,
   ...REPEATS,
   ...KEYS,

@@ -47,7 +47,7 @@ const COUNTING: readonly Mutant[] = [
     description: 'a flow waits for parked jobs that an operator has dropped',
     simulation,
     seeds: 2_000,
-    edits: [{ file: JOBS, from: 'of change.releases ?? [])', to: 'of [])' }],
+    edits: [{ file: JOBS, from: 'of releases)', to: 'of [])' }],
   },
   {
     name: 'cancelled-jobs-do-not-count',

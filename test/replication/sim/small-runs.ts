@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   'moved-keys': 'moved keys',
   'key-limits': 'limits for each key',
   'blocked-keys': 'blocked and paused keys',
+  'dead-letters': 'dead letters',
   schedules: 'scheduled records',
   repeats: 'rules of scheduled records',
   keys: 'keys',

@@ -16,6 +16,7 @@ export const SMALL_SIMULATIONS = [
   'moved-keys',
   'key-limits',
   'blocked-keys',
+  'dead-letters',
   'schedules',
   'repeats',
   'keys',

@@ -126,7 +126,8 @@ async function tableRows(share: number): Promise<ListSuite> {
 export async function nightSuites(): Promise<readonly NightSuite[]> {
   return [
     // A stretch of 300 seeds or more also checks that the rare branches are reached.
-    worldSeeds('drawn', 32, 30),
+    worldSeeds('drawn', 31, 30),
+    simulationSeeds('dead-letters', 1),
     allMutants(16),
     testFiles({ name: 'end-to-end-exhaustive', project: 'end-to-end', share: 16, variables: { SECURE: 'other' } }),
     testFiles({ name: 'unit-exhaustive', project: 'unit*', share: 11, stretchItemsMax: 30 }),

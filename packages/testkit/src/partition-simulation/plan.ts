@@ -13,6 +13,7 @@ import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
 import { CompactedKeys } from './workloads/compacted-keys.ts'
 import { Counters } from './workloads/counters.ts'
+import { DeadLetters } from './workloads/dead-letters.ts'
 import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyReaders } from './workloads/key-readers.ts'
@@ -43,6 +44,7 @@ export const FOCUSES = [
   'compaction',
   'erasure',
   'blocked-keys',
+  'dead-letters',
 ] as const
 
 /** What a run is mostly about. */
@@ -65,6 +67,8 @@ const BLOCKED_FOCUSES = [
   'flows',
   'mixed',
 ] as const
+
+const LETTER_FOCUSES = ['consumers', 'consumers', 'key-limits', 'moved-keys', 'compaction', 'erasure'] as const
 
 const DEFAULTS = {
   otherPartitions: 0,
@@ -180,6 +184,25 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
         const workers = workloads.find(workload => workload instanceof Workers)
         workers?.allowPauses()
         return workers === undefined ? workloads : [new PausedKeys(cluster, workers.group), ...workloads]
+      },
+    }
+  },
+
+  /** Another focus whose group sends dead letters to the second topic, through a small outbox. */
+  'dead-letters'(random) {
+    const plan = PLANS[random.pick(LETTER_FOCUSES)](random)
+    const outbox = random.chance(0.5) ? { targetBytes: 600 } : {}
+    return {
+      ...plan,
+      level: FEATURE_LEVEL,
+      otherPartitions: random.between(1, 2),
+      deadLetters: { drop: random.chance(0.5) },
+      faults: [...plan.faults, 'deposed sender', ...some(random, ['stall', 'throttle', 'full disk'])],
+      limits: [...(plan.limits ?? []), [RESULT_LIMITS, outbox]],
+      workloads: cluster => {
+        const workloads = plan.workloads(cluster)
+        const workers = workloads.find(workload => workload instanceof Workers)
+        return workers === undefined ? workloads : [...workloads, new DeadLetters(cluster, workers)]
       },
     }
   },
@@ -466,6 +489,9 @@ function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZE
     deferredRecords: 3,
     pausedRecords: 3,
     queuedDeferredRecords: 4,
+    letters: 2,
+    letterBytes: 400,
+    letterReadBytes: 10_000,
     copiedRecords: 3,
     leavingRecords: 3,
     releasedRecords: 3,

@@ -85,6 +85,8 @@ export interface Operations<Offset> {
   retry: InGroup & { readonly key?: string }
   pauseKey: InGroup & { readonly key: string }
   resumeKey: InGroup & { readonly key: string }
+  /** Waits for the newest record of the key, or else for the one at the offset. */
+  wait: InGroup & InPartition & { readonly offset: Offset; readonly latestOf?: string | undefined }
   takeBack: InGroup
   openRecords: InGroup
   /** The commit's metadata is the id of the call. */

@@ -41,6 +41,21 @@ export interface HandOut extends Applied {
   readonly offsets: readonly number[]
 }
 
+/** One time that a consumer group has parked a record. */
+export interface Parking extends Applied {
+  readonly group: string
+  readonly offset: number
+  /** The timestamp of its entry. */
+  readonly time: number
+  /** The entry after which the record was no longer parked, and whether the group itself has dropped it there. */
+  ended: (Applied & { readonly isDropped: boolean }) | undefined
+}
+
+/** A record of the topic for dead letters. */
+export interface Letter extends StoredRecord {
+  readonly raftGroup: number
+}
+
 export interface PartitionLog {
   readonly partition: number
   readonly raftGroup: number
@@ -50,6 +65,7 @@ export interface PartitionLog {
   readonly starts: (Applied & { readonly offset: number })[]
   /** The hand-outs of all consumer groups, by their fences. */
   readonly handOuts: Map<number, HandOut>
+  readonly parkings: Parking[]
 }
 
 export interface GroupSettings {
@@ -57,6 +73,7 @@ export interface GroupSettings {
   readonly keyConcurrency: number
   readonly attemptsMax: number
   readonly deathsMax: number
+  readonly deadLetters?: { readonly topic: string; readonly drop: boolean } | undefined
 }
 
 /** One life of a topic. A topic that is deleted and created again has two. */
@@ -88,6 +105,8 @@ export interface Answer {
   /** The time at which a scheduled record is due, by the cluster's clock. */
   due?: number
   isCancelled?: boolean
+  /** Whether a wait has ended with a job that is done. */
+  isDone?: boolean
   /** The places of the records that are parked, or wait for a retry. */
   failed?: readonly Place[]
   /** Null if the group has no commit. */
@@ -142,6 +161,7 @@ export interface History {
   readonly attempts: readonly Attempt[]
   /** In the order in which they began. */
   readonly handlings: readonly Handling[]
+  readonly letters: readonly Letter[]
   /** The differences between replicas that the observer has seen. */
   readonly divergences: readonly string[]
   /** The deduplication window of all callers. */

@@ -104,6 +104,10 @@ export interface Plan {
   readonly faults: readonly Fault[]
 }
 
+/** The topic for dead letters. No drawn call names it. */
+export const LETTERS = 'letters'
+export const LETTERS_PLAN: TopicPlan = { partitions: 2, keys: true, retentionMs: 0 }
+
 export const WORKERS_HOST = 'workers'
 
 export function nodeHost(node: number): string {

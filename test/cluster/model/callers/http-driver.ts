@@ -4,7 +4,7 @@ import { ClusterUser, type TestCluster } from '../../../end-to-end/base/testkit.
 import { type Header, valueIn } from '../base/calls.ts'
 import type { Place, SeenRecord } from '../base/history.ts'
 import { type NewDriver, NoAnswer, type RunningCall } from './driver.ts'
-import { EVERY_SECOND, resultOf } from './sdk-driver.ts'
+import { EVERY_SECOND, resultOf, WAIT_MS } from './sdk-driver.ts'
 
 interface HttpRequest {
   readonly method?: string
@@ -41,9 +41,9 @@ export function httpSender(cluster: TestCluster): Send {
       ...content,
     }).catch((error: NodeJS.ErrnoException) => Promise.reject(new NoAnswer(error.code ?? error.name, error.message)))
     const lines = (await response.text()).split('\n').flatMap(line => (line === '' ? [] : [JSON.parse(line)]))
-    // A read that fails after its first record has the error in its last line.
-    const error: MillraceError | undefined = lines.at(-1)?.error
-    if (error !== undefined) throw new MillraceError(error.code, error.message, error)
+    // A read that fails after its first record has the error in its last line. A job's `error` is text.
+    const error: MillraceError | string | undefined = lines.at(-1)?.error
+    if (typeof error === 'object') throw new MillraceError(error.code, error.message, error)
     if (!response.ok) throw new Error(`${path}: ${response.status} without an error`)
     return lines
   }
@@ -137,6 +137,13 @@ export const httpDriver: NewDriver = ({ cluster, plan }) => {
     retry: (request, call) => toGroup(call, request, 'retry', { key: request.key }),
     pauseKey: (request, call) => toGroup(call, request, 'pause', { key: request.key }),
     resumeKey: (request, call) => toGroup(call, request, 'resume', { key: request.key }),
+    async wait({ topic, group, partition, offset, latestOf }, call) {
+      const query = { ...(latestOf === undefined ? { partition, offset } : { latestOf }), waitMs: WAIT_MS }
+      const [found] = await send<{ state: string; outcome?: string }>(call, `topics/${topic}/groups/${group}/record`, {
+        query,
+      })
+      call.answer.isDone = found!.state === 'done' && found!.outcome === 'done'
+    },
     takeBack: (request, call) => toGroup(call, request, 'take-back', {}),
     async openRecords({ topic, group }, call) {
       const [page] = await send<{ records: (Place & { state: string })[] }>(

@@ -13,13 +13,14 @@ import {
 } from '@millrace/client'
 import { type DrawnRecord, type Request, valueIn } from '../base/calls.ts'
 import type { RecordResult, SeenRecord } from '../base/history.ts'
-import type { CallerPlan } from '../base/plan.ts'
+import { type CallerPlan, LETTERS, LETTERS_PLAN } from '../base/plan.ts'
 import { headersOf } from '../cluster/observer.ts'
 import { type NewDriver, NoAnswer, type Scene, urlsFrom } from './driver.ts'
 
 type Value = string | null
 
 export const EVERY_SECOND = '* * * * * *'
+export const WAIT_MS = 3_000
 /** So small that lists have several pages. */
 const PAGE_MAX = 5
 
@@ -125,6 +126,11 @@ export const sdkDriver: NewDriver = (scene, caller) => {
       client.groups.retry(name, group, { ...(key !== undefined && { key }), signal }),
     pauseKey: ({ topic: name, group, key }, { signal }) => client.groups.pause(name, group, { key, signal }),
     resumeKey: ({ topic: name, group, key }, { signal }) => client.groups.resume(name, group, { key, signal }),
+    async wait({ topic: name, group, partition, offset, latestOf }, { signal, answer }) {
+      const job = latestOf === undefined ? { partition, offset } : { latestOf }
+      await client.groups.wait(name, group, job, { timeoutMs: WAIT_MS, signal })
+      answer.isDone = true
+    },
     takeBack: ({ topic: name, group }, { signal }) => client.groups.takeBack(name, group, { signal }),
     async openRecords({ topic: name, group }, { signal, answer }) {
       let after: OpenRecordsPage['next']
@@ -138,7 +144,8 @@ export const sdkDriver: NewDriver = (scene, caller) => {
     },
     addPartitions: ({ topic: name, partitions }, { signal }) => client.topics.alter(name, { partitions }, { signal }),
     deleteTopic: ({ topic: name }, { signal }) => client.topics.delete(name, { signal }),
-    createTopic: ({ topic: name }, { signal }) => client.topics.ensure(name, plan.topics[name], { signal }),
+    createTopic: ({ topic: name }, { signal }) =>
+      client.topics.ensure(name, name === LETTERS ? LETTERS_PLAN : plan.topics[name], { signal }),
     closeClient() {
       const closing = client
       client = connectAs(scene, caller)

@@ -14,6 +14,7 @@ import { isErasure } from '../../../../packages/topics/src/partition/frame-marks
 import { decodeLogStart } from '../../../../packages/topics/src/partition/log-start.ts'
 import { type Header, nameIn } from '../base/calls.ts'
 import type { Applied, History, PartitionLog, StoredRecord, TopicLog } from '../base/history.ts'
+import { LETTERS } from '../base/plan.ts'
 import type { Recorder } from './recorder.ts'
 
 const DAY_MS = 86_400_000
@@ -54,6 +55,11 @@ export class Observer implements Disposable {
   readonly #undo: readonly (() => void)[]
   /** The newest entry of the catalogue that was noted, for each history. */
   readonly #catalogueIndexes = new Map<History, number>()
+  readonly #groupNames = new Map<number, string>()
+  /** The partitions of the topic for dead letters, by their Raft groups. */
+  readonly #letterLogs = new Map<number, number>()
+  /** The newest entry of each partition whose parkings were noted. A restore makes new logs. */
+  readonly #parkingIndexes = new WeakMap<PartitionLog, number>()
   readonly #machines = new Map<CheckpointedMachine, WorldProcess>()
 
   /** @param names the topics to observe */
@@ -129,21 +135,43 @@ export class Observer implements Disposable {
       }
       if (known === undefined) history.topics.push(topic)
       for (const { partition, group } of info.partitions.slice(topic.partitions.length))
-        topic.partitions.push({ partition, raftGroup: group, records: [], starts: [], handOuts: new Map() })
+        topic.partitions.push({
+          partition,
+          raftGroup: group,
+          records: [],
+          starts: [],
+          handOuts: new Map(),
+          parkings: [],
+        })
       // A restore may have removed a group.
       topic.groups.clear()
-      for (const { name: group, order, keyConcurrency = 0, attemptsMax, deathsMax } of state.consumers.ofTopic(info.id))
-        topic.groups.set(group, { order, keyConcurrency, attemptsMax, deathsMax })
+      for (const {
+        id,
+        name: group,
+        order,
+        keyConcurrency = 0,
+        attemptsMax,
+        deathsMax,
+        deadLetters,
+      } of state.consumers.ofTopic(info.id)) {
+        topic.groups.set(group, { order, keyConcurrency, attemptsMax, deathsMax, deadLetters })
+        this.#groupNames.set(id, group)
+      }
     }
+    for (const { group, partition } of state.topic(LETTERS)?.info.partitions ?? [])
+      this.#letterLogs.set(group, partition)
   }
 
-  #notePartition({ accepting }: PartitionMachine, frame: Frame, result: unknown, applied: Applied): void {
+  #notePartition(machine: PartitionMachine, frame: Frame, result: unknown, applied: Applied): void {
+    const { accepting } = machine
     const { kind, group, baseOffset, recordCount } = frame.header
+    if (kind === FrameKind.records && this.#letterLogs.has(group)) this.#noteLetters(frame, applied)
     const log = this.#recorder.history.topics
       .flatMap(({ partitions }) => partitions)
       .find(({ raftGroup }) => raftGroup === group)
     if (log === undefined) return
     if (kind === FrameKind.records) this.#noteRecords(log, frame, applied)
+    else this.#noteParkings(log, machine, frame, kind === FrameKind.cursor ? (result as AppliedChange[]) : [], applied)
     if (accepting)
       for (const record of log.records.slice(baseOffset, baseOffset + recordCount)) record.leader = applied.node
     if (kind === FrameKind.logStart) {
@@ -158,6 +186,37 @@ export class Observer implements Disposable {
             proposedMs: frame.header.timestamp - START_MS,
             offsets: records.offsets(),
           })
+  }
+
+  #noteLetters(frame: Frame, applied: Applied): void {
+    const { letters } = this.#recorder.history
+    const { group: raftGroup, index } = frame.header
+    if (letters.some(letter => letter.raftGroup === raftGroup && letter.index === index)) return
+    letters.push(...recordsIn(frame, this.#letterLogs.get(raftGroup)!, applied).map(one => ({ ...one, raftGroup })))
+  }
+
+  #noteParkings(
+    log: PartitionLog,
+    { consumers, logStartOffset }: PartitionMachine,
+    { header }: Frame,
+    changes: readonly AppliedChange[],
+    applied: Applied,
+  ): void {
+    const noted = log.parkings.flatMap(({ index, ended }) => ended?.index ?? index)
+    if (applied.index <= (this.#parkingIndexes.get(log) ?? Math.max(0, ...noted))) return
+    this.#parkingIndexes.set(log, applied.index)
+    for (const { change, effect } of changes)
+      for (const { offsets } of effect.ended.filter(({ outcome }) => outcome === 'parked'))
+        for (const offset of offsets.filter(each => each >= logStartOffset)) {
+          const group = this.#groupNames.get(change.group)!
+          log.parkings.push({ ...applied, group, offset, time: header.timestamp, ended: undefined })
+        }
+    for (const parking of log.parkings.filter(({ ended }) => ended === undefined)) {
+      const state = consumers.get(consumers.ids().find(id => this.#groupNames.get(id) === parking.group) ?? 0)
+      const listed = state?.listed.get(parking.offset)
+      if (listed === undefined || listed.dueMs !== undefined)
+        parking.ended = { ...applied, isDropped: state?.outcomeOf(parking.offset) === 'dropped' }
+    }
   }
 
   #noteRecords(log: PartitionLog, frame: Frame, applied: Applied): void {

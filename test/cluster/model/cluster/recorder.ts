@@ -1,6 +1,6 @@
 /** Holds the history of a run. A restore ends one history, and begins the next. */
 import type { SimulatedWorld } from '../../../../packages/testkit/src/world/index.ts'
-import type { Attempt, Handling, History, TopicLog } from '../base/history.ts'
+import type { Attempt, Handling, History, Letter, TopicLog } from '../base/history.ts'
 import type { Plan } from '../base/plan.ts'
 import { cutBack, frozen } from '../rules/backups.ts'
 
@@ -8,6 +8,7 @@ interface GrowingHistory extends History {
   readonly topics: TopicLog[]
   readonly attempts: Attempt[]
   readonly handlings: Handling[]
+  readonly letters: Letter[]
   readonly divergences: string[]
 }
 
@@ -22,7 +23,7 @@ export class Recorder {
     const skews = faults.flatMap(fault => (fault.kind === 'skew' ? fault.skewMs : []))
     const skewMs = Math.max(0, ...skews) - Math.min(0, ...skews)
     this.world = world
-    this.#history = { topics: [], attempts: [], handlings: [], divergences: [], idWindowMs, skewMs }
+    this.#history = { topics: [], attempts: [], handlings: [], letters: [], divergences: [], idWindowMs, skewMs }
   }
 
   get nowMs(): number {
@@ -57,6 +58,7 @@ export class Recorder {
       topics: [...next.topics],
       attempts: [...next.attempts],
       handlings: [...next.handlings],
+      letters: [...next.letters],
       divergences: [],
     }
   }

@@ -179,6 +179,17 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
   },
   pauseKey: { ways: NATIVE, weight: 6, beside: 'work', isRepeatable: true, draw: ofKey },
   resumeKey: { ways: NATIVE, weight: 24, beside: 'work', isRepeatable: true, draw: ofKey },
+  wait: {
+    ways: NATIVE,
+    weight: 12,
+    beside: 'work',
+    draw: draw => ({
+      ...place(draw),
+      group: draw.group,
+      offset: { back: logUniform(draw.random, 1, 12) },
+      latestOf: draw.topics[draw.topic]!.keys && draw.random.chance(0.5) ? (drawKey(draw) ?? undefined) : undefined,
+    }),
+  },
   takeBack: { ways: NATIVE, weight: 3, endsJobs: true, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   openRecords: { ways: NATIVE, weight: 6, beside: 'work', draw: ({ topic, group }) => ({ topic, group }) },
   commit: {

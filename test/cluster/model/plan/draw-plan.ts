@@ -1,7 +1,7 @@
 /** Draws a whole run from its seed: the cluster, its settings, topics, callers, calls and faults. */
 import { RandomStream } from '../../../../packages/testkit/src/world/index.ts'
 import type { GroupSettings } from '../base/history.ts'
-import type { ClusterPlan, Fault, Plan, TopicPlan } from '../base/plan.ts'
+import { type ClusterPlan, type Fault, LETTERS, type Plan, type TopicPlan } from '../base/plan.ts'
 import { CALL_KINDS } from './call-kinds.ts'
 import { drawCallers, drawCalls, drawOps, type Workload } from './draw-calls.ts'
 import { drawFaults } from './draw-faults.ts'
@@ -46,7 +46,11 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
   const setting = {
     cluster,
     topics: drawTopics(stream('topics'), cluster, workload),
-    groups: Object.fromEntries(['g', 'h'].slice(0, random.pick([1, 1, 2])).map(name => [name, drawGroup(random)])),
+    groups: Object.fromEntries(
+      ['g', 'h']
+        .slice(0, random.pick([1, 1, 2]))
+        .map(name => [name, drawGroup(random, stream(`the letters of ${name}`))]),
+    ),
     callers: drawCallers(stream('callers'), workload.ops, cluster.nodes),
   }
   const forced = branches.filter(({ kind }) => kind !== 'reached' && random.chance(0.6))
@@ -111,12 +115,13 @@ function drawTopics(random: RandomStream, cluster: ClusterPlan, { ops, traits }:
   return Object.fromEntries(keyed.map((keys, at) => [['a', 'b'][at], drawTopic(keys)]))
 }
 
-function drawGroup(random: RandomStream): GroupSettings {
+function drawGroup(random: RandomStream, letters: RandomStream): GroupSettings {
   const order = random.pick(['key', 'key', 'key', 'partition', 'none'] as const)
   return {
     order,
     keyConcurrency: order === 'none' ? random.int(2) : 0,
     attemptsMax: random.pick([2, 1_000]),
     deathsMax: random.pick([2, 1_000, 1_000, 1_000]),
+    ...(letters.chance(0.4) && { deadLetters: { topic: LETTERS, drop: letters.chance(0.5) } }),
   }
 }

@@ -51,7 +51,9 @@ export function cutBack(history: History, backup: Backup): History {
     if (handling.endedMs >= cutMs) return { ...handling, isUncertain: true, isLost: false }
     return { ...handling, confirmedMs: handling.confirmedMs < cutMs ? handling.confirmedMs : Number.POSITIVE_INFINITY }
   })
-  return { ...history, topics: topicsIn(history.topics, backup.answer.cut!), attempts, handlings, divergences: [] }
+  const cut = backup.answer.cut!
+  const letters = history.letters.filter(({ raftGroup, index }) => index <= cut.get(raftGroup)!)
+  return { ...history, topics: topicsIn(history.topics, cut), attempts, handlings, letters, divergences: [] }
 }
 
 function unanswered({ error: _, ...attempt }: Attempt): Attempt {
@@ -73,6 +75,9 @@ function topicsIn(topics: readonly TopicLog[], cut: ReadonlyMap<number, number>)
           records: log.records.filter(isIn(log.raftGroup)),
           starts: log.starts.filter(isIn(log.raftGroup)),
           handOuts: new Map([...log.handOuts].filter(([, handOut]) => isIn(log.raftGroup)(handOut))),
+          parkings: log.parkings
+            .filter(isIn(log.raftGroup))
+            .map(parking => ({ ...parking, ended: isIn(log.raftGroup)(parking.ended) ? parking.ended : undefined })),
         }))
       return { ...topic, deleted: undefined, groups: new Map(topic.groups), partitions }
     })

@@ -204,11 +204,15 @@ function hasEnded({ jobs, settings }: GroupPartition, record: StoredRecord, time
   return failures >= settings.attemptsMax || endings.some(ending => ending === 'park' || DONE.includes(ending))
 }
 
-/** Whether a removal, or a call between the two times, may have ended the record without a handler. */
+/** Whether a removal, a letter's drop, or a call between the two times, may have ended the record without a handler. */
 function maySkip(part: GroupPartition, record: StoredRecord, fromMs: number, toMs: number): boolean {
   const removedMs = removableMs({ topic: part.topic, log: part.log, record })
   return (
     (removedMs <= toMs && Number.isFinite(removedMs)) ||
+    part.log.parkings.some(
+      ({ group, offset, ended }) =>
+        group === part.group && offset === record.offset && ended?.isDropped && ended.appliedMs <= toMs,
+    ) ||
     part.calls('seek', fromMs, toMs).some(({ request }) => request.offset > record.offset) ||
     part.calls('cancelJob', fromMs, toMs).some(({ request }) => request.offset === record.offset)
   )

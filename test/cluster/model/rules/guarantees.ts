@@ -14,6 +14,8 @@ export const GUARANTEES = {
   groups: 'handles each record at least once, and each key in order',
   acknowledged: 'A job does not run again once its `ack` has resolved',
   paused: 'A paused key gets no hand-out until it is resumed or erased',
+  letters: 'Each parking that lasts gets exactly one dead letter',
+  wait: '`wait` resolves only for a job that is done',
   commits: 'A Kafka group resumes at its last confirmed commit',
   schedules: 'is released once, and not early',
   atomic: 'stores all records or none',

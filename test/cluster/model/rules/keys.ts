@@ -128,12 +128,14 @@ export function* erasuresCoverTheirKeys(history: History): Iterable<Violation> {
 
 export function* purgesRemoveTheBytes(history: History): Iterable<Violation> {
   // The first partition of an `appendAll` keeps a copy of all its records. A deleted topic keeps its files for a while,
-  // also with records that were never committed there.
+  // also with records that were never committed there. A dead letter is a record of another topic.
   const deleted = new Set(history.topics.flatMap(({ name, deleted }) => (deleted === undefined ? [] : name)))
   const copied = sentRecords(history).filter(
     ({ attempt, topic }) => attempt.request.op === 'appendAll' || deleted.has(topic),
   )
-  const names = new Set<string | undefined>(copied.map(({ drawn }) => drawn.name))
+  const names = new Set<string | undefined>(
+    [...copied.map(({ drawn }) => drawn), ...history.letters].map(({ name }) => name),
+  )
   for (const { id, request, answer, beganMs } of attemptsOf(history, 'purge').filter(isOk))
     for (const { topic, log, record } of allRecords(history)) {
       if (topic.name !== request.topic || names.has(record.name)) continue

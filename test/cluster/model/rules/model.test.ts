@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { type DrawnRecord, FIRST_AUDIT_ID, type Request } from '../base/calls.ts'
-import type { Attempt, Handling, History, PartitionLog, StoredRecord, TopicLog } from '../base/history.ts'
+import type { Attempt, Handling, History, Letter, PartitionLog, StoredRecord, TopicLog } from '../base/history.ts'
 import { cutBack } from './backups.ts'
 import { GUARANTEES, type Guarantee } from './guarantees.ts'
 import { outstandingIn, violationsOf } from './model.ts'
@@ -20,7 +20,14 @@ function refusal(code: string): Partial<Attempt> {
 
 /** Writes a history of one partition, in which each step takes 10 ms and follows the one before. */
 class Story implements History {
-  readonly log: PartitionLog = { partition: 0, raftGroup: 1, records: [], starts: [], handOuts: new Map() }
+  readonly log: PartitionLog = {
+    partition: 0,
+    raftGroup: 1,
+    records: [],
+    starts: [],
+    handOuts: new Map(),
+    parkings: [],
+  }
   readonly topics: TopicLog[] = [
     {
       name: 'a',
@@ -29,12 +36,24 @@ class Story implements History {
       isCompacted: false,
       retentionMs: NEVER,
       tombstoneRetentionMs: NEVER,
-      groups: new Map([['g', { order: 'key', keyConcurrency: 0, attemptsMax: 1_000, deathsMax: 1_000 }]]),
+      groups: new Map([
+        [
+          'g',
+          {
+            order: 'key',
+            keyConcurrency: 0,
+            attemptsMax: 1_000,
+            deathsMax: 1_000,
+            deadLetters: { topic: 'letters', drop: false },
+          },
+        ],
+      ]),
       partitions: [this.log],
     },
   ]
   readonly attempts: Attempt[] = []
   readonly handlings: Handling[] = []
+  readonly letters: Letter[] = []
   readonly divergences: string[] = []
   readonly idWindowMs = 1_000
   readonly skewMs = 0
@@ -95,6 +114,19 @@ class Story implements History {
     this.log.handOuts.set(fence, { ...this.entry, proposedMs: fence, offsets: [record.offset] })
     const times = { leaseMs: undefined, beganMs: fence + 3, dueMs: endedMs, endedMs, confirmedMs: endedMs }
     this.handlings.push({ worker: id, ...IN_GROUP, record, fence, ending: 'ack', ...times, ...fields })
+  }
+
+  /** Parks a record after a handler has completed it, so that only the rules of letters have something to say. */
+  park(record: StoredRecord, letters: number, fields: Partial<Letter> = {}): void {
+    this.handle(record)
+    this.log.parkings.push({ ...this.entry, group: 'g', offset: record.offset, time: 7, ended: undefined })
+    const failure = JSON.stringify({ ...IN_PARTITION, offset: record.offset, time: 7 })
+    const letter = { ...record, id: null, raftGroup: 2, headers: [['millrace-failure', failure] as const], ...fields }
+    this.letters.push(...Array.from({ length: letters }, () => letter))
+  }
+
+  wait(fields: { offset?: number; latestOf?: string }): void {
+    this.call({ op: 'wait', ...IN_PARTITION, offset: 0, ...fields }, { answer: { isDone: true } })
   }
 
   read(records: StoredRecord[], key?: string): void {
@@ -217,6 +249,14 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
   'two handlers of one key': ['groups', s => [s.handle(s.append(), { endedMs: 100 }), s.handle(s.append())]],
   'jobs of a key in another order': ['groups', s => [s.append(), s.append()].reverse().map(each => s.handle(each))],
   'a job of a paused key': ['paused', s => [s.call({ op: 'pauseKey', ...IN_GROUP, key: 'k' }), s.handle(s.append())]],
+  'a parking without a letter': ['letters', s => s.park(s.append(), 0)],
+  'two letters of one parking': ['letters', s => s.park(s.append(), 2)],
+  'a letter with another key': ['letters', s => s.park(s.append(), 1, { key: 'other' })],
+  'a wait that ends before its job': ['wait', s => [s.append(), s.wait({ offset: 0 }), s.handle(s.log.records[0]!)]],
+  'a wait for an older job of the key': [
+    'wait',
+    s => [s.handle(s.append()), s.append(), s.wait({ latestOf: 'k' }), s.handle(s.log.records[1]!)],
+  ],
   'a skipped job': ['groups', s => s.handle(s.append(), { isLost: true, confirmedMs: NEVER })],
   'a lost commit': [
     'commits',
@@ -245,6 +285,8 @@ describe('the model', () => {
     story.read(records)
     story.release(story.schedule())
     for (const record of story.log.records) story.handle(record)
+    story.park(story.append(), 1)
+    story.wait({ latestOf: 'k' })
     story.handle(story.erase())
     story.read(story.log.records.slice(-1), 'k')
     story.backUp(story.entry.index)

@@ -9,6 +9,7 @@ import { commitsAreReturned } from './commits.ts'
 import * as groups from './groups.ts'
 import type { Rule, Violation } from './guarantees.ts'
 import * as keys from './keys.ts'
+import * as letters from './letters.ts'
 import { pausedKeysWait } from './pauses.ts'
 import { nothingIsRemovedEarly, offsetsInRangeAreRead, readsAreSlices } from './reads.ts'
 import * as schedules from './schedules.ts'
@@ -36,6 +37,8 @@ const SAFETY: readonly Rule[] = [
   groups.locksAreExclusive,
   groups.jobsKeepTheirOrder,
   pausedKeysWait,
+  letters.lettersFollowParkings,
+  letters.waitsEndWithTheirJobs,
   commitsAreReturned,
   backupsShowOneMoment,
   appends.replicasAgree,
@@ -46,6 +49,7 @@ const LIVENESS: readonly Rule[] = [
   appends.atomicAppendsAreWhole,
   schedules.scheduledRecordsAreReleased,
   groups.noJobIsSkipped,
+  letters.parkingsGetLetters,
 ]
 
 export function violationsOf(history: History): Violation[] {

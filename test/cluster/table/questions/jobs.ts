@@ -36,10 +36,12 @@ export const otherKeysGoOn: Question = async stage => {
   return {
     async during() {
       const begun = new Set<string>()
-      const worker = topic.consume({ group: 'webhooks', backoffMinMs: 300_000 }).run(({ key, value }) => {
-        begun.add(value.name)
-        if (key === 'down') throw new Error('the customer is down')
-      })
+      const worker = topic
+        .consume({ group: 'webhooks', backoffMinMs: 300_000, logFailures: false })
+        .run(({ key, value }) => {
+          begun.add(value.name)
+          if (key === 'down') throw new Error('the customer is down')
+        })
       await until('the job of the other key', () => begun.has('up-2'))
       await worker.stop()
       assert.deepEqual([...begun], ['down-0', 'up-2'])

@@ -40,6 +40,7 @@ export class RemovedRecords {
     const applied = changeOf(committed, this.#group)
     if (applied === undefined) return
     const { ended, started, cancelled, gaps = [] } = applied.effect
+    this.#noteDropped(applied.effect.dropped)
     const inGaps = gaps.flatMap(([from, to]) => Array.from({ length: to - from }, (_, i) => from + i))
     for (const { offsets, outcome } of ended)
       for (const offset of offsets) {
@@ -78,6 +79,10 @@ export class RemovedRecords {
   checkEnded(end: number): void {
     for (let offset = this.#partition.state.logStartOffset; offset < end; offset++)
       invariant(this.#ended.has(offset), 'each record is handled or cancelled', () => `record ${offset}`)
+  }
+
+  #noteDropped(offsets: readonly number[] = []): void {
+    for (const offset of offsets) this.#ended.add(offset)
   }
 
   #isErased(offset: number): boolean {

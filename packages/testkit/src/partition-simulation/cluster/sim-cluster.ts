@@ -30,6 +30,8 @@ export interface ClusterSettings extends RaftTiming {
   readonly diskMs: number
   /** The setting `keys` of the topic at the start. */
   readonly hasKeys: boolean
+  /** If set, the group `workers` sends dead letters to the second topic. */
+  readonly deadLetters?: { readonly drop: boolean }
   /** Absent: the topic keeps all records. */
   readonly compaction?: {
     readonly tombstoneRetentionMs: number
@@ -206,8 +208,14 @@ export class SimCluster implements Peers {
   }
 
   get #otherTopicCreation(): CatalogueCommand {
-    const { otherPartitions: partitions, retentionBytes } = this.settings
-    const config = { partitions, replication: NODES.length, retentionMs: 0, retentionBytes }
+    const { otherPartitions: partitions, retentionBytes, deadLetters } = this.settings
+    const config = {
+      partitions,
+      replication: NODES.length,
+      retentionMs: 0,
+      retentionBytes,
+      ...(deadLetters && { keys: true }),
+    }
     return { type: 'createTopic', name: OTHER_TOPIC, config, ifNotExists: false, nodes: NODES }
   }
 

@@ -12,6 +12,7 @@ import { RemovedRecords } from '../checks/removed-records.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
+import { OTHER_TOPIC } from '../cluster/sim-process.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { MemberResults } from './member.ts'
@@ -60,6 +61,8 @@ const IDLE_CHECK_MS = 400
 const OPERATOR_MS = 2_000
 
 export class Workers implements Workload {
+  /** Whether the operator leaves a parked record alone for now. */
+  keepsParked: (partition: SimPartition, offset: number) => boolean = () => false
   readonly #cluster: SimCluster
   readonly #plan: WorkersPlan
   readonly #group: ConsumerGroupInfo
@@ -76,7 +79,8 @@ export class Workers implements Workload {
     const { world } = cluster
     this.#cluster = cluster
     this.#plan = plan
-    this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS, ...plan.keyLimits })
+    const deadLetters = cluster.settings.deadLetters && { topic: OTHER_TOPIC, ...cluster.settings.deadLetters }
+    this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS, ...plan.keyLimits, deadLetters })
     const limitChecks = new KeyLimitChecks(cluster, this.#group)
     if (plan.keyLimits !== undefined) cluster.onCommitted.push(committed => limitChecks.committed(committed))
     else new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
@@ -143,7 +147,9 @@ export class Workers implements Workload {
     const parked = [...(this.#checks[partition.number]!.state?.listed ?? [])].filter(
       ([offset, { dueMs }]) => dueMs === undefined && (locks?.includes(partition.records[offset]!.lock) ?? true),
     )
-    const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
+    const offsets = parked
+      .flatMap(([offset]) => (this.keepsParked(partition, offset) ? [] : offset))
+      .sort((a, b) => a - b)
     if (offsets.length > 0) this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop }))
   }
 

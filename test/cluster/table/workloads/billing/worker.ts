@@ -15,6 +15,7 @@ const DEATH_MS_MAX = 8
 const BALANCE_BYTES = 20_000
 /** Nothing is parked, however often its workers fail or die. */
 const MEMBER = {
+  logFailures: false,
   group: GROUP,
   attemptsMax: 1_000,
   deathsMax: 1_000,

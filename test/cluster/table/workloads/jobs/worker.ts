@@ -15,7 +15,7 @@ export async function jobsWorker({ connect, record, signalled }: WorkerContext<J
   const workers = clients.map((client, member) =>
     client
       .topic(TOPIC, { value: json<Job>() })
-      .consume({ ...OPTIONS, concurrency: 4 })
+      .consume({ ...OPTIONS, concurrency: 4, logFailures: false })
       .run(async ({ partition, offset, value }, { attempt, fence, signal }) => {
         const write = (type: JobEvent['type']): void =>
           record({ type, member, partition, offset, ...value, attempt, fence, atMs: machineMs() })
