@@ -39,7 +39,7 @@ export const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/results.md': /^packed mill\nreceipts \d \d audit\na mill costs 12$/m,
   'docs/concepts/job-fate.md':
     /^(?=.*^order-2 is not shipped$)(?=.*^refund 1200 for order-2: no address$)order-1 is shipped$/ms,
-  'docs/concepts/from-queues.md': /^\/invoices\/7\.pdf$/m,
+  'docs/concepts/from-queues.md': /^(?=.*^JOB_NOT_DONE$)(?=.*^refund invoice-0: no such order$)\/invoices\/7\.pdf$/ms,
   'docs/concepts/flows.md':
     /^Your import is done: 5000 rows\n(bound 9\nbound 5|bound 5\nbound 9)\nboth books are shipped\n\S+ waiting\ncancelled$/m,
   'docs/concepts/erasing.md': /^true true\nthe bytes are gone\n1$/m,

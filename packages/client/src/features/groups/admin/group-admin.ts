@@ -507,7 +507,9 @@ export class GroupAdmin {
    * for unreachable nodes, and for a group that does not exist yet. It never cancels the job.
    *
    * @example
-   * await client.groups.wait('charges', 'pay', { latestOf: orderId }, { timeoutMs: 30_000 })
+   * orders.consume({ group: 'pay' }).run(({ value }) => charge(value))
+   * const job = await orders.append({ key: 'order-7', value: order })
+   * await client.groups.wait('orders', 'pay', job, { timeoutMs: 30_000 })
    * @throws JOB_NOT_DONE for every other end and for a key without a job, with `state`, `outcome` and a parked job's `error`
    * in `details`; WAIT_TIMEOUT; CANCELLED; OFFSET_OUT_OF_RANGE if the offset has a record with another `timestamp`; the other
    * errors of `follow`
