@@ -23,6 +23,7 @@ const PAUSE_MS_MAX = 1_000
 const LOGGED_REFUSALS_MAX = 10
 /** Truncation limit for logged names; longer than any valid name. */
 const NAME_BYTES_MAX = 300
+const ACT_MESSAGE = 'an administrative call'
 
 export class CallAccess implements CallRights {
   readonly caller: Caller
@@ -221,10 +222,13 @@ export class CallAccess implements CallRights {
     const report = (outcome: string): void => {
       // Read the topic for the audit line after the action: the handler may have resolved it while running.
       const named = withoutSecrets(this.topic === '' ? target : { ...target, topic: this.topic })
-      this.#control.log.info(
-        { audit: 'act', ...this.#who(), what, ...named, keySha256: this.#keySha256, from: this.address, outcome },
-        'an administrative call',
-      )
+      const { address: from, identity } = this
+      const facts = { audit: 'act', ...this.#who(), what, ...named, keySha256: this.#keySha256, from, outcome }
+      const { log } = this.#control
+      // An archiver calls every few seconds for each partition. The address is part of the key, so that its calls do not
+      // hide the use of its token elsewhere.
+      if (need === Permission.BACKUP) log.infoOncePerMinute(facts, ACT_MESSAGE, `${outcome} ${from} ${identity}`)
+      else log.info(facts, ACT_MESSAGE)
     }
     try {
       const result = await act()

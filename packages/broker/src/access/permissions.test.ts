@@ -12,7 +12,7 @@ import {
   StreamService,
   TopicService,
 } from '@millrace/proto'
-import type { GrantInfo } from '@millrace/topics'
+import { GRANTED_PERMISSIONS, type GrantInfo } from '@millrace/topics'
 import { describe, expect, test } from 'vitest'
 import { needOf, topicIn } from './needs.ts'
 import { ANY, isGranted, NO_TARGET } from './permissions.ts'
@@ -140,4 +140,16 @@ test('read and append include the streams of their topic, each for its own direc
   const may = (permission: GrantInfo['permission']): Permission[] =>
     [READ, APPEND].filter(need => isGranted([{ permission, topics: 'chats' }], need, target))
   expect([may('read'), may('append'), may('consume'), may('manage')]).toEqual([[READ], [APPEND], [], []])
+})
+
+test('backup allows nothing but backups, which otherwise only administer allows', () => {
+  const target = { topic: 'orders', group: '' }
+  const allowed = Object.values(Permission).filter(need =>
+    isGranted([{ permission: 'backup', topics: '' }], need, target),
+  )
+  expect(allowed).toEqual([Permission.BACKUP, KNOWN, Permission.KNOWN_OR_SIGNED])
+  const allowing = GRANTED_PERMISSIONS.filter(permission =>
+    isGranted([{ permission, topics: '*' }], Permission.BACKUP, target),
+  )
+  expect(allowing).toEqual(['backup', 'administer'])
 })

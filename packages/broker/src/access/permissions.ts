@@ -26,6 +26,8 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
   switch (need) {
     case Permission.MONITOR:
       return grants.some(({ permission }) => permission === 'monitor')
+    case Permission.BACKUP:
+      return grants.some(({ permission }) => permission === 'backup')
     case Permission.APPEND:
     case Permission.READ:
       return grants.some(({ permission, topics }) =>
@@ -52,7 +54,12 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
 
 /** Whether the audit log records the changes that need this permission. */
 export function isAct(need: Permission): boolean {
-  return need === Permission.MANAGE || need === Permission.ERASE || need === Permission.ADMINISTER
+  return (
+    need === Permission.MANAGE ||
+    need === Permission.ERASE ||
+    need === Permission.BACKUP ||
+    need === Permission.ADMINISTER
+  )
 }
 
 /** Whether a signed token's scope covers the call. Its signer must have the permission too. */
@@ -90,6 +97,7 @@ const WORDS: ReadonlyMap<Permission, string> = new Map<Permission, string>([
   [Permission.MANAGE, 'manage'],
   [Permission.ERASE, 'erase keys of'],
   [Permission.MONITOR, 'see the state of the cluster'],
+  [Permission.BACKUP, 'back up the cluster'],
   [Permission.ADMINISTER, 'administer the cluster'],
   [Permission.KNOW_TOPIC, 'see'],
   [Permission.NODE, 'do what only nodes of the cluster may do'],

@@ -4,7 +4,7 @@
  */
 
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
-import { CancelScheduledByPrefixRequestSchema, LogService, Permission } from '@millrace/proto'
+import { BackupService, CancelScheduledByPrefixRequestSchema, LogService, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { usernameOf } from '../access/caller.ts'
@@ -78,6 +78,8 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
   if (dryRun === true || renews === true || method.name.startsWith('List')) return
   if (isLaterPortion(request)) return
+  // An archiver takes a cut every few seconds, which would push everything else out of the list.
+  if (method === BackupService.method.takeCut) return
   const { topic = '', group = '', name = '', node } = targetOf(request) as Readonly<Record<string, string | undefined>>
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
   context.features.console.activity.add({

@@ -77,6 +77,7 @@ const GRANTS = new Map<Permission, string>([
   [CONSUME, '*'],
   [MANAGE, '*'],
   [MONITOR, ''],
+  [Permission.BACKUP, ''],
   [ADMINISTER, ''],
   [Permission.STREAM, '*/*'],
 ])

@@ -301,3 +301,11 @@ test('names the nearest permission', { tags: ['slow'] }, async () => {
     /there is no permission "apend"; did you mean append\? There are append, read, consume, manage/,
   )
 })
+
+test('backup is granted for the whole cluster', async () => {
+  expect(await tokens('create', 'archiver', '--allow', 'backup')).toMatchObject({ exitCode: 0 })
+  const { identity } = fromJsonString(CreateIdentityRequestSchema, asked.at(-1)!.body)
+  expect(identity?.grants).toMatchObject([{ permission: Permission.BACKUP, topics: '' }])
+  const refused = await tokens('create', 'archiver', '--allow', 'backup:orders')
+  expect(refused.stderr).toContain('backup is for the whole cluster')
+})

@@ -59,7 +59,7 @@ function createCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--allow <GRANT>',
-        'append, read, consume, manage or erase with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; stream with streams, as in stream:chats/* or stream:chats/user-7/*; or monitor; repeatable',
+        'append, read, consume, manage or erase with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; stream with streams, as in stream:chats/* or stream:chats/user-7/*; monitor; or backup; repeatable',
       )
         .argParser((text: string, before: readonly string[]) => [...before, text])
         .default([], 'none'),

@@ -11,7 +11,11 @@ const FOR_TOPICS = {
   erase: Permission.ERASE,
   stream: Permission.STREAM,
 } as const
-const FOR_CLUSTER = { monitor: Permission.MONITOR, administer: Permission.ADMINISTER } as const
+const FOR_CLUSTER = {
+  monitor: Permission.MONITOR,
+  backup: Permission.BACKUP,
+  administer: Permission.ADMINISTER,
+} as const
 const PERMISSIONS: Readonly<Record<string, Permission>> = { ...FOR_TOPICS, ...FOR_CLUSTER }
 
 /** @throws CliError for an invalid grant; for an unknown permission, it suggests the closest name */

@@ -144,7 +144,7 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
         value={allowed}
         onInput={setAllowed}
         placeholder="append:orders consume:orders/billing"
-        hint="append, read, consume, manage or erase with topics, as in read:orders.*; monitor; administer"
+        hint="append, read, consume, manage or erase with topics, as in read:orders.*; monitor; backup; administer"
       />
     </FormDialog>
   )

@@ -7,6 +7,10 @@ test('erase can be granted, and an unknown permission cannot', () => {
   expect(parseGrants('erase:orders wipe:orders')).toBeUndefined()
 })
 
+test('backup can be granted', () => {
+  expect(parseGrants('backup')).toEqual([{ permission: 'PERMISSION_BACKUP', topics: '' }])
+})
+
 test('an expired administrator does not count as a remaining one', () => {
   const grants = [{ permission: 'PERMISSION_ADMINISTER', topics: '' }]
   const root = { name: 'root', grants }

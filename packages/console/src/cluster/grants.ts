@@ -32,7 +32,7 @@ export function parseGrants(text: string): Grant[] | undefined {
   const grants = words(text)
   const parsed = grants.flatMap(grant => {
     const [, name, topics = ''] =
-      /^(append|read|consume|manage|erase|stream|monitor|administer)(?::(\S+))?$/.exec(grant) ?? []
+      /^(append|read|consume|manage|erase|stream|monitor|backup|administer)(?::(\S+))?$/.exec(grant) ?? []
     return name === undefined ? [] : [{ permission: `PERMISSION_${name.toUpperCase()}`, topics }]
   })
   return parsed.length === grants.length && grants.length > 0 ? parsed : undefined

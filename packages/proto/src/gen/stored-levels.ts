@@ -668,6 +668,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     PERMISSION_ADMINISTER: 4,
     PERMISSION_STREAM: 11,
     PERMISSION_ERASE: 20,
+    PERMISSION_BACKUP: 22,
   },
   'millrace.v1alpha1.PlaceReplicasCommand': {
     groups: 1,

@@ -1,12 +1,12 @@
 /** What a backup of a group contains, and where it ends. */
 import { type Frame, FrameKind } from '@millrace/record'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import type { PartitionMachine } from '../features/partition-machine.ts'
 import { isReplayable, readState } from '../offline/group-replay.ts'
 import { FakeGroup } from '../testing/fake-group.ts'
 import { newMachine, PRODUCER_A } from '../testing/partition-fixture.ts'
-import { openGroupBackup } from './group-backup.ts'
+import { openGroupBackup, openLaterFrames } from './group-backup.ts'
 
 async function groupOf(records: number): Promise<FakeGroup> {
   const group = await FakeGroup.create(5, log => newMachine(log, new MemoryStateStore()))
@@ -74,4 +74,19 @@ test('trimming the log ends a running backup', async () => {
   expect(later.base).toMatchObject(at)
   expect(isReplayable(later.base)).toBe(false)
   expect(await indexes(later.frames(1 << 20))).toEqual([6, 7])
+})
+
+test.each([
+  { after: 3, keepLease: false, sent: [4, 5], retained: Number.POSITIVE_INFINITY },
+  { after: 3, keepLease: true, sent: [4, 5], retained: 5 },
+  { after: 5, keepLease: true, sent: [], retained: 5 },
+])('frames after $after up to 5 with keepLease $keepLease leave the lease at $retained', async example => {
+  const { after, keepLease, sent, retained } = example
+  const group = await groupOf(8)
+  group.waitApplied = () => Promise.resolve()
+  const retainLog = vi.fn()
+  const later = await openLaterFrames(Object.assign(group, { retainLog }), { after, until: 5, keepLease }, 7)
+  expect(retainLog).toHaveBeenLastCalledWith(7, after)
+  expect(await indexes(later.frames(1))).toEqual(sent)
+  expect(retainLog).toHaveBeenLastCalledWith(7, retained)
 })

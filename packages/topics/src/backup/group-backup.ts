@@ -92,19 +92,22 @@ export interface FrameRange {
   readonly after: number
   /** A committed index. Default: the last one that the replica has applied. */
   readonly until?: number | undefined
+  /** Whether the lease goes on to retain the entries after `until`. Default false. */
+  readonly keepLease?: boolean
 }
 
 /** The frames that continue a backup. */
 export type LaterFrames = Pick<GroupBackup, 'group' | 'base' | 'frames'>
 
 /**
- * Needs no leader: committed entries are the same on all replicas. The lease ends with the frames up to `until`.
+ * Needs no leader: committed entries are the same on all replicas. The lease ends with the frames up to `until`,
+ * unless `keepLease` is set.
  *
  * @throws MillraceError CHANGE_IN_PROGRESS if the log was trimmed beyond `after`; PARTITION_HALTED, SHUTTING_DOWN
  */
 export async function openLaterFrames(
   handle: GroupHandle,
-  { after, until }: FrameRange,
+  { after, until, keepLease = false }: FrameRange,
   lease: number,
 ): Promise<LaterFrames> {
   const { group, log } = handle
@@ -117,7 +120,7 @@ export async function openLaterFrames(
   if (after < base.index && after < last) throw trimmed(group)
   async function* frames(bytesMax: number): AsyncGenerator<readonly Frame[]> {
     yield* framesOf(log, after + 1, last + 1, bytesMax, retain)
-    if (until !== undefined) retain(Number.POSITIVE_INFINITY)
+    if (until !== undefined) retain(keepLease ? until : Number.POSITIVE_INFINITY)
   }
   return { group, base, frames }
 }

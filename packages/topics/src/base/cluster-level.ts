@@ -51,6 +51,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'PartitionCommand.results': 'results, appends to several partitions and flows',
   'PartitionCommand.schedule': 'scheduled records and records with ids',
   'PartitionCommand.schedule_with_rules': 'scheduled records with until, times, overlap or atLatest',
+  PERMISSION_BACKUP: 'permissions for backups',
   PERMISSION_ERASE: 'permissions to erase',
   PERMISSION_STREAM: 'permissions for streams',
   'RecordSet.append_ids': 'scheduled records and records with ids',

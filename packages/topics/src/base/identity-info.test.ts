@@ -31,6 +31,7 @@ test('grants name a topic, the beginning of names, or nothing for the whole clus
     { permission: 'consume', topics: '*/billing.*' },
     { permission: 'manage', topics: 'x'.repeat(120) },
     { permission: 'monitor', topics: '' },
+    { permission: 'backup', topics: '' },
     { permission: 'administer', topics: '' },
   ]
   expect(() => check('a', { grants })).not.toThrow()
@@ -46,6 +47,7 @@ test.each([
   ['consume', 'orders/grün', /group name "grün"/],
   ['read', 'orders/billing', /only consume can be for one group: use read:orders, or consume:orders\/billing/],
   ['monitor', '*', /monitor is for the whole cluster, not for topics: leave "\*" out/],
+  ['backup', 'orders', /backup is for the whole cluster/],
   ['administer', 'orders', /administer is for the whole cluster/],
 ] as const)('a grant of %s for %j is refused with the rule', (permission, topics, message) => {
   const refused = () => check('a', { grants: [{ permission, topics }] })

@@ -12,14 +12,15 @@ import {
 import { TOPIC_LIMITS } from './topic-limits.ts'
 
 /** The permissions that an identity can be granted. `administer` includes all others. */
-export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'erase' | 'stream' | 'monitor' | 'administer'
+export type GrantedPermission =
+  'append' | 'read' | 'consume' | 'manage' | 'erase' | 'stream' | 'monitor' | 'backup' | 'administer'
 
 export interface GrantInfo {
   readonly permission: GrantedPermission
   /**
-   * A topic name, or a prefix followed by `*`. Empty for `monitor` and `administer`. For `consume`, `/` and a consumer
-   * group pattern may follow: `orders/billing`. For `stream`, `/` and a stream pattern must follow: `*`, a prefix such
-   * as `user-7/*`, or one name.
+   * A topic name, or a prefix followed by `*`. Empty for `monitor`, `backup` and `administer`. For `consume`, `/` and a
+   * consumer group pattern may follow: `orders/billing`. For `stream`, `/` and a stream pattern must follow: `*`, a
+   * prefix such as `user-7/*`, or one name.
    */
   readonly topics: string
 }
@@ -129,7 +130,7 @@ function checkEnd(name: string, expireTimeMs: number, nowMs: number): void {
  * @throws MillraceError INVALID_ARGUMENT naming the violated rule
  */
 export function checkGrant(where: string, { permission, topics }: GrantInfo): void {
-  if (permission === 'monitor' || permission === 'administer') {
+  if (permission === 'monitor' || permission === 'backup' || permission === 'administer') {
     if (topics === '') return
     throw invalid(`${where}: ${permission} is for the whole cluster, not for topics: leave ${shown(topics)} out`)
   }

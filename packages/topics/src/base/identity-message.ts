@@ -12,6 +12,7 @@ const PERMISSIONS: Readonly<Record<GrantedPermission, Permission>> = {
   erase: Permission.ERASE,
   stream: Permission.STREAM,
   monitor: Permission.MONITOR,
+  backup: Permission.BACKUP,
   administer: Permission.ADMINISTER,
 }
 const PERMISSION_NAMES = new Map(

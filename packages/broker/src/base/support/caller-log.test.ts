@@ -1,7 +1,13 @@
 import { newToken } from '@millrace/credentials'
 import pino from 'pino'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { CallerLog } from './caller-log.ts'
+
+// The real timers are immune to fake ones.
+vi.mock(import('@millrace/record/real-timers'), async original => ({
+  ...(await original()),
+  setTimeout: (run: () => void, delayMs?: number) => globalThis.setTimeout(run, delayMs),
+}))
 
 function logged(): { readonly log: CallerLog; readonly lines: string[] } {
   const lines: string[] = []
@@ -28,4 +34,15 @@ test('many warnings about strangers do not displace those about an identity', ()
   for (let i = 0; i < 1_000; i++) log.warn({}, 'a stranger')
   log.warn({}, 'an identity', 'shop')
   expect(lines).toHaveLength(51)
+})
+
+test('a repeated line is written once a minute for each key', ({ onTestFinished }) => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { log, lines } = logged()
+  for (let second = 0; second <= 60; second += 10) {
+    for (const key of ['a', 'b']) log.infoOncePerMinute({}, `${key} at ${second}`, key)
+    vi.advanceTimersByTime(10_000)
+  }
+  expect(lines.map(line => JSON.parse(line).msg)).toEqual(['a at 0', 'b at 0', 'a at 60', 'b at 60'])
 })

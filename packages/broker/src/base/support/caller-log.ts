@@ -9,6 +9,7 @@ const PERIOD_MS = 10_000
 /** Maximum logged warnings per 10 s: for all unauthenticated callers together, and for each identity. */
 const UNAUTHENTICATED_LINES_MAX = 50
 const IDENTITY_LINES_MAX = 500
+const REPEAT_MS = 60_000
 
 type Facts = Readonly<Record<string, unknown>>
 
@@ -21,6 +22,8 @@ export class CallerLog {
   readonly #log: Pick<Logger, 'info' | 'warn'>
   /** Current rate-limit period by identity name. */
   readonly #periods = new Map<string, Period>()
+  /** The keys for which `infoOncePerMinute` has written a line in the last minute. */
+  readonly #recent = new Set<string>()
 
   constructor(log: Pick<Logger, 'info' | 'warn'>) {
     this.#log = log
@@ -29,6 +32,14 @@ export class CallerLog {
   /** Logs at info level, without a rate limit. */
   info(facts: Facts, message: string): void {
     this.#log.info(shortenedValues(facts, TEXT_BYTES_MAX), message)
+  }
+
+  /** Logs at info level, unless a line with this key was written in the last minute. */
+  infoOncePerMinute(facts: Facts, message: string, key: string): void {
+    if (this.#recent.has(key)) return
+    this.#recent.add(key)
+    setTimeout(() => this.#recent.delete(key), REPEAT_MS).unref()
+    this.info(facts, message)
   }
 
   /**

@@ -28,7 +28,7 @@ const CATCH_UP_MS = 3_000
 /** @param signal fires when the call ends or the node stops */
 export async function* backUpGroup(
   context: BrokerContext,
-  { group, withKept, after, until, lease }: BackUpGroupRequest,
+  { group, withKept, after, until, lease, keepLease }: BackUpGroupRequest,
   signal: AbortSignal,
 ): AsyncGenerator<BackUpGroupResponse> {
   const { counters } = context
@@ -37,7 +37,7 @@ export async function* backUpGroup(
   counters.backupStreams++
   try {
     if (after !== undefined) {
-      const range = { after: Number(after), until: until === undefined ? undefined : Number(until) }
+      const range = { after: Number(after), until: until === undefined ? undefined : Number(until), keepLease }
       const later = await caughtUp(context, group, context.topics.backUpLater(Number(group), range, lease))
       yield response({ case: 'head', value: head(context, later) })
       return yield* frameParts(context, later, signal)

@@ -4,7 +4,7 @@ import { type ContextKey, createContextKey, type HandlerContext, type Intercepto
 import { GroupService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../../access/call-access.ts'
 import { countCarriedRecords } from '../../access/named-topics.ts'
-import { checksEachWrite, needToBegin, showsState } from '../../access/needs.ts'
+import { checksEachWrite, needOf, needToBegin, showsState } from '../../access/needs.ts'
 import { toConnectError } from '../../base/support/connect-error.ts'
 import { within } from '../../base/support/timing.ts'
 import { CALLS } from '../../calls/call-table.ts'
@@ -107,5 +107,21 @@ async function* checkedAnswers<T>(
       while (!(await within(HEARTBEAT_MS, ended))) yield heartbeat
     }
     await paced
+  }
+}
+
+/** Audits a response stream at its first message, since the caller may leave with the data before the stream ends. */
+export async function* auditedAnswers<T>(
+  access: CallAccess,
+  method: DescMethod,
+  answers: AsyncGenerator<T>,
+): AsyncGenerator<T> {
+  try {
+    const first = await access.audited(needOf(method), `${method.parent.name}/${method.name}`, {}, () => answers.next())
+    if (first.done === true) return
+    yield first.value
+    yield* answers
+  } finally {
+    await answers.return(undefined)
   }
 }

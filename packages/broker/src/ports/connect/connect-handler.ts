@@ -47,7 +47,7 @@ import { runSteps } from '../../features/streams/local-steps.ts'
 import { appendToStreams } from '../../features/streams/shared-appends.ts'
 import { serveStreamRead } from '../../features/streams/stream-service.ts'
 import { deadlineError, dropLongLimits } from './call-limit.ts'
-import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
+import { accessOf, auditedAnswers, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
 import { IncomingBody } from './incoming-body.ts'
 import { LARGE_MESSAGES, LargeMessages, realMessages } from './large-messages.ts'
 import { append, appendStream, isForwarded, read } from './log-service.ts'
@@ -166,7 +166,9 @@ function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: R
     .rpc(StreamLeaderService.method.runSteps, (requests, call) =>
       runSteps(context, requests, until(call), accessOf(call).held),
     )
-    .rpc(ClusterService.method.backUpGroup, (request, call) => backUpGroup(context, request, until(call)))
+    .rpc(ClusterService.method.backUpGroup, (request, call) =>
+      auditedAnswers(accessOf(call), call.method, backUpGroup(context, request, until(call))),
+    )
 }
 
 function callOptions(call: HandlerContext): CallOptions {

@@ -24,7 +24,7 @@ export type Grant = Message<"millrace.v1alpha1.Grant"> & {
   permission: Permission;
 
   /**
-   * A topic name, or a prefix followed by `*`. Empty for PERMISSION_MONITOR and PERMISSION_ADMINISTER. For
+   * A topic name, or a prefix followed by `*`. Empty for the permissions to monitor, back up and administer. For
    * PERMISSION_CONSUME, `/` and a consumer group pattern may follow (`orders/billing`); the default is all groups. For
    * PERMISSION_STREAM, `/` and a stream pattern must follow: `chats/*`, `chats/user-7/*` or `chats/user-7/a`.
    *
