@@ -29,7 +29,8 @@ import { beginWork, endWork } from '../../core/storage/unfinished.ts'
 import { BackupError } from './backup-error.ts'
 import { FrameScanner } from './frame-scanner.ts'
 import { type BackupGroup, type BackupManifest, baseOf, bytesOf, groupFiles } from './manifest.ts'
-import { RestorePlan } from './restore-plan.ts'
+import { type Expiry, expiryOf } from './restore-expiry.ts'
+import { type LoweredTopic, RestorePlan } from './restore-plan.ts'
 import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
 /** Options of `restoreBackup`. */
@@ -39,7 +40,7 @@ export interface RestoreOptions extends VerifyBackupOptions {
 }
 
 /** The result of `restoreBackup`. */
-export interface Restored {
+export interface Restored extends Expiry {
   readonly clusterId: string
   readonly manifest: BackupManifest
   /** Raft groups with a replica on this node. */
@@ -48,6 +49,8 @@ export interface Restored {
   readonly mismatches: readonly ResultMismatch[]
   /** Stream forks that were created after their source's partition was copied. */
   readonly lostForks: readonly LostFork[]
+  /** Topics whose replication was lowered to the number of nodes. */
+  readonly loweredTopics: readonly LoweredTopic[]
 }
 
 /**
@@ -65,7 +68,9 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   const { manifest, manifestSha256, mismatches, lostForks, ...others } = await wholeBackup(dir, options)
   const clusterId = options.clusterId ?? defaultClusterId(config, nodes, manifest)
   checkOther(manifest, clusterId)
-  const plan = new RestorePlan(manifest, await catalogueIn(dir), { clusterId, nodes }, others)
+  const catalogue = await catalogueIn(dir)
+  const plan = new RestorePlan(manifest, catalogue, { clusterId, nodes }, others)
+  const expiry = await expiryOf(dir, manifest, catalogue, Date.now())
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
   await checkFreeSpace(dataDir, bytesOf(groups) + storage.diskReserveBytes)
   const disk = new OfflineLogWriter()
@@ -93,7 +98,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   } finally {
     await opened.close()
   }
-  return { clusterId, manifest, groups, mismatches, lostForks }
+  return { clusterId, manifest, groups, mismatches, lostForks, loweredTopics: plan.loweredTopics, ...expiry }
 }
 
 class GroupRestore {

@@ -25,6 +25,15 @@ import type { BackupGroup, BackupManifest } from './manifest.ts'
 
 type PlacedGroups = readonly { readonly group: number; readonly replicas: readonly ReplicaPlace[] }[]
 
+type TopicInfo = CatalogueContents['topics'][number]['info']
+
+/** A topic whose replication was above the number of nodes. It grows to three again as nodes are added. */
+export interface LoweredTopic {
+  readonly topic: string
+  readonly from: number
+  readonly to: number
+}
+
 export class RestorePlan {
   readonly #manifest: BackupManifest
   readonly #catalogue: CatalogueContents
@@ -47,6 +56,14 @@ export class RestorePlan {
     this.#clusterId = clusterId
     this.#othersOf = otherCopies(catalogue, references)
     this.#newPlacement = this.#mayStay() ? undefined : this.#placeAgain()
+  }
+
+  get loweredTopics(): readonly LoweredTopic[] {
+    return this.#topicsToLower().map(({ name, config }) => ({
+      topic: name,
+      from: config.replication,
+      to: this.#nodes.length,
+    }))
   }
 
   /** Id of the Raft group's replica on a node, or undefined if it has none there. */
@@ -73,11 +90,31 @@ export class RestorePlan {
     }
     // Delete the topics that the backup omits, which would otherwise exist without records.
     for (const name of this.#manifest.leftOut) entries.command({ type: 'deleteTopic', name })
+    // This comes before the placement, which removes the old nodes: the new ones register only when they start.
+    entries.lowerReplication(this.#topicsToLower(), this.#nodes.length, this.#oldNodes())
     if (this.#newPlacement !== undefined) this.#updateCatalogue(entries, this.#newPlacement)
     else if (this.#hasMembers()) entries.command({ type: 'placeReplicas', groups: this.#asConfigured() })
     const { clusterId, startedAt, groups } = this.#manifest
     const ends = new Map(groups.slice(1).map(({ group, point }) => [group, point.nextOffset]))
     return entries.timeline(`${this.#clusterId} from ${startedAt}`, clusterId, ends)
+  }
+
+  /**
+   * Topics that want more replicas than the new cluster has nodes. Those that lacked even more nodes in the old cluster
+   * keep their setting, because its catalogue would refuse the change.
+   */
+  #topicsToLower(): readonly TopicInfo[] {
+    const nodes = this.#nodes.length
+    if (nodes > this.#oldNodes().length) return []
+    return this.#catalogue.topics
+      .map(({ info }) => info)
+      .filter(({ name, config }) => config.replication > nodes && !this.#manifest.leftOut.includes(name))
+  }
+
+  /** The nodes that belonged to the cluster that was backed up. */
+  #oldNodes(): readonly number[] {
+    const { nodes, members } = this.#catalogue
+    return nodes.map(({ node }) => node).filter(node => !members.some(each => each.node === node && each.removed))
   }
 
   /** Whether the new nodes are exactly the catalogue's replica nodes, and no Raft group has a replica elsewhere. */
@@ -123,14 +160,26 @@ export class RestorePlan {
     const places = new Map<number, readonly ReplicaPlace[]>([[0, cataloguePlacesOn(this.#nodes)]])
     const topics = this.#catalogue.topics.filter(({ info }) => !this.#manifest.leftOut.includes(info.name))
     for (const { info } of topics) for (const [group, own] of placementOn(this.#nodes, info)) places.set(group, own)
+    for (const group of this.#manifest.groups) {
+      const own = places.get(group.group)
+      if (own !== undefined) places.set(group.group, withNewIds(own, configurationOf(group)))
+    }
     return places
   }
 }
 
-/** Builds the Raft configuration for a new placement. `lastReplica` prevents the reuse of former replica ids. */
+/**
+ * Gives the replicas ids that their Raft group has never used. A replica that joins later starts from an old
+ * configuration, and would drop the messages of a leader whose id it finds on another node there.
+ */
+function withNewIds(places: readonly ReplicaPlace[], before: GroupConfiguration): readonly ReplicaPlace[] {
+  const last = Math.max(before.lastReplica ?? 0, ...before.places.map(({ replica }) => replica))
+  return places.map(({ replica, node }) => ({ replica: last + replica, node }))
+}
+
+/** Builds the Raft configuration for a new placement, whose ids are above all former ones. */
 function onPlaces(before: GroupConfiguration, places: readonly ReplicaPlace[]): GroupConfiguration {
   const voters = places.map(({ replica }) => replica).sort((a, b) => a - b)
-  const lastReplica = Math.max(before.lastReplica ?? 0, ...before.places.map(({ replica }) => replica), ...voters)
   return {
     voters,
     votersOutgoing: [],
@@ -139,7 +188,6 @@ function onPlaces(before: GroupConfiguration, places: readonly ReplicaPlace[]): 
     autoLeave: false,
     places,
     ...(before.leaseReads === true && { leaseReads: true }),
-    ...(lastReplica > voters.at(-1)! && { lastReplica }),
   }
 }
 
